@@ -27,23 +27,27 @@ class LastingTimeouts:
         self._context: Final = context
         self._steadiness: Final = steadiness
         self._accepted: dict[NodeId, dict[Sequence, int]] = {}
-        self._decided: dict[NodeId, Sequence] = {}
-        """The highest slot that each decided by votes."""
+        self._decided: dict[NodeId, dict[Sequence, int]] = {}
+        """When each accepted the proposals that it then decided by the votes of that very view."""
         self._took: dict[NodeId, tuple[int, int]] = {}
         """(when its last block was proposed, how long that took), if nobody left a view since."""
 
     def agreed(self, record: Reached) -> None:
         """A validator accepted a proposal, or decided it."""
-        if record.event == "committed":
-            self._decided[record.node] = max(record.sequence, self._decided.get(record.node, 0))
-        else:
-            self._accepted.setdefault(record.node, {})[record.sequence] = record.at_us
+        accepted = self._accepted.setdefault(record.node, {})
+        decided = self._decided.setdefault(record.node, {})
+        if record.event != "committed":
+            accepted[record.sequence] = record.at_us
+            decided.pop(record.sequence, None)
+        elif record.sequence in accepted:
+            decided[record.sequence] = accepted.pop(record.sequence)
 
     def executed(self, record: Executed) -> None:
-        """A validator executed a block; one that others decided tells nothing of time-outs."""
-        accepted = self._accepted.get(record.node, {})
-        accepted_us = accepted.pop(record.sequence, None)
-        if accepted_us is None or self._decided.get(record.node, 0) < record.sequence:
+        """A validator executed a block. One that others decided, or an earlier view, tells nothing
+        of time-outs."""
+        self._accepted.get(record.node, {}).pop(record.sequence, None)
+        accepted_us = self._decided.get(record.node, {}).pop(record.sequence, None)
+        if accepted_us is None:
             self._took.pop(record.node, None)
         else:
             self._took[record.node] = accepted_us, record.at_us - accepted_us
@@ -52,6 +56,7 @@ class LastingTimeouts:
         """Time-outs may double, until the next block."""
         self._took.pop(node, None)
         self._accepted.pop(node, None)
+        self._decided.pop(node, None)
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         """Whose time-outs are longer than its last block gave reason for, though nothing waits."""
