@@ -222,7 +222,9 @@ class Recorder:
 
     def _settle(self) -> None:
         """Hashes and writes what waits for it."""
-        self._hash.update(b"".join(map(_ENCODER.encode, self._unhashed)))
+        # One list is encoded in half the time of its items; the list's own header isn't hashed.
+        header = 1 if len(self._unhashed) < 16 else 3
+        self._hash.update(_ENCODER.encode(self._unhashed)[header:])
         self._unhashed.clear()
         self._write_pending()
 

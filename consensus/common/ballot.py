@@ -12,6 +12,12 @@ from consensus.types import Digest
 
 V = TypeVar("V", bound=Vote)
 
+MORE: Final = -1
+"""The message needs more than counting."""
+_PROVEN: Final = "proven under"
+"""In the ``__dict__`` of a vote, which is one object for all its receivers: the key under which its
+signature was found valid."""
+
 
 class Ballot(Generic[V]):
     """Verified votes of one kind at one place. The first of each member stays."""
@@ -33,6 +39,27 @@ class Ballot(Generic[V]):
             return False
         self.votes[position] = vote
         return True
+
+    def take_quietly(self, vote: V, core: Core, needed: int, now_us: int) -> int:
+        """Like ``take``, outside an event, for a vote from which nothing can follow: a member's
+        first, and not the last of the ``needed`` that are awaited (0: none are). Returns how many
+        signatures were checked, or ``MORE`` for any other vote, which is left untouched."""
+        committee, votes, sender = core.committee, self.votes, vote.sender
+        position = committee.positions.get(sender)
+        if position is None or position in votes or sender == core.id:
+            return MORE
+        if vote.epoch != committee.epoch or vote.chain != core.chain:
+            return MORE
+        if core.halted or core.transfer.due or (needed and len(votes) + 1 >= needed):
+            return MORE
+        core.elapsed.at(now_us)  # like any event: time that passed, if the clock is set back later
+        key = committee.members[position].public_key
+        if vote.__dict__.get(_PROVEN) is not key:
+            if not core.carries_signature(vote):
+                return 1
+            vote.__dict__[_PROVEN] = key
+        votes[position] = vote
+        return 1
 
     def count(self, digest: Digest) -> int:
         """How many voted for ``digest``."""

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from collections.abc import Sequence as Items
+from operator import is_
 from typing import Any, ClassVar, Protocol, TypeVar
 
 import msgspec
@@ -259,7 +260,7 @@ class Byzantine:
             touched.chances += leads
             if leads and not heard:
                 touched.add(IGNORED)
-        if done is not honest:
+        if len(done) != len(honest) or not all(map(is_, done, honest)):
             distorted = difference(honest, done)
             if distorted:
                 touched.add(DISTORTED, distorted)

@@ -29,6 +29,10 @@ class WrongField(Behaviour):
         self._sent: dict[type[Message], Message] = {}
         """The latest one of its own that had another slot than the current one."""
         self._last: dict[type[Message], Message] = {}
+        self._changes: dict[str, list[str]] = {}
+        """``options.changes`` by type of message."""
+        for change in attacker.options.changes:
+            self._changes.setdefault(change.partition(".")[0], []).append(change)
 
     def inbound(self, event: Event) -> tuple[Event, ...]:
         if isinstance(event, Receive):
@@ -63,6 +67,6 @@ class WrongField(Behaviour):
         """What is changed in copies of a message."""
         options, draws = self.attacker.options, self.attacker.draws
         if options.changes:
-            return [name for name in options.changes if name.startswith(f"{kind.TYPE}.")]
+            return self._changes.get(kind.TYPE, [])
         known = changes_of(kind)
         return [known[draws.below(len(known))]] if draws.chance(options.chance_ppm) else []

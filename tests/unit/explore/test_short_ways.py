@@ -14,7 +14,8 @@ from chainsim.runs.build import build
 from chainsim.simulation import world
 from chainsim.simulation.inbox import Inbox
 from chainsim.trace.recorder import Recorder
-from consensus.pbft.tally import MORE, Tally
+from consensus.common.ballot import MORE
+from consensus.pbft.tally import Tally
 from scenarios.loader import load_text
 from tests.unit.explore.both_ways import came_to, compared, drawn_foreseen, went_ahead
 
