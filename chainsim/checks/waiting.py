@@ -11,6 +11,7 @@ from consensus.messages import NULL_DIGEST
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
+from nodes.ledger.transactions import KeyRecover, Transaction, decode
 
 CHANGES: Final = ("VALIDATOR_UPDATE", VALIDATOR_REMOVAL)
 """Transactions after which the primary must fill the slots up to the end of the epoch."""
@@ -24,9 +25,14 @@ class Waiting:
         self._circumstances: Final = circumstances
         self._open: dict[tuple[str, int], tuple[Digest, int]] = {}
         """By (party, number) the honest clients' requests that no block holds, and since when."""
-        self._hostile: dict[Digest, int | None] = {}
-        """Requests of hostile clients, and when each was first sent; None: a block holds it. The
-        trace doesn't say which are valid, nor in whose name they are."""
+        self._hostile: dict[Digest, Signed | None] = {}
+        """Requests of hostile clients, as each was first sent; None: a block holds it. The
+        trace doesn't say which are valid."""
+        parties = () if context.genesis is None else context.genesis.parties
+        self._keys: Final = {party.id: party.public_key for party in parties}
+        """The only key that a party's hostile client has."""
+        self._locked_out: dict[str, bool] = {}
+        """By party: whether others have replaced that key."""
         self._accepted: dict[NodeId, Sequence] = {}
         """The highest slot for which a validator accepted requests in its view."""
         self._changing = False
@@ -45,7 +51,7 @@ class Waiting:
     def sent(self, record: Signed) -> None:
         """Somebody's request leaves."""
         if record.node not in self._parties:
-            self._hostile.setdefault(record.digest, record.at_us)
+            self._hostile.setdefault(record.digest, record)
 
     def accepted(self, record: Reached) -> None:
         """A validator accepted a proposal."""
@@ -68,6 +74,11 @@ class Waiting:
                 del self._open[key]
             if request.digest in self._hostile:
                 self._hostile[request.digest] = None
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.type == "KEY_RECOVER" and receipt.code == "OK":
+                match decode(request.operation):
+                    case Transaction(body=KeyRecover(party=party, public_key=key)):
+                        self._locked_out[party] = self._keys.get(party, key) != key
         if any(receipt.type == EPOCH_END for receipt in block.system_receipts):
             self._changing = False
         for receipt in (*block.receipts, *block.system_receipts):
@@ -87,5 +98,7 @@ class Waiting:
         )
 
     def _hostile_waits(self, until_us: int) -> bool:
-        sent = (since_us for since_us in self._hostile.values() if since_us is not None)
-        return any(since_us <= until_us for since_us in sent)
+        return any(
+            sent is not None and sent.at_us <= until_us and not self._locked_out.get(sent.node)
+            for sent in self._hostile.values()
+        )

@@ -12,6 +12,7 @@ from chainsim.explore.hunt import hunt, shrunk
 from chainsim.explore.model import model_of
 from chainsim.explore.planting import Planted
 from chainsim.explore.runner import executor_for
+from chainsim.selftest.goals.runs import SEEDS_PER_CORE_S
 from scenarios.loader import load
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
@@ -27,7 +28,6 @@ from tests.acceptance.sweeps import (
 from tests.mutants import MUTANTS
 
 SEEDS: Final = 10_000
-SEEDS_PER_CORE_S: Final = 150
 SHRUNK: Final = (2, 8, 18, 23, 25)
 """Planted bugs whose finds are shrunk: counting, view changes, timers, disks, execution."""
 FAULTS: Final = 3

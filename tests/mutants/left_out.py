@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 from consensus.common.catch_up import CatchUp
+from consensus.common.requests import Requests
 from consensus.common.state_transfer import StateTransfer
 from consensus.pbft.timeouts import Timeouts
 from consensus.pbft.view_change import ViewChanger
@@ -29,6 +30,8 @@ _RESTARTED = f"""due = self.core.now_us + self.request_timeout_us
     {_IDLE}"""
 _CACHED = "result = self._ledger.cached_reply(request.sender, request.number)"
 _SEATED = "if all(member.id != id_ for member in (*current.members, *coming)):"
+_NEW = "if request not in core.pool:"
+_UNFORGIVING = (Timeouts, "request_timer_fired", "self._forgives(client, number)", "False")
 
 UNSEEN: Final = {
     "CHECKPOINTs of blocks executed during a transfer are never signed": (
@@ -52,7 +55,7 @@ UNSEEN: Final = {
         "dozen blocks"
     ),
     "a request that can't execute any more costs a view": (
-        "others must replace a client's key while its request waits, which isn't drawn"
+        "it must reach a backup just before its key is replaced, and the primary just after"
     ),
 }
 """Why exploring doesn't find it."""
@@ -188,16 +191,13 @@ _ROWS: Final[tuple[Row, ...]] = (
         "liveness",
         ((CatchUp, "_listeners", "listeners |= dict.fromkeys(core.directory)", "pass"),),
     ),
+    ("a request that can't execute any more costs a view", "liveness", (_UNFORGIVING,)),
     (
-        "a request that can't execute any more costs a view",
+        "a request has a deadline before it is checked",
         "liveness",
         (
-            (
-                Timeouts,
-                "request_timer_fired",
-                "client != FILL and self._forgives(client, number)",
-                "False",
-            ),
+            _UNFORGIVING,
+            (Requests, "on_request", _NEW, f"{_NEW}\n        core.request_waiting(request)"),
         ),
     ),
 )

@@ -10,6 +10,7 @@ import pytest
 
 from chainsim.explore import rare_faults
 from chainsim.explore.model import FaultModel, hostile_in, kind_of, model_of
+from chainsim.explore.outcome import run_scenario
 from chainsim.explore.passes import fewer_validators
 from chainsim.explore.rare_faults import INTRUDER, RARE
 from chainsim.explore.strategies import STRATEGIES
@@ -20,6 +21,7 @@ from scenarios.faults import Fault
 from scenarios.fitting import problems
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
+from tests.mutants import further
 
 BASE = load("explore-base")
 DRAWING = ("random", "swarm", "coverage")
@@ -102,3 +104,11 @@ def test_who_attacks_no_more_is_taken_out_of_a_smaller_scenario() -> None:
     calmer = msgspec.structs.replace(scenario, faults=tuple(others(scenario)))
     assert next(iter(fewer_validators(calmer))).genesis == BASE.genesis
     assert next(iter(fewer_validators(scenario))).genesis == scenario.genesis
+
+
+@pytest.mark.parametrize(("bug", "seed"), [(320, 382), (321, 1)])
+def test_a_view_that_a_locked_out_client_costs_shows_once_all_is_calm(bug: int, seed: int) -> None:
+    scenario = drawn("random", seed, FaultModel(kinds=tuple(ATTACKS), begin_us=1_500_000))
+    with further.MUTANTS[bug].apply():
+        assert [each.check for each in run_scenario(scenario).found] == ["no-needless-view-change"]
+    assert not run_scenario(scenario).found
