@@ -77,8 +77,8 @@ class Waiting:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.type == "KEY_RECOVER" and receipt.code == "OK":
                 match decode(request.operation):
-                    case Transaction(body=KeyRecover(party=party, public_key=key)):
-                        self._locked_out[party] = self._keys.get(party, key) != key
+                    case Transaction(body=KeyRecover(party=party, public_key=new)):
+                        self._locked_out[party] = self._keys.get(party, new) != new
         if any(receipt.type == EPOCH_END for receipt in block.system_receipts):
             self._changing = False
         for receipt in (*block.receipts, *block.system_receipts):
