@@ -43,9 +43,9 @@ stop = "2500ms"
 LATER = """
 [[workload]]
 kind = "transfers"
-rate = "4/s"
-start = "20s"
-stop = "25s"
+rate = "8/s"
+start = "10s"
+stop = "11500ms"
 """
 """Work for a network that had time to recover."""
 MALLORY = """
@@ -61,7 +61,7 @@ custodian = "dealer-a"
 balance = ["1000.00 PKR"]
 """
 """A client that no workload speaks for: its attacks are all that it does."""
-LATER_US = 20_000_000
+LATER_US = 10_000_000
 
 
 class Run:

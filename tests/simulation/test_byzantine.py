@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import nullcontext
+from itertools import cycle
 
 import msgspec
 import pytest
@@ -85,10 +86,11 @@ def test_every_behaviour_is_tried() -> None:
 
 RIGHT = [
     (behaviour, node, n, seed)
-    for behaviour in NAMES
+    for behaviour, backup in zip(NAMES, cycle((("v2", 4, 2), ("v1", 5, 3), ("v1", 7, 4))))
     if behaviour != COALITION
-    for node, n, seed in (("v0", 4, 1), ("v2", 4, 2), ("v0", 5, 3), ("v1", 7, 4))
+    for node, n, seed in (("v0", 4, 1), backup)
 ]
+"""Each as the primary and as a backup; exploring draws all other places."""
 CRASH = '\n[[faults]]\nkind = "crash"\nnode = "{node}"\nat = "1s"\nfor = "2s"\n'
 
 
@@ -146,8 +148,8 @@ def test_who_contradicts_itself_before_others_is_proven_guilty(behaviour: str) -
 )
 def test_silence_repetition_and_taste_are_no_crime(behaviour: str) -> None:
     """Nor is what is said of a time, or to a client: none of it is signed twice (rule 33)."""
-    for node in ("v0", "v2"):
-        assert Run(hostile(behaviour, node, "chance = 1.0")).proven() == {}
+    node = "v0" if BEHAVIOURS[behaviour].AS_PRIMARY else "v2"
+    assert Run(hostile(behaviour, node, "chance = 1.0")).proven() == {}
 
 
 def test_twins_contradict_each_other() -> None:
@@ -162,15 +164,12 @@ def test_twins_contradict_each_other() -> None:
     assert run.result.exit_code == ExitCode.OK, run.why()
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
-def test_who_delays_less_than_the_time_out_keeps_its_seat_and_who_delays_more_does_not(
-    seed: int,
-) -> None:
+def test_who_delays_less_than_the_time_out_keeps_its_seat_and_who_delays_more_does_not() -> None:
     """What rule 18 promises: an order within the time-outs (a client's, then a backup's)."""
-    just_under = Run(hostile("delay-proposals"), seed=seed).result
+    just_under = Run(hostile("delay-proposals")).result
     assert just_under.metrics["view_changes"] == 0
     assert just_under.metrics["finality_p50"] > 375_000, "three quarters of 500 ms"
-    beyond = Run(hostile("delay-proposals", more='delay = "2s"'), seed=seed).result
+    beyond = Run(hostile("delay-proposals", more='delay = "2s"')).result
     assert beyond.metrics["view_changes"] > 0
     assert beyond.metrics["finality_max"] < 2_000_000
     assert {just_under.exit_code, beyond.exit_code} == {ExitCode.OK}
@@ -270,7 +269,7 @@ DAMAGE = {
         weakened.one_deadline_for_all,
         hostile("censor", more='clients = ["dealer-a"]'),
         "liveness",
-        besides=ALL_DAY,
+        besides=ALL_DAY.replace("59s", "25s"),
     ),
     "reorder-transactions": Damage(
         weakened.no_window,

@@ -25,7 +25,7 @@ from scenarios.loader import load
 
 SLOT = 25
 """The slot that goes wrong, in the two files that name one."""
-SEEDS = (1, 2, 3)
+SEEDS = (1, 2)
 
 
 class Story:

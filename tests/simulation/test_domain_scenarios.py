@@ -1,4 +1,7 @@
-"""Scenarios of the market: each holds, and its expectations fail without what it is about."""
+"""Scenarios of the market: their expectations fail without what they are about.
+
+That they hold as shipped is tested in test_library.py.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +25,8 @@ def complaints(result: RunResult) -> list[Any]:
     return checks + [(e.name, e.wanted, e.got) for e in result.expectations if not e.ok]
 
 
-@pytest.mark.parametrize("name", SCENARIOS)
-def test_domain_scenarios_hold(name: str) -> None:
-    result = build(load(name, [FAST]), memoise=True).run()
+def test_ten_thousand_holders_are_paid_through_a_crash() -> None:
+    result = build(load("crash-while-paying-10000", [FAST]), memoise=True).run()
     assert result.exit_code == 0, complaints(result)
 
 

@@ -1,4 +1,4 @@
-"""Liars: their shipped scenarios hold, and without the guard in question they don't.
+"""Liars: their shipped scenarios (test_library.py) fail without the guard in question.
 
 Beside each guard: what a run comes to without the liar, so that it takes both.
 """
@@ -26,23 +26,13 @@ from tests.simulation import weakened
 Patch = AbstractContextManager[None]
 
 FAST = "consensus.signatures=fast"
-CONTROLS = ("coalition-forks", "liars-fool-a-client")
-SCENARIOS = (
-    "ministry-censors-bids",
-    "primary-reorders-bids",
-    "wrong-allotment",
-    "equivocator-redeems-itself",
-    "equivocating-primary",
-    "future-flood",
-    *CONTROLS,
-)
 
 
-def run(name: str, *settings: str, peace: bool = False, seed: int | None = None) -> RunResult:
-    scenario = load(name, [FAST, *settings], seed)
+def run(name: str, *settings: str, peace: bool = False) -> RunResult:
+    scenario = load(name, [FAST, *settings])
     if peace:
         scenario = replace(scenario, faults=())
-    return build(scenario).run()
+    return build(scenario, memoise=True).run()
 
 
 def complaints(result: RunResult) -> list[str]:
@@ -55,12 +45,6 @@ def codes(result: RunResult, type_name: str) -> list[str]:
     """Of all receipts of a type, in the order of the chain."""
     receipts = (receipt for block in result.chain for receipt in block.receipts)
     return [receipt.code for receipt in receipts if receipt.type == type_name]
-
-
-@pytest.mark.parametrize("name", SCENARIOS)
-def test_they_end_as_they_say(name: str) -> None:
-    result = run(name, seed=1)
-    assert result.exit_code == 0, complaints(result)
 
 
 GUARDS: list[tuple[str, Callable[[], Patch], str]] = [
@@ -150,7 +134,7 @@ def test_the_coalition_is_convicted_by_forensics_too() -> None:
 def test_what_was_reported_convicts_offline(name: str) -> None:
     """Everybody whom the scenario names, and nobody else, by each file alone."""
     scenario = load(name, [FAST])
-    simulation = build(scenario)
+    simulation = build(scenario, memoise=True)
     reported = simulation.run().measures.evidence
     origin = origin_of(simulation)
     assert {culprit for culprit, _ in reported} == set(scenario.expect.culprits or ())

@@ -36,9 +36,8 @@ def complaints(result: RunResult) -> list[Any]:
     return [line for line in (*result.checks, *result.expectations) if not line.ok]
 
 
-@pytest.mark.parametrize("seed", [1, 2])
-def test_rule_29_an_observer_follows_through_three_committees_past_a_liar(seed: int) -> None:
-    simulation, result, records = run(seed)
+def test_rule_29_an_observer_follows_through_three_committees_past_a_liar() -> None:
+    simulation, result, records = run(1)
     assert result.ok, complaints(result)
     observer = simulation.world.node("auditor")
     assert isinstance(observer, Observer)

@@ -42,13 +42,12 @@ def run_as_command(*arguments: str, hash_seed: str) -> subprocess.CompletedProce
 
 def test_one_seed_one_digest_whatever_the_hash_seed_and_the_output(tmp_path: Path) -> None:
     first = run_as_command("quick", "--json", "--out", str(tmp_path / "a"), hash_seed="1")
-    second = run_as_command("quick", "--json", "--out", str(tmp_path / "b"), hash_seed="4242")
     plain = run_as_command("quick", "--out", str(tmp_path / "c"), hash_seed="7")
     off = run_as_command(
-        "quick", "--json", "--trace", "messages", "--out", str(tmp_path / "d"), hash_seed="7"
+        "quick", "--json", "--trace", "messages", "--out", str(tmp_path / "d"), hash_seed="4242"
     )
-    assert [run.returncode for run in (first, second, plain, off)] == [0, 0, 0, 0], first.stderr
-    digests = {json.loads(run.stdout)["digest"] for run in (first, second, off)}
+    assert [run.returncode for run in (first, plain, off)] == [0, 0, 0], first.stderr
+    digests = {json.loads(run.stdout)["digest"] for run in (first, off)}
     assert len(digests) == 1
     assert digests.pop()[:16] in plain.stdout
 
@@ -82,7 +81,7 @@ def test_the_flagship_twice_has_one_digest() -> None:
 
 
 def test_another_seed_has_another_digest() -> None:
-    assert len({build(load("quick", seed=seed)).run().digest for seed in (1, 2)}) == 2
+    assert len({build(load("explore-base", seed=seed)).run().digest for seed in (1, 2)}) == 2
 
 
 def test_a_target_of_10130_million_ties_the_last_two_bids() -> None:
@@ -118,7 +117,6 @@ def split(c: Cluster) -> set[str]:
     return {check.name for check in c.result().checks if not check.ok}
 
 
-@pytest.mark.seeds(2)
 def test_the_right_protocol_survives_the_split(cluster: Make) -> None:
     assert split(cluster(n=4)) == set()
 

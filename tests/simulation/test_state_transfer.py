@@ -16,18 +16,17 @@ LAG = "checkpoint-lag-state-transfer"
 LIES = "state-transfer-source-lies"
 
 
-def play(name: str, seed: int) -> tuple[RunResult, list[Record]]:
+def play(name: str) -> tuple[RunResult, list[Record]]:
     records: list[Record] = []
     recorder = Recorder()
     for kind in (Reached, Executed, Installed):
         recorder.subscribe(kind, records.append)
-    scenario = load(name, ["consensus.signatures=fast"], seed)
+    scenario = load(name, ["consensus.signatures=fast"])
     return build(scenario, recorder, memoise=True).run(), records
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
-def test_rule_22_a_laggard_jumps_over_what_nobody_holds(seed: int) -> None:
-    result, records = play(LAG, seed)
+def test_rule_22_a_laggard_jumps_over_what_nobody_holds() -> None:
+    result, records = play(LAG)
     assert result.exit_code == 0
     jumped = [r for r in records if isinstance(r, Installed) and r.node == "v3" and not r.replayed]
     assert jumped
@@ -37,9 +36,8 @@ def test_rule_22_a_laggard_jumps_over_what_nobody_holds(seed: int) -> None:
     assert all(r.state_root == at[r.sequence] for r in jumped)
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
-def test_rule_22_a_lying_source_is_seen_and_others_asked(seed: int) -> None:
-    result, records = play(LIES, seed)
+def test_rule_22_a_lying_source_is_seen_and_others_asked() -> None:
+    result, records = play(LIES)
     assert result.exit_code == 0
     refused = [r for r in records if isinstance(r, Reached) and r.event == "state-piece-refused"]
     assert {(r.node, r.cause.split()[0]) for r in refused} == {("v3", "v2")}

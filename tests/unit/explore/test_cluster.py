@@ -101,9 +101,14 @@ def wait_for(what: object) -> None:
         Event().wait(0.05)
 
 
+@pytest.fixture(autouse=True)
+def _watchful(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(cluster_workers, "LOOK_S", 0.1)
+
+
 @pytest.fixture
 def base(tmp_path: Path) -> Path:
-    (tmp_path / "base.toml").write_text(QUICK)
+    (tmp_path / "base.toml").write_text(QUICK.replace("260ms", "110ms"))
     return tmp_path
 
 
@@ -147,7 +152,7 @@ def _plain(group: dict[str, object]) -> dict[str, object]:
 def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
     other = tmp_path / "other"
     for package in PACKAGES:
-        shutil.copytree(ROOT / package, other / package, ignore=lambda *_: ["__pycache__"])
+        shutil.copytree(ROOT / package, other / package)
     chunks = other / "chainsim/explore/chunks.py"
     chunks.write_text(chunks.read_text().replace("digest.hexdigest()", '"of other runs"'))
     said: list[str] = []

@@ -54,11 +54,11 @@ def test_a_fork_is_three_and_its_run_replays_and_shrinks(chainsim: Chainsim, bas
         assert load(str(folder / "scenario.toml")).seed == group["seed"]
         assert chainsim("replay", str(folder), "--verify").returncode == 0
 
-        shrunk = chainsim("shrink", folder.name[:14], "--limit", "2s")
+        shrunk = chainsim("shrink", folder.name[:14], "--limit", "500ms")
         assert shrunk.returncode == 0, shrunk.stderr
         assert f"{group['check']} stays violated" in shrunk.stdout
         assert " -> " in shrunk.stdout
-        kept = chainsim("shrink", str(folder), "--limit", "500ms", "--save-regressions").stderr
+        kept = chainsim("shrink", str(folder), "--limit", "100ms", "--save-regressions").stderr
         (path,) = Path("regressions").glob("quick-base-agreement-*.toml")
         assert f"kept: {path.as_posix()}" in kept
         small = chainsim("run", str(folder / "smallest.toml"))

@@ -9,8 +9,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.explore import guided
-from chainsim.explore.chunks import CHUNK
+from chainsim.explore import guided, runner
 from chainsim.explore.guided import COVERAGE, Corpus
 from chainsim.explore.journal import Journal, folder_of, job_digest
 from chainsim.explore.model import BYZANTINE, FaultModel, kind_of, model_of
@@ -29,12 +28,14 @@ from scenarios.rng import Stream
 from tests.unit.explore.support import a_job, quick_base, shipped_base
 from tests.unit.explore.test_runner import COMMIT_BUG, Backwards, facts
 
+CHUNK = 8
 SEEDS = 3 * CHUNK
 
 
 @pytest.fixture(autouse=True)
 def _small_generations(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of one chunk: a sweep of three generations is short."""
+    """Of one small chunk: a sweep of three generations is short."""
+    monkeypatch.setattr(runner, "CHUNK", CHUNK)
     monkeypatch.setattr(guided, "GENERATION", CHUNK)
 
 

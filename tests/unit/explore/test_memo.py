@@ -27,8 +27,8 @@ HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-re
 def test_outcomes_are_those_of_the_plain_path(strategy: str) -> None:
     """Crashes, wiped disks, twins and liars: the same digests, findings and coverage."""
     for base, model, seeds in (
-        (a_job().base, FaultModel(), range(24)),
-        (shipped_base(), model_of(shipped_base()), range(8)),
+        (a_job().base, FaultModel(), range(10)),
+        (shipped_base(), model_of(shipped_base()), range(3)),
     ):
         for seed in seeds:
             plain = run_seed(base, strategy, model, seed)

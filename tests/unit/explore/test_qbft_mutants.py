@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.explore.model import model_of
 from chainsim.explore.outcome import BROKEN, Outcome, run_seed
 from chainsim.explore.planting import Planted, load, planted
-from scenarios.loader import load as load_scenario
+from scenarios.loader import load_text
 from tests.mutants import MUTANTS, further, qbft
+from tests.unit.explore.support import QUICK, a_job
 
 MODULE = "tests.mutants.qbft"
 
 
 def played() -> Outcome:
-    base = load_scenario("explore-base", ["consensus.protocol=qbft"])
-    return run_seed(base, "swarm", model_of(base), 1)
+    base = load_text(QUICK, overrides=["consensus.protocol=qbft"])
+    return run_seed(base, "swarm", a_job().model, 1)
 
 
 @pytest.fixture(scope="module")

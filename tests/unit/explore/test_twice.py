@@ -43,17 +43,17 @@ def test_a_node_that_hangs_on_the_order_of_a_set_is_caught_under_another_hash_se
 
 
 def test_a_node_that_hangs_on_earlier_runs_is_caught_as_seeds_run_backwards() -> None:
-    assert sweep(suspect(3), 0, CHUNK, Twice(Here(), Here())).failures
-    assert sweep(suspect(1), 0, CHUNK, Twice(Here(), Here())).failures == 0
-    assert sweep(suspect(3), 0, CHUNK, Here()).failures == 0, "once is not enough"
+    assert sweep(suspect(3), 0, SEEDS, Twice(Here(), Here())).failures
+    assert sweep(suspect(1), 0, SEEDS, Twice(Here(), Here())).failures == 0
+    assert sweep(suspect(3), 0, SEEDS, Here()).failures == 0, "once is not enough"
 
 
 def test_what_is_found_besides_stays_as_it_is() -> None:
     job = a_job(mutant=COMMIT_BUG)
-    assert facts(sweep(job, 0, CHUNK, Twice(Here(), Here()))) == facts(sweep(job, 0, CHUNK, Here()))
+    assert facts(sweep(job, 0, SEEDS, Twice(Here(), Here()))) == facts(sweep(job, 0, SEEDS, Here()))
     first = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
-    twice = sweep(first, 0, CHUNK, Twice(Here(), Here()))
-    assert facts(twice) == facts(sweep(first, 0, CHUNK, Here()))
+    twice = sweep(first, 0, SEEDS, Twice(Here(), Here()))
+    assert facts(twice) == facts(sweep(first, 0, SEEDS, Here()))
 
 
 def test_an_odd_seed_is_a_failure_beside_the_others() -> None:
