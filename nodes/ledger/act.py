@@ -137,6 +137,11 @@ class Act:
         """All partitions of a holding; zeros if it doesn't exist."""
         return cast(Balance, self.get(("balance", account, asset)) or NO_BALANCE)
 
+    def outstanding(self, asset: str) -> int:
+        """What was issued of an asset and isn't redeemed."""
+        supply: Supply = self.get(("supply", asset)) or Supply()
+        return supply.issued - supply.redeemed
+
     def today(self) -> date:
         """The business date in force. Refuses with E_DATE before the first DAY_OPEN."""
         day: Day | None = self.get(DAY)

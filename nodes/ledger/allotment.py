@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from fractions import Fraction
-from typing import Final, Protocol
+from typing import Final
 
 import msgspec
 
@@ -24,52 +24,25 @@ PRO_RATA_STEP: Final = 5_000_000_000
 """PKR 50 million in paisa."""
 
 
-class Competitive(Protocol):
-    """The fields of a bid that matter for allotment: ``amount`` (face, minor units) at a clean
-    price."""
-
-    @property
-    def number(self) -> int:
-        """Unique in the auction."""
-        ...
-
-    @property
-    def reference(self) -> int:
-        """The dealer's own number."""
-        ...
-
-    @property
-    def amount(self) -> int:
-        """Face value, minor units."""
-        ...
-
-    @property
-    def price_e4(self) -> int | None:
-        """Per 100 of face, 10^-4."""
-        ...
-
-
 class Offer(msgspec.Struct, frozen=True):
-    """The smallest implementation of ``Competitive``, for planning an auction."""
+    """What matters of a competitive bid for allotment."""
 
     number: int
+    """Unique in the auction."""
     reference: int
+    """The dealer's own number."""
     amount: int
-    price_e4: int | None
+    """Face value, minor units."""
+    price_e4: int
+    """Clean, per 100 of face, 10^-4."""
 
 
-def price_of(bid: Competitive) -> int:
-    """The price by which a competitive bid is ranked."""
-    assert bid.price_e4 is not None
-    return bid.price_e4
-
-
-def rank(bid: Competitive) -> tuple[int, int, int]:
+def rank(bid: Offer) -> tuple[int, int, int]:
     """Sorts the best price first; then by reference, then by arrival."""
-    return -price_of(bid), bid.reference, bid.number
+    return -bid.price_e4, bid.reference, bid.number
 
 
-def clearing(bids: Iterable[Competitive], target: int) -> tuple[int, int]:
+def clearing(bids: Iterable[Offer], target: int) -> tuple[int, int]:
     """(cut-off price, amount) that sells as much of ``target`` as the bids allow.
 
     What a central bank would announce in AUCTION_CLOSE; (0, 0) without bids.
@@ -79,19 +52,19 @@ def clearing(bids: Iterable[Competitive], target: int) -> tuple[int, int]:
         if total >= target:
             break
         total += bid.amount
-        price = price_of(bid)
+        price = bid.price_e4
     return price, min(total, target)
 
 
 def allot(
-    bids: Sequence[Competitive], cutoff_e4: int, amount: int, step: int = PRO_RATA_STEP
+    bids: Sequence[Offer], cutoff_e4: int, amount: int, step: int = PRO_RATA_STEP
 ) -> dict[int, int]:
     """Face value by bid number; bids that get nothing are left out.
 
     Raises ``ValueError`` if the bids above the cut-off already exceed ``amount``.
     """
     ranked = sorted(bids, key=rank)
-    above = [bid for bid in ranked if price_of(bid) > cutoff_e4]
+    above = [bid for bid in ranked if bid.price_e4 > cutoff_e4]
     at = [bid for bid in ranked if bid.price_e4 == cutoff_e4]
     left = amount - sum(bid.amount for bid in above)
     if left < 0:
@@ -104,7 +77,7 @@ def allot(
     return {number: share for number, share in given.items() if share}
 
 
-def _at_cutoff(bids: Sequence[Competitive], left: int, step: int) -> dict[int, int]:
+def _at_cutoff(bids: Sequence[Offer], left: int, step: int) -> dict[int, int]:
     given: dict[int, int] = {}
     for bid in bids:
         if bid.amount <= step:

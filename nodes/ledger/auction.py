@@ -18,13 +18,13 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger.act import Act
-from nodes.ledger.allotment import price_of
 from nodes.ledger.auction_book import (
     bid_key,
     bids_of,
     cutoff_worth,
     find,
     in_state,
+    is_competitive,
     note,
     offers,
     series_of,
@@ -88,13 +88,19 @@ def open_auction(act: Act, body: AuctionOpen) -> None:
 def take_bid(act: Act, body: Bid) -> None:
     """BID: with a price or rate it is a competitive bid of the dealer, without one it is for an
     investor."""
-    auction = find(act, body.auction)
-    if auction is None:
-        raise Refused(E_STATE, f"no auction {body.auction}")
-    if series_of(act, auction).sealed:
-        raise Refused(E_STATE, f"bids for {auction.series} are sealed")
+    auction = for_bids(act, body.auction, sealed=False)
     check_window(act, auction)
     enter_bid(act, auction, body)
+
+
+def for_bids(act: Act, id_: str, *, sealed: bool) -> Auction:
+    """The auction ``id_``; E_STATE unless it exists and takes bids of this kind."""
+    auction = find(act, id_)
+    if auction is None:
+        raise Refused(E_STATE, f"no auction {id_}")
+    if series_of(act, auction).sealed != sealed:
+        raise Refused(E_STATE, f"bids for {auction.series} are {'open' if sealed else 'sealed'}")
+    return auction
 
 
 def check_window(act: Act, auction: Auction) -> None:
@@ -137,11 +143,6 @@ def enter_bid(act: Act, auction: Auction, body: Bid | BidReveal) -> None:
     note(act, amount=bid.amount, price_e4="" if bid.price_e4 is None else bid.price_e4)
     if bid.rate_e4 is not None:
         note(act, rate_e4=bid.rate_e4)
-
-
-def is_competitive(body: Bid | BidReveal) -> bool:
-    """Whether a bid names its price or rate."""
-    return body.price_e4 is not None or body.rate_e4 is not None
 
 
 def _bidder(act: Act, body: Bid | BidReveal) -> str:
@@ -202,9 +203,9 @@ def close(act: Act, body: AuctionClose) -> None:
         raise Refused(E_CAP, f"the target is {auction.target}")
     bids = offers(bids_of(act, auction))
     cutoff = cutoff_worth(auction, body.cutoff_e4)
-    if body.amount and sum(b.amount for b in bids if price_of(b) > cutoff) > body.amount:
+    if body.amount and sum(b.amount for b in bids if b.price_e4 > cutoff) > body.amount:
         raise Refused(E_PRICE, "bids above the cut-off exceed the amount")
-    if body.amount > sum(bid.amount for bid in bids if price_of(bid) >= cutoff):
+    if body.amount > sum(bid.amount for bid in bids if bid.price_e4 >= cutoff):
         raise Refused(E_PRICE, "bids down to the cut-off don't reach the amount")
     act.put(
         ("auction", auction.id),

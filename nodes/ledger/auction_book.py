@@ -10,6 +10,7 @@ from nodes.ledger.codes import E_STATE, Refused
 from nodes.ledger.instruments import instrument_of
 from nodes.ledger.market_records import Auction, BidEntry
 from nodes.ledger.records import Series
+from nodes.ledger.transactions import Bid, BidReveal
 
 
 def find(act: Act, id_: str) -> Auction | None:
@@ -37,9 +38,9 @@ def bids_of(act: Act, auction: Auction) -> list[BidEntry]:
     return [act.get(bid_key(auction, number)) for number in range(1, auction.bids + 1)]
 
 
-def competitive(bids: list[BidEntry]) -> list[BidEntry]:
-    """Those with a price or a rate."""
-    return [bid for bid in bids if bid.price_e4 is not None or bid.rate_e4 is not None]
+def is_competitive(bid: Bid | BidReveal | BidEntry) -> bool:
+    """Whether a bid names its price or rate."""
+    return bid.price_e4 is not None or bid.rate_e4 is not None
 
 
 def series_of(act: Act, auction: Auction) -> Series:
@@ -60,7 +61,7 @@ def worth(bid: BidEntry) -> int:
 
 def offers(bids: list[BidEntry]) -> list[Offer]:
     """Competitive bids in the form that allotment needs."""
-    return [Offer(b.number, b.reference, b.amount, worth(b)) for b in competitive(bids)]
+    return [Offer(b.number, b.reference, b.amount, worth(b)) for b in bids if is_competitive(b)]
 
 
 def cutoff_worth(auction: Auction, cutoff_e4: int) -> int:

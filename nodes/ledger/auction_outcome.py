@@ -6,15 +6,15 @@ from decimal import Decimal, localcontext
 
 from msgspec.structs import replace
 
-from nodes.ledger.act import Act, Partition
+from nodes.ledger.act import Act
 from nodes.ledger.allotment import allot as allot_competitive
 from nodes.ledger.allotment import rank
 from nodes.ledger.auction_book import (
     bid_key,
     bids_of,
-    competitive,
     cutoff_worth,
     in_state,
+    is_competitive,
     note,
     offers,
     series_of,
@@ -56,14 +56,14 @@ def allot(act: Act, body: AuctionAllot) -> None:
     expected = {name: share for name, share in by_name.items() if share}
     stated = {(item.dealer, item.reference): item.amount for item in body.allotments}
     if stated != expected or len(stated) != len(body.allotments):
-        raise Refused(E_ALLOT_MISMATCH, f"{_first_difference(stated, expected)}")
+        raise Refused(E_ALLOT_MISMATCH, _first_difference(stated, expected))
     note(act, auction=auction.id)
     for bid in bids:
         share = shares.get(bid.number, 0)
         if share:
             act.put(bid_key(auction, bid.number), replace(bid, allotted=share, status="ALLOTTED"))
             act.note(f"bid.{bid.number}", share)
-    sold = sum(shares.get(bid.number, 0) for bid in competitive(bids))
+    sold = sum(shares.get(bid.number, 0) for bid in bids if is_competitive(bid))
     note(act, unsold=auction.amount - sold, ncb_price_e4=ncb_price_e4)
     if auction.by_rate and sold:
         _set_rental(act, auction)
@@ -83,10 +83,10 @@ def _first_difference(
     stated: dict[tuple[str, int], int], expected: dict[tuple[str, int], int]
 ) -> str:
     for dealer, reference in sorted(stated.keys() | expected.keys()):
-        said = stated.get((dealer, reference), 0)
+        amount = stated.get((dealer, reference), 0)
         right = expected.get((dealer, reference), 0)
-        if said != right:
-            return f"bid {reference} of {dealer} gets {right}, not {said}"
+        if amount != right:
+            return f"bid {reference} of {dealer} gets {right}, not {amount}"
     return "a bid is named twice"
 
 
@@ -99,12 +99,12 @@ def _allotments(act: Act, auction: Auction, bids: list[BidEntry]) -> tuple[dict[
     if not auction.amount:
         return {}, 0
     step = act.genesis.policies.pro_rata_step
-    priced = competitive(bids)
+    priced = [bid for bid in bids if is_competitive(bid)]
     cutoff = cutoff_worth(auction, auction.cutoff_e4)
     shares = allot_competitive(offers(bids), cutoff, auction.amount, step)
     if not shares:
         return {}, 0
-    others = [bid for bid in bids if bid not in priced and not _void(act, auction, bid)]
+    others = [bid for bid in bids if not is_competitive(bid) and not _void(act, auction, bid)]
     if not others:
         return shares, 0
     numbers = {bid.number: bid.amount for bid in others}
@@ -150,7 +150,9 @@ def settle(act: Act, body: AuctionSettle) -> None:
         cost = round_half_up(share_of_face(bid.allotted, clean_e4 + accrued_e4))
         lapsed = _lapses(act, series, bid, cost)
         if not lapsed:
-            act.move(series.currency, cost, (bid.cash_account, "free"), _issuer(series))
+            act.move(
+                series.currency, cost, (bid.cash_account, "free"), (series.issuer_account, "free")
+            )
             locked = locked_value_cents(bid.allotted, fix.rate_e4)
             act.mint(bid.securities_account, series.id, bid.allotted, locked)
             due = auction.settlement_date
@@ -186,12 +188,8 @@ def _settlement_order(bids: list[BidEntry]) -> list[BidEntry]:
     allotted = [bid for bid in bids if bid.status == "ALLOTTED"]
     by_number = {bid.number: bid for bid in allotted}
     priced = [by_number[offer.number] for offer in sorted(offers(allotted), key=rank)]
-    return priced + [bid for bid in allotted if bid not in priced]
+    return priced + [bid for bid in allotted if not is_competitive(bid)]
 
 
 def _void(act: Act, auction: Auction, bid: BidEntry) -> bool:
     return bool(act.get(("non-competitive", auction.id, bid.investor)) != "1")
-
-
-def _issuer(series: Series) -> tuple[str, Partition]:
-    return series.issuer_account, "free"

@@ -129,14 +129,14 @@ class _Auction:
         self.status = _STATUS[receipt.type]
         self.facts.update(data)
         for number, bid in self.bids.items():
-            said = data.get(f"bid.{number}")
+            result = data.get(f"bid.{number}")
             if receipt.type == "AUCTION_ALLOT":
-                bid.outcome = "REJECTED" if said is None else "ALLOTTED"
-                bid.allotted = int(said or 0)
-            elif receipt.type == "AUCTION_SETTLE" and said is not None:
-                bid.outcome = "SETTLED" if said.isdigit() else "LAPSED"
-                bid.paid = int(said) if said.isdigit() else 0
-                bid.reason = "" if said.isdigit() else said
+                bid.outcome = "REJECTED" if result is None else "ALLOTTED"
+                bid.allotted = int(result or 0)
+            elif receipt.type == "AUCTION_SETTLE" and result is not None:
+                bid.outcome = "SETTLED" if result.isdigit() else "LAPSED"
+                bid.paid = int(result) if result.isdigit() else 0
+                bid.reason = "" if result.isdigit() else result
 
     def report(self) -> AuctionReport:
         """The auction as it stands."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from calendar import monthrange
 from collections.abc import Set as AbstractSet
 from datetime import date, timedelta
 from typing import Final
@@ -42,10 +43,5 @@ def business_days_before(day: date, count: int, closed: AbstractSet[date]) -> da
 def add_months(day: date, months: int) -> date:
     """``day`` moved by whole months; a day that the month lacks becomes its last."""
     year, month = divmod(day.year * 12 + day.month - 1 + months, 12)
-    for last in (day.day, 30, 29, 28):
-        if last <= day.day:
-            try:
-                return date(year, month + 1, last)
-            except ValueError:
-                continue
-    raise AssertionError("unreachable: every month has 28 days")
+    _, last = monthrange(year, month + 1)
+    return date(year, month + 1, min(day.day, last))

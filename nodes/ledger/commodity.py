@@ -31,7 +31,7 @@ from nodes.ledger.compliance import (
 from nodes.ledger.days import current_fx, current_price
 from nodes.ledger.metals import value_cents
 from nodes.ledger.programme import release, take
-from nodes.ledger.records import Attestation, Series, Supply
+from nodes.ledger.records import Attestation, Series
 from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest
 
 
@@ -49,7 +49,7 @@ def attest(act: Act, body: VaultAttest) -> None:
         if backed not in (None, series.id):
             raise Refused(E_BACKING, f"bar {serial} backs {backed}")
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
-    outstanding = _outstanding(act, series)
+    outstanding = act.outstanding(series.id)
     if weight < outstanding:
         raise Refused(E_BACKING, f"{weight} units don't cover {outstanding} outstanding")
     for serial in before.bars if before is not None else ():
@@ -71,7 +71,7 @@ def mint(act: Act, body: CommodityMint) -> None:
     check_inflow(act, account)
     check_holder(act, series, account, body.amount)
     attestation = _fresh_attestation(act, series)
-    if _outstanding(act, series) + body.amount > attestation.fine_units:
+    if act.outstanding(series.id) + body.amount > attestation.fine_units:
         raise Refused(E_BACKING, f"{attestation.fine_units} units are attested")
     check_supply(act, series, body.amount)
     price, fix = current_price(act, series.metal), current_fx(act)
@@ -97,8 +97,7 @@ def redeem(act: Act, body: CommodityRedeem) -> None:
     left = attestation.fine_units - body.amount
     act.put(("attestation", series.id), replace(attestation, fine_units=left))
     act.note("fine_units", left)
-    if cents:
-        release(act, cents)
+    release(act, cents)
 
 
 def _commodity(act: Act, id_: str) -> Series:
@@ -106,11 +105,6 @@ def _commodity(act: Act, id_: str) -> Series:
     if series is None or not series.metal:
         raise Refused(E_BACKING, f"no commodity {id_}")
     return series
-
-
-def _outstanding(act: Act, series: Series) -> int:
-    supply: Supply = act.get(("supply", series.id)) or Supply()
-    return supply.issued - supply.redeemed
 
 
 def _fresh_attestation(act: Act, series: Series) -> Attestation:

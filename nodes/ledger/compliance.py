@@ -22,7 +22,7 @@ from nodes.ledger.codes import (
     E_WINDOW,
     Refused,
 )
-from nodes.ledger.records import Account, Day, Party, Series, Supply, Window
+from nodes.ledger.records import Account, Day, Party, Series, Window
 from nodes.ledger.state import DAY
 
 
@@ -120,8 +120,7 @@ def check_holder(act: Act, series: Series, account: Account, amount: int) -> Non
 def check_supply(act: Act, series: Series, amount: int) -> None:
     """E_CAP if ``amount`` more would exceed the series' own limit."""
     limit = series.rules.supply_limit
-    supply: Supply = act.get(("supply", series.id)) or Supply()
-    if limit and supply.issued - supply.redeemed + amount > limit:
+    if limit and act.outstanding(series.id) + amount > limit:
         raise Refused(E_CAP, f"at most {limit} {series.id} may be outstanding")
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from nodes.ledger.act import Act
 from nodes.ledger.codes import E_BACKING, E_DUP, Refused
 from nodes.ledger.instruments import CURRENCY
-from nodes.ledger.records import FederalAsset, Series, Supply
+from nodes.ledger.records import FederalAsset, Series
 from nodes.ledger.transactions import AssetRegister
 
 
@@ -41,7 +41,6 @@ def check_backing(act: Act, series: Series, amount: int) -> None:
     if not series.underlying:
         return
     asset: FederalAsset = act.get(("asset", series.underlying))
-    supply: Supply = act.get(("supply", series.id)) or Supply()
-    outstanding = supply.issued - supply.redeemed + amount
+    outstanding = act.outstanding(series.id) + amount
     if outstanding > asset.value:
         raise Refused(E_BACKING, f"{asset.id} is worth {asset.value}, not {outstanding}")

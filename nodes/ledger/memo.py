@@ -10,7 +10,7 @@ and a validator that boots doesn't execute its blocks again. Only honest ledgers
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 import msgspec
 
@@ -40,30 +40,15 @@ class Execution(msgspec.Struct, frozen=True):
     reply_tree: StateTree
 
 
-class Memo(Protocol):
-    """Asked before a ledger executes a block, and told the result afterwards."""
+class Memo:
+    """Asked before a ledger executes a block, and told the result afterwards. It only reads."""
+
+    def __init__(self, known: dict[tuple[Place, Digest], tuple[Batch, Execution]]) -> None:
+        self._known: Final = known
 
     def recall(self, place: Place, batch: Batch) -> Execution | None:
-        """The result of executing exactly ``batch`` in that state; None if it isn't known."""
-        ...
-
-    def keep(self, place: Place, batch: Batch, execution: Execution) -> None:
-        """Keep the result of ``batch`` in that state."""
-        ...
-
-
-class ExecutionMemo:
-    """Implements ``Memo`` for the ledgers of one chain in one process."""
-
-    def __init__(self, limit: int = LIMIT) -> None:
-        self._limit: Final = limit
-        self._known: Final[dict[tuple[Place, Digest], tuple[Batch, Execution]]] = {}
-
-    def __len__(self) -> int:
-        return len(self._known)
-
-    def recall(self, place: Place, batch: Batch) -> Execution | None:
-        """See ``Memo``. Equal digests aren't enough: the batches themselves are compared."""
+        """The result of executing exactly ``batch`` in that state; None if it isn't known.
+        Equal digests aren't enough: the batches themselves are compared."""
         found = self._known.get((place, batch.digest))
         if found is None:
             return None
@@ -71,7 +56,21 @@ class ExecutionMemo:
         return execution if known is batch or known == batch else None
 
     def keep(self, place: Place, batch: Batch, execution: Execution) -> None:
-        """See ``Memo``. A known result is never replaced."""
+        """Drops the result: this ledger isn't trusted."""
+
+
+class ExecutionMemo(Memo):
+    """The memo of the honest ledgers of one chain in one process: it also writes."""
+
+    def __init__(self, limit: int = LIMIT) -> None:
+        super().__init__({})
+        self._limit: Final = limit
+
+    def __len__(self) -> int:
+        return len(self._known)
+
+    def keep(self, place: Place, batch: Batch, execution: Execution) -> None:
+        """Keep the result of ``batch`` in that state. A known result is never replaced."""
         known = self._known
         if len(known) >= self._limit:
             del known[next(iter(known))]
@@ -79,14 +78,4 @@ class ExecutionMemo:
 
     def reader(self) -> Memo:
         """A view that reads and never writes."""
-        return _Reader(self)
-
-
-class _Reader:
-    """Implements ``Memo`` for ledgers that aren't trusted."""
-
-    def __init__(self, memo: ExecutionMemo) -> None:
-        self.recall: Final = memo.recall
-
-    def keep(self, place: Place, batch: Batch, execution: Execution) -> None:
-        """Drops the result."""
+        return Memo(self._known)

@@ -9,9 +9,10 @@ from collections.abc import Iterator
 from datetime import date
 from decimal import Decimal
 from fractions import Fraction
+from math import ceil
 from typing import Final
 
-from nodes.ledger.pricing import AuctionRules, ceiling
+from nodes.ledger.pricing import AuctionRules
 from nodes.ledger.records import OPEN_ENDED, Series
 
 UNITS_PER_OUNCE: Final = 1_000
@@ -59,4 +60,4 @@ def yield_of(series: Series, settlement: date, price: Decimal) -> Decimal:
 
 def value_cents(units: int, price_e4: int, rate_e4: int) -> int:
     """USD cents of a quantity, rounded up: PKR per ounce and PKR per USD, both in 10^-4."""
-    return ceiling(Fraction(100 * units * price_e4, UNITS_PER_OUNCE * rate_e4))
+    return ceil(Fraction(100 * units * price_e4, UNITS_PER_OUNCE * rate_e4))

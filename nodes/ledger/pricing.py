@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from decimal import ROUND_HALF_UP, Context, Decimal, localcontext
 from fractions import Fraction
+from math import ceil
 from typing import Final, NamedTuple
 
 PRECISION: Final = 50
@@ -64,11 +65,6 @@ def round_half_up(value: Fraction) -> int:
     return nearest if value >= 0 else -nearest
 
 
-def ceiling(value: Fraction) -> int:
-    """The least integer not below ``value``."""
-    return -((-value.numerator) // value.denominator)
-
-
 def share_of_face(face: int, price_e4: Fraction | int) -> Fraction:
     """Minor units, unrounded, that ``face`` is worth at a price per 100."""
     return Fraction(face) * price_e4 * Fraction(1, PER_100_E4)
@@ -76,7 +72,7 @@ def share_of_face(face: int, price_e4: Fraction | int) -> Fraction:
 
 def locked_value_cents(face_paisa: int, rate_e4: int) -> int:
     """USD cents of a face value at PKR per USD in 10^-4, rounded up."""
-    return ceiling(Fraction(face_paisa * UNIT_E4, rate_e4))
+    return ceil(Fraction(face_paisa * UNIT_E4, rate_e4))
 
 
 def decimal_of(value: Fraction) -> Decimal:
@@ -108,8 +104,7 @@ def solve_yield(price_at: Callable[[Decimal], Decimal], target: Decimal) -> Deci
     Raises ``ValueError`` if no yield between -99 % and 100,000 % has that price.
     """
     with localcontext(CONTEXT):
-        low, high = LOWEST_YIELD, HIGHEST_YIELD
-        low, high = _narrow(price_at, target, low, high)
+        low, high = _narrow(price_at, target)
         above, below = price_at(low) - target, price_at(high) - target
         side = 0
         for _ in range(MAX_STEPS):
@@ -130,10 +125,9 @@ def solve_yield(price_at: Callable[[Decimal], Decimal], target: Decimal) -> Deci
         return (low + high) / 2
 
 
-def _narrow(
-    price_at: Callable[[Decimal], Decimal], target: Decimal, low: Decimal, high: Decimal
-) -> tuple[Decimal, Decimal]:
+def _narrow(price_at: Callable[[Decimal], Decimal], target: Decimal) -> tuple[Decimal, Decimal]:
     """A bracket one percentage point wide: far ends make false position crawl."""
+    low, high = LOWEST_YIELD, HIGHEST_YIELD
     if not price_at(low) >= target >= price_at(high):
         raise ValueError(f"no yield gives a price of {target}")
     while high - low > 1:

@@ -27,6 +27,8 @@ def take(act: Act, cents: int) -> None:
 
 def release(act: Act, cents: int) -> None:
     """Return the US cents of burned holdings."""
+    if not cents:
+        return
     used: Programme = act.get(PROGRAMME) or Programme()
     assert used.locked_cents >= cents, "no holding takes more than the programme counts"
     act.put(PROGRAMME, Programme(used.locked_cents - cents))

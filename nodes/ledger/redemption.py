@@ -25,7 +25,7 @@ from nodes.ledger.compliance import check_covered, check_denomination
 from nodes.ledger.coupons import credit, days_late
 from nodes.ledger.entitlement import is_issuers
 from nodes.ledger.programme import release
-from nodes.ledger.records import Flag, Freeze, Order, Series
+from nodes.ledger.records import Flag, Order, Series
 from nodes.ledger.restraint import order_more, orders_on
 from nodes.ledger.schedule import payment_day
 from nodes.ledger.settlement import deliver_proceeds, end_proposals
@@ -47,8 +47,7 @@ def redeem(act: Act, body: Redeem) -> None:
     cents = sum(_redeem_one(act, series, account) for account in page)
     act.note("paid", total)
     act.note("holders", len(page))
-    if cents:
-        release(act, cents)
+    release(act, cents)
     if is_over:
         act.put(("redeemed", series.id), Flag(by=(act.sender.id,)))
         pays = payment_day(series.maturity_date, act.genesis.closed)
@@ -67,8 +66,7 @@ def cancel(act: Act, body: SecuritiesCancel) -> None:
     check_denomination(act, asset, amount)
     check_covered(act, body.account, asset, amount, E_FREE_BAL)
     cents = act.burn(body.account, asset, amount)
-    if cents:
-        release(act, cents)
+    release(act, cents)
 
 
 def _mature(act: Act, id_: str) -> Series:
@@ -105,8 +103,7 @@ def _redeem_one(act: Act, series: Series, account: str) -> int:
     if held.free:
         cents += act.burn(account, series.id, held.free)
     if held.frozen:
-        freeze: Freeze = act.get(("freeze", account, series.id))
-        for order in freeze.orders:
+        for order in orders_on(act, account, series.id):
             order_more(act, account, series.id, Order(order.by, order.order, -order.amount))
         cents += act.burn(account, series.id, held.frozen, "frozen")
     return cents

@@ -11,9 +11,9 @@ from hashlib import sha256
 
 from consensus.encoding import encode
 from nodes.ledger.act import Act
-from nodes.ledger.auction import check_window, enter_bid
-from nodes.ledger.auction_book import find, note, series_of
-from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, E_STATE, Refused
+from nodes.ledger.auction import check_window, enter_bid, for_bids
+from nodes.ledger.auction_book import note
+from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, Refused
 from nodes.ledger.market_records import Auction
 from nodes.ledger.state import Key
 from nodes.ledger.transactions import BidCommit, BidReveal
@@ -29,7 +29,7 @@ def commitment_to(dealer: str, body: BidReveal) -> bytes:
 
 def commit(act: Act, body: BidCommit) -> None:
     """BID_COMMIT: while bids are taken."""
-    auction = _sealed(act, body.auction)
+    auction = for_bids(act, body.auction, sealed=True)
     check_window(act, auction)
     key = _key(act, auction, body.reference)
     if act.get(key) is not None:
@@ -40,7 +40,7 @@ def commit(act: Act, body: BidCommit) -> None:
 
 def reveal(act: Act, body: BidReveal) -> None:
     """BID_REVEAL: between ``closes_at`` and the close; the bid then counts like any other."""
-    auction = _sealed(act, body.auction)
+    auction = for_bids(act, body.auction, sealed=True)
     assert auction.closes_at_us is not None, "a sealed auction has a time"
     if auction.status != "OPEN":
         raise Refused(E_LATE, "the auction is closed")
@@ -50,15 +50,6 @@ def reveal(act: Act, body: BidReveal) -> None:
     if committed != commitment_to(act.sender.id, body).hex():
         raise Refused(E_REVEAL, f"not what {act.sender.id} committed to as {body.reference}")
     enter_bid(act, auction, body)
-
-
-def _sealed(act: Act, id_: str) -> Auction:
-    auction = find(act, id_)
-    if auction is None:
-        raise Refused(E_STATE, f"no auction {id_}")
-    if not series_of(act, auction).sealed:
-        raise Refused(E_STATE, f"bids for {auction.series} are open")
-    return auction
 
 
 def _key(act: Act, auction: Auction, reference: int) -> Key:

@@ -18,14 +18,8 @@ from fractions import Fraction
 from functools import lru_cache
 from typing import Final
 
-from nodes.ledger.bonds import (
-    FREQUENCY,
-    LONGEST_YEARS,
-    MAX_COUPON_E4,
-    Position,
-    coupon_dates,
-    runs_whole_years,
-)
+from nodes.ledger import bonds
+from nodes.ledger.bonds import FREQUENCY, LONGEST_YEARS, MAX_COUPON_E4, Position, runs_whole_years
 from nodes.ledger.pricing import (
     CONTEXT,
     HUNDRED,
@@ -38,18 +32,6 @@ from nodes.ledger.pricing import (
 )
 from nodes.ledger.records import Series
 
-__all__ = [
-    "AUCTION",
-    "BACKING",
-    "DENOMINATION",
-    "accrued_e4",
-    "clean_price",
-    "coupon_dates",
-    "coupon_e4",
-    "problems",
-    "yield_of",
-]
-
 DAYS_IN_YEAR: Final = 365
 DENOMINATION: Final = 10_000_000
 """PKR 100,000 in paisa."""
@@ -60,6 +42,8 @@ AUCTION: Final[AuctionRules | None] = AuctionRules(
     non_competitive=Ceiling(share_e4=2_500, floor=0, limit=25_000_000_000),
 )
 """A non-competitive bid is at most 0.25 % of the target, and at most PKR 250 million."""
+
+coupon_dates = bonds.coupon_dates
 
 
 def problems(series: Series) -> Iterator[str]:

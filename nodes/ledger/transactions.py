@@ -8,10 +8,14 @@ Amounts are ints in minor units. Where the asset isn't given by the context it c
 amount, as ``Money``. Fields in 10^-4 end in ``_e4``.
 """
 
+# Bodies and their parts are imported from here, whichever file defines them.
+# mypy: implicit-reexport
+# ruff: noqa: F401
+
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import Annotated, Any, Final, TypeAlias, cast
+from typing import Annotated, Any, Final, TypeAlias, cast, get_args
 
 import msgspec
 
@@ -72,66 +76,6 @@ from nodes.ledger.bodies_standing import (
     ValidatorUpdate,
 )
 
-__all__ = [
-    "BODIES",
-    "TYPES",
-    "AccountOpen",
-    "Allotment",
-    "AnyBody",
-    "AssetRegister",
-    "AuctionAllot",
-    "AuctionClose",
-    "AuctionOpen",
-    "AuctionSettle",
-    "Bar",
-    "Bid",
-    "BidCommit",
-    "BidReveal",
-    "Body",
-    "CashBurn",
-    "CashMint",
-    "ClaimAdd",
-    "ClaimRevoke",
-    "CommodityMint",
-    "CommodityRedeem",
-    "CouponDeclare",
-    "CouponPay",
-    "DayOpen",
-    "DvpAccept",
-    "DvpCancel",
-    "DvpPropose",
-    "DvpSettle",
-    "Evidence",
-    "ForcedTransfer",
-    "FreezeOrder",
-    "FxFixing",
-    "GoamlAttest",
-    "KeyRecover",
-    "KeyRotate",
-    "Leg",
-    "LicenceSet",
-    "Money",
-    "PartyBar",
-    "PartyReadmit",
-    "PartyRegister",
-    "Pause",
-    "PriceFixing",
-    "Redeem",
-    "RegulationsCommence",
-    "SecpIncorporate",
-    "SecuritiesCancel",
-    "SeriesDefine",
-    "Transaction",
-    "Transfer",
-    "UnfreezeOrder",
-    "Unpause",
-    "ValidatorUpdate",
-    "VaultAttest",
-    "body_of",
-    "decode",
-    "type_of",
-]
-
 AnyBody: TypeAlias = (
     PartyRegister
     | KeyRotate
@@ -181,51 +125,7 @@ AnyBody: TypeAlias = (
 )
 
 BODIES: Final[dict[str, type[Body]]] = {
-    "PARTY_REGISTER": PartyRegister,
-    "KEY_ROTATE": KeyRotate,
-    "REGULATIONS_COMMENCE": RegulationsCommence,
-    "LICENCE_SET": LicenceSet,
-    "GOAML_ATTEST": GoamlAttest,
-    "SECP_INCORPORATE": SecpIncorporate,
-    "ACCOUNT_OPEN": AccountOpen,
-    "SERIES_DEFINE": SeriesDefine,
-    "FX_FIX": FxFixing,
-    "AUCTION_OPEN": AuctionOpen,
-    "BID": Bid,
-    "AUCTION_CLOSE": AuctionClose,
-    "AUCTION_ALLOT": AuctionAllot,
-    "AUCTION_SETTLE": AuctionSettle,
-    "CASH_MINT": CashMint,
-    "CASH_BURN": CashBurn,
-    "TRANSFER": Transfer,
-    "DVP_PROPOSE": DvpPropose,
-    "DVP_ACCEPT": DvpAccept,
-    "DVP_SETTLE": DvpSettle,
-    "DVP_CANCEL": DvpCancel,
-    "FREEZE": FreezeOrder,
-    "UNFREEZE": UnfreezeOrder,
-    "PAUSE": Pause,
-    "UNPAUSE": Unpause,
-    "DAY_OPEN": DayOpen,
-    "COUPON_DECLARE": CouponDeclare,
-    "COUPON_PAY": CouponPay,
-    "REDEEM": Redeem,
-    "CLAIM_ADD": ClaimAdd,
-    "CLAIM_REVOKE": ClaimRevoke,
-    "FORCED_TRANSFER": ForcedTransfer,
-    "VALIDATOR_UPDATE": ValidatorUpdate,
-    "ASSET_REGISTER": AssetRegister,
-    "BID_COMMIT": BidCommit,
-    "BID_REVEAL": BidReveal,
-    "EVIDENCE": Evidence,
-    "PRICE_FIX": PriceFixing,
-    "VAULT_ATTEST": VaultAttest,
-    "COMMODITY_MINT": CommodityMint,
-    "COMMODITY_REDEEM": CommodityRedeem,
-    "KEY_RECOVER": KeyRecover,
-    "PARTY_BAR": PartyBar,
-    "PARTY_READMIT": PartyReadmit,
-    "SECURITIES_CANCEL": SecuritiesCancel,
+    body.__struct_config__.tag: body for body in get_args(AnyBody)
 }
 """By the names that scenarios and receipts use."""
 

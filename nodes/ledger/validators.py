@@ -109,8 +109,10 @@ def _changed(act: Act, members: tuple[Member, ...], body: ValidatorUpdate) -> tu
     """The members after the change. A validator with a new key keeps its place in the order of
     primaries."""
     known = any(member.id == body.validator for member in members)
-    if known != (body.change != "add"):
-        raise Refused(E_DUP if known else E_STATE, f"{body.validator} {_standing(known)}")
+    if known and body.change == "add":
+        raise Refused(E_DUP, f"{body.validator} validates already")
+    if not known and body.change != "add":
+        raise Refused(E_STATE, f"{body.validator} is no validator")
     if body.change == "remove":
         if body.public_key is not None:
             raise Refused(E_KEY, "who is removed gets no key")
@@ -124,10 +126,6 @@ def _changed(act: Act, members: tuple[Member, ...], body: ValidatorUpdate) -> tu
     if body.change == "add":
         return (*members, new)
     return tuple(new if member.id == body.validator else member for member in members)
-
-
-def _standing(known: bool) -> str:
-    return "validates already" if known else "is no validator"
 
 
 def _fresh_key(act: Act, body: ValidatorUpdate) -> bytes:

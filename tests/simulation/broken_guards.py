@@ -128,7 +128,7 @@ def anything_revealed() -> Patch:
     """What was committed to isn't compared."""
 
     def reveal(act: Act, body: Any) -> None:
-        sealed_bids.enter_bid(act, sealed_bids._sealed(act, body.auction), body)
+        sealed_bids.enter_bid(act, sealed_bids.for_bids(act, body.auction, sealed=True), body)
 
     return _handler("BID_REVEAL", reveal)
 

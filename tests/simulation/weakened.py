@@ -112,8 +112,8 @@ def own_key_will_do() -> Patch:
 def first_come_first_served() -> Patch:
     """Among bids of one price, the first that arrived is filled first."""
 
-    def rank(bid: allotment.Competitive) -> tuple[int, int]:
-        return -allotment.price_of(bid), bid.number
+    def rank(bid: allotment.Offer) -> tuple[int, int]:
+        return -bid.price_e4, bid.number
 
     return swapped((allotment, "rank", rank), (auction_outcome, "rank", rank))
 

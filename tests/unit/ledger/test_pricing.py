@@ -271,12 +271,6 @@ def test_odd_bill_units_tie() -> None:
     assert pricing.round_half_up(pricing.share_of_face(500_000, 956_713)) == 478_357
 
 
-@given(st.fractions(min_value=0, max_value=10**12))
-def test_ceiling(value: Fraction) -> None:
-    whole = pricing.ceiling(value)
-    assert whole - 1 < value <= whole
-
-
 @pytest.mark.parametrize(
     ("day", "months", "expected"),
     [
