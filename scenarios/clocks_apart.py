@@ -6,15 +6,13 @@ small errors of one clock add up.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-
 from consensus.protocol import CLOCK_DRIFT_US
 from scenarios.convert import entries, whole
 from scenarios.faults import Fault
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.primitives import Pace, Step
 from scenarios.rng import PPM
-from scenarios.schema import Scenario, Validator, ledger_nodes
+from scenarios.schema import Scenario, ledger_nodes, selected
 
 
 def is_foreseen(fault: Fault) -> bool:
@@ -46,8 +44,9 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
         for begins_us, ends_us, fault in spans:
             if begins_us <= at_us <= ends_us:
                 error_us = _error_us(fault, at_us - begins_us)
-                for node in _hit(fault, nodes):
-                    errors[node] += error_us
+                for selector in fault.selectors():
+                    for node in selected(scenario, selector) or ():
+                        errors[node] += error_us
         found.update(dict.fromkeys(_apart(errors)))
     return tuple(found)
 
@@ -81,11 +80,3 @@ def _error_us(fault: Fault, elapsed_us: int) -> int:
         for primitive in fault.primitives()
         if isinstance(primitive, Step | Pace)
     )
-
-
-def _hit(fault: Fault, nodes: Sequence[Validator]) -> Iterable[str]:
-    for selector in fault.selectors():
-        kind, _, value = selector.partition(":")
-        for node in nodes:
-            if node.id == selector or (kind in ("role", "city") and getattr(node, kind) == value):
-                yield node.id

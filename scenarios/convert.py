@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from decimal import Decimal
 from functools import cache
 from typing import Any, Final, TypeVar
@@ -17,12 +17,9 @@ from typing import Any, Final, TypeVar
 import msgspec
 from msgspec import inspect
 
-from scenarios.errors import ScenarioError, did_you_mean, join, kind_of, quoted
+from scenarios.errors import ScenarioError, did_you_mean, join, kind_of, nearest, quoted
 from scenarios.units import UNITS, UnitError
-from scenarios.wording import CHOICES, wanted
-
-Report = Callable[[str, str], None]
-"""Takes a path and a message."""
+from scenarios.wording import CHOICES, bounds, wanted
 
 Families = Mapping[type, Mapping[str, type]]
 """Base class of tagged tables -> its members by the value of the tag field."""
@@ -41,11 +38,11 @@ FAILED: Final = _Failed()
 def whole(value: Any) -> bool:
     """Whether nothing in ``value`` failed."""
     if isinstance(value, msgspec.Struct):
-        return all(whole(getattr(value, name)) for name in value.__struct_fields__)
-    if isinstance(value, tuple | list):
-        return all(whole(item) for item in value)
+        return all(map(whole, msgspec.structs.astuple(value)))
+    if isinstance(value, (tuple, list)):
+        return all(map(whole, value))
     if isinstance(value, dict):
-        return all(whole(item) for item in value.values())
+        return all(map(whole, value.values()))
     return value is not FAILED
 
 
@@ -70,9 +67,10 @@ class Converter:
         self.errors: list[ScenarioError] = []
         self._families = families
 
-    def report(self, path: str, message: str) -> None:
-        """Adds an error."""
+    def reject(self, path: str, message: str) -> Any:
+        """Adds an error; returns ``FAILED``, to stand for the value."""
         self.errors.append(ScenarioError(path, message))
+        return FAILED
 
     def struct(self, cls: type, value: Any, path: str = "") -> Any:
         """An instance of ``cls`` from a table, or ``FAILED``."""
@@ -80,24 +78,20 @@ class Converter:
         if family is not None:
             return self._member(family, value, path)
         if not isinstance(value, dict):
-            self.report(path, f"wanted a table, got {kind_of(value)}")
-            return FAILED
+            return self.reject(path, f"wanted a table, got {kind_of(value)}")
         return self._fields(cls, value, path, skip="")
 
     def _member(self, family: Mapping[str, type], value: Any, path: str) -> Any:
         """A tagged table: ``kind`` says which of the family it is."""
         if not isinstance(value, dict):
-            self.report(path, f"wanted a table with a kind, got {kind_of(value)}")
-            return FAILED
+            return self.reject(path, f"wanted a table with a kind, got {kind_of(value)}")
         kind = value.get("kind")
         if kind is None:
-            self.report(join(path, "kind"), f"missing; one of {', '.join(sorted(family))}")
-            return FAILED
+            return self.reject(join(path, "kind"), f"missing; one of {', '.join(sorted(family))}")
         if not isinstance(kind, str) or kind not in family:
             hint = did_you_mean(str(kind), family)
             known = "" if hint.startswith("; known") else f" (known: {', '.join(sorted(family))})"
-            self.report(join(path, "kind"), f"unknown kind {quoted(kind)}{hint}{known}")
-            return FAILED
+            return self.reject(join(path, "kind"), f"unknown kind {quoted(kind)}{hint}{known}")
         return self._fields(family[kind], value, path, skip="kind")
 
     def _fields(self, cls: type, table: dict[str, Any], path: str, skip: str) -> Any:
@@ -107,7 +101,7 @@ class Converter:
         known = {field.encode_name: field for field in struct_type(cls).fields}
         for key in table:
             if key not in known and key != skip:
-                self.report(join(path, key), f"unknown field{did_you_mean(key, known)}")
+                self.reject(join(path, key), f"unknown field{did_you_mean(key, known)}")
         values: dict[str, Any] = {}
         for key, field in known.items():
             if key in table:
@@ -115,14 +109,14 @@ class Converter:
                 if values[field.name] is FAILED and not field.required:
                     del values[field.name]
             elif field.required:
-                self.report(join(path, key), f"missing; wanted {wanted(field.type)}")
+                self.reject(join(path, key), f"missing; wanted {wanted(field.type)}")
                 values[field.name] = FAILED
         try:
             return cls(**values)
         except (ValueError, TypeError, ArithmeticError) as error:
             if len(self.errors) == errors_before:
-                self.report(path, str(error))
-            return _unchecked(cls, values)
+                self.reject(path, str(error))
+            return _lenient(cls)(**values)
 
     def value(self, type_: inspect.Type, value: Any, path: str) -> Any:
         """``value`` as ``type_``, or ``FAILED``."""
@@ -133,8 +127,7 @@ class Converter:
             try:
                 return UNITS[unit].parse(value)
             except UnitError as error:
-                self.report(path, f"{error}, got {quoted(value)}")
-                return FAILED
+                return self.reject(path, f"{error}, got {quoted(value)}")
         if isinstance(type_, inspect.UnionType):
             return self._union(type_, value, path)
         if isinstance(type_, inspect.StructType):
@@ -144,11 +137,10 @@ class Converter:
         if isinstance(type_, inspect.DictType):
             return self._mapping(type_.value_type, value, path)
         if isinstance(type_, inspect.DateType) and isinstance(value, str):
-            value = _date_of(value)
+            value = date_of(value)
         problem = _scalar_problem(type_, value)
         if problem:
-            self.report(path, problem)
-            return FAILED
+            return self.reject(path, problem)
         return value
 
     def _described(self, type_: inspect.Metadata, value: Any, path: str) -> Any:
@@ -157,20 +149,17 @@ class Converter:
         if words is None or not isinstance(value, str):
             return self.value(type_.type, value, path)
         if _scalar_problem(type_.type, value):
-            self.report(path, f"wanted {words}, got {quoted(value)}")
-            return FAILED
+            return self.reject(path, f"wanted {words}, got {quoted(value)}")
         return value
 
     def _array(self, item: inspect.Type, value: Any, path: str) -> Any:
         if not isinstance(value, list):
-            self.report(path, f"wanted an array, got {kind_of(value)}")
-            return FAILED
+            return self.reject(path, f"wanted an array, got {kind_of(value)}")
         return tuple(self.value(item, v, f"{path}[{i}]") for i, v in enumerate(value))
 
     def _mapping(self, item: inspect.Type, value: Any, path: str) -> Any:
         if not isinstance(value, dict):
-            self.report(path, f"wanted a table, got {kind_of(value)}")
-            return FAILED
+            return self.reject(path, f"wanted a table, got {kind_of(value)}")
         return {key: self.value(item, v, join(path, key)) for key, v in value.items()}
 
     def _union(self, type_: inspect.UnionType, value: Any, path: str) -> Any:
@@ -182,12 +171,11 @@ class Converter:
             return self._member({str(t.tag): t.cls for t in tables}, value, path)
         fitting = [t for t in members if _fits(t, value)]
         if not fitting:
-            self.report(path, f"wanted {wanted(type_)}, got {kind_of(value)}")
-            return FAILED
+            return self.reject(path, f"wanted {wanted(type_)}, got {kind_of(value)}")
         return self.value(fitting[0], value, path)
 
 
-def _date_of(text: str) -> datetime.date | str:
+def date_of(text: str) -> datetime.date | str:
     """A date in quotes, as editors write it, as the date that it is."""
     try:
         return datetime.date.fromisoformat(text.strip())
@@ -195,18 +183,9 @@ def _date_of(text: str) -> datetime.date | str:
         return text
 
 
-def _unchecked(cls: type, values: dict[str, Any]) -> Any:
-    """An instance that its own ``__post_init__`` refuses: good for further checks only."""
-    fields = {}
-    for field in struct_type(cls).fields:
-        if field.required or field.name in values:
-            fields[field.name] = values.get(field.name, FAILED)
-    return _lenient(cls)(**fields)
-
-
 @cache
 def _lenient(cls: type) -> type:
-    """A subclass without the checks among its fields."""
+    """A subclass without the checks among its fields: good for further checks only."""
     return msgspec.defstruct(
         cls.__name__,
         [],
@@ -242,29 +221,36 @@ def _fits(type_: inspect.Type, value: Any) -> bool:
 
 def _scalar_problem(type_: inspect.Type, value: Any) -> str:
     """Why ``value`` isn't a ``type_``; empty if it is."""
-    if isinstance(type_, inspect.AnyType):
-        return ""
-    if isinstance(type_, inspect.LiteralType):
-        if value in type_.values and not isinstance(value, bool):
-            return ""
-        known = [str(v) for v in type_.values]
-        hint = did_you_mean(value, known) if isinstance(value, str) else ""
-        return f"wanted {wanted(type_)}, got {quoted(value)}{'' if '; known' in hint else hint}"
     if isinstance(type_, inspect.StrType):
         return _string_problem(type_, value)
-    if isinstance(type_, inspect.IntType):
-        return _integer_problem(type_, value)
-    return "" if _fits_plain(type_, value) else f"wanted {wanted(type_)}, got {quoted(value)}"
+    if _is_scalar(type_, value):
+        return ""
+    hint = ""
+    if isinstance(type_, inspect.LiteralType) and isinstance(value, str):
+        hint = nearest(value, map(str, type_.values))
+    return f"wanted {wanted(type_)}, got {quoted(value)}{hint}"
 
 
-def _fits_plain(type_: inspect.Type, value: Any) -> bool:
-    if isinstance(type_, inspect.BoolType):
-        return isinstance(value, bool)
-    if isinstance(type_, inspect.DateType):
-        return isinstance(value, datetime.date) and not isinstance(value, datetime.datetime)
-    assert isinstance(type_, inspect.DecimalType), f"no scenario field has type {type_}"
-    number = isinstance(value, int | Decimal) and not isinstance(value, bool)
-    return number and Decimal(value).is_finite()
+def _is_scalar(type_: inspect.Type, value: Any) -> bool:
+    """Types are compared exactly: to Python a boolean is an integer, and a date-time a date."""
+    match type_:
+        case inspect.LiteralType():
+            return value in type_.values and type(value) is not bool
+        case inspect.IntType():
+            low, high = bounds(type_)
+            return (
+                type(value) is int
+                and (low is None or low <= value)
+                and (high is None or value <= high)
+            )
+        case inspect.BoolType():
+            return type(value) is bool
+        case inspect.DateType():
+            return type(value) is datetime.date
+        case inspect.DecimalType():
+            return type(value) in (int, Decimal) and Decimal(value).is_finite()
+    assert isinstance(type_, inspect.AnyType), f"no scenario field has type {type_}"
+    return True
 
 
 def _string_problem(type_: inspect.StrType, value: Any) -> str:
@@ -277,17 +263,6 @@ def _string_problem(type_: inspect.StrType, value: Any) -> str:
     # fullmatch on the pattern between its anchors: "$" alone would let a newline through.
     if type_.pattern is not None and not re.fullmatch(type_.pattern.strip("^$"), value):
         choices = CHOICES.fullmatch(type_.pattern)
-        hint = did_you_mean(value, choices[1].split("|")) if choices else ""
-        hint = "" if "; known" in hint else hint
+        hint = nearest(value, choices[1].split("|")) if choices else ""
         return f"wanted {wanted(type_)}, got {quoted(value)}{hint}"
     return ""
-
-
-def _integer_problem(type_: inspect.IntType, value: Any) -> str:
-    if isinstance(value, bool) or not isinstance(value, int):
-        return f"wanted {wanted(type_)}, got {quoted(value)}"
-    low = value < type_.ge if type_.ge is not None else False
-    low = low or (type_.gt is not None and value <= type_.gt)
-    high = value > type_.le if type_.le is not None else False
-    high = high or (type_.lt is not None and value >= type_.lt)
-    return f"wanted {wanted(type_)}, got {quoted(value)}" if low or high else ""

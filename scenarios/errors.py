@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Iterator
 from decimal import Decimal
 from difflib import get_close_matches
 from typing import Any, Final
@@ -40,20 +40,25 @@ class ScenarioErrors(Exception):
         super().__init__("\n".join(str(error) for error in self.errors))
 
 
+def nearest(wrong: str, known: Iterable[str]) -> str:
+    """``'; did you mean "mof"?'`` with the nearest of ``known``; empty if none is near."""
+    names = {name.lower(): name for name in sorted(known, reverse=True)}
+    near = get_close_matches(wrong.lower(), names, n=1, cutoff=0.6)
+    return f'; did you mean "{names[near[0]]}"?' if near else ""
+
+
 def did_you_mean(wrong: str, known: Iterable[str]) -> str:
-    """``'; did you mean "mof"?'`` with the nearest of ``known``, or the names if they are few."""
+    """The ``nearest`` of ``known``, or else the names if they are few."""
     names = sorted(set(known))
-    near = get_close_matches(wrong.lower(), [name.lower() for name in names], n=1, cutoff=0.6)
-    if near:
-        return f'; did you mean "{next(n for n in names if n.lower() == near[0])}"?'
-    if 0 < len(names) <= MOST_LISTED:
-        return f"; known: {', '.join(names)}"
-    return ""
+    listed = f"; known: {', '.join(names)}" if 0 < len(names) <= MOST_LISTED else ""
+    return nearest(wrong, names) or listed
 
 
-def unknown(path: str, what: str, name: str, known: Iterable[str]) -> ScenarioError:
-    """``faults[2].node: unknown validator "mfo"; did you mean "mof"?``."""
-    return ScenarioError(path, f"unknown {what} {quoted(name)}{did_you_mean(name, known)}")
+def unknown(path: str, what: str, name: object, known: Collection[str]) -> Iterator[ScenarioError]:
+    """``faults[2].node: unknown validator "mfo"; did you mean "mof"?``, unless the name is known.
+    A value that isn't a string was left out, or is reported already."""
+    if isinstance(name, str) and name not in known:
+        yield ScenarioError(path, f"unknown {what} {quoted(name)}{did_you_mean(name, known)}")
 
 
 def printable(text: str) -> str:
@@ -64,12 +69,12 @@ def printable(text: str) -> str:
     return "".join(characters)
 
 
-_BARE: Final = re.compile(r"[A-Za-z0-9_-]+")
+BARE_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")
 
 
 def join(path: str, key: str) -> str:
     """``join("faults[2]", "node") == "faults[2].node"``; odd keys are quoted as in TOML."""
-    name = key if _BARE.fullmatch(key) else quoted(key)
+    name = key if BARE_KEY.fullmatch(key) else quoted(key)
     return f"{path}.{name}" if path else name
 
 

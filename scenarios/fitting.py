@@ -6,7 +6,7 @@ passed over, everything else is still checked, so that an author sees all errors
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from itertools import chain
 from typing import Any, Final
 
@@ -16,17 +16,16 @@ from consensus.types import max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.cities import CityMatrix, city_matrix, lacking, matrix_names, own_matrix
 from scenarios.convert import entries, whole
-from scenarios.errors import ScenarioError, did_you_mean, unknown
+from scenarios.errors import ScenarioError, did_you_mean, nearest, unknown
 from scenarios.faults import Fault
 from scenarios.faults.proactive_recovery import ProactiveRecovery
 from scenarios.fitting_expect import expect_problems
 from scenarios.fitting_faults import fault_problems
-from scenarios.fitting_genesis import can_make_genesis, cheap_keys, genesis_problems
+from scenarios.fitting_genesis import cheap_keys, checked_genesis
 from scenarios.fitting_observers import observer_problems
 from scenarios.fitting_protocol import protocol_problems
-from scenarios.genesis import make_genesis, merged
 from scenarios.genesis_spec import PartySpec
-from scenarios.hostile_parties import busy_problems, client_problems
+from scenarios.hostile_parties import busy_problems, client_parties, client_problems
 from scenarios.keys import Keys
 from scenarios.licences import revocation_problems
 from scenarios.membership import council_secretary
@@ -34,7 +33,6 @@ from scenarios.schema import (
     MatrixLatency,
     Scenario,
     Validator,
-    client_id,
     ledger_nodes,
     light_observers,
     seats,
@@ -42,18 +40,31 @@ from scenarios.schema import (
 from scenarios.units import PPM, UnitError
 from scenarios.workload import Workload
 from scenarios.workload.context import Context
-from scenarios.workload.evidence import EvidenceDesk, busy_desks
+from scenarios.workload.evidence import EvidenceDesk
 from scenarios.workload.plan import submissions
 
 _ENDLESS_US: Final = 10**18
 
-Rule = Callable[[Scenario], Iterator[ScenarioError]]
-
 
 def problems(scenario: Scenario) -> list[ScenarioError]:
-    """Everything that doesn't fit, in the order of ``RULES``."""
-    readable = _with_stand_ins(scenario)
-    return [error for rule in RULES for error in rule(readable)]
+    """Everything that doesn't fit. What depends on genesis is checked only if that is sound."""
+    scenario = _with_stand_ins(scenario)
+    keys = cheap_keys(scenario)
+    genesis, genesis_problems = checked_genesis(scenario, keys)
+    return [
+        *_validators(scenario),
+        *_cities(scenario),
+        *_latency(scenario),
+        *protocol_problems(scenario, genesis, keys),
+        *_consensus(scenario),
+        *_times(scenario),
+        *genesis_problems,
+        *observer_problems(scenario, genesis),
+        *_fault_nodes(scenario),
+        *fault_problems(scenario),
+        *(_workloads(scenario, genesis, keys) if genesis is not None else ()),
+        *expect_problems(scenario, genesis),
+    ]
 
 
 def _with_stand_ins(scenario: Scenario) -> Scenario:
@@ -94,22 +105,17 @@ def _matrix(scenario: Scenario) -> CityMatrix | None:
 
 
 def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
-    latency = scenario.network.latency
-    if isinstance(latency, str) and latency not in matrix_names():
-        yield unknown("network.latency", "city matrix", latency, matrix_names())
+    yield from unknown("network.latency", "city matrix", scenario.network.latency, matrix_names())
     matrix = _matrix(scenario)
     if matrix is None:
         return
     for path, city in entries("cities", scenario.cities, str):
-        if city not in matrix.cities:
-            yield unknown(path, "city", city, matrix.cities)
+        yield from unknown(path, "city", city, matrix.cities)
     for field, nodes in (("validators", scenario.validators), ("observers", scenario.observers)):
         for path, node in entries(field, nodes, Validator):
-            if node.city not in matrix.cities:
-                yield unknown(f"{path}.city", "city", node.city, matrix.cities)
+            yield from unknown(f"{path}.city", "city", node.city, matrix.cities)
     for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
-        if party.city is not None and party.city not in matrix.cities:
-            yield unknown(f"{path}.city", "city", party.city, matrix.cities)
+        yield from unknown(f"{path}.city", "city", party.city, matrix.cities)
 
 
 def largest_round_trip_us(scenario: Scenario) -> int:
@@ -180,14 +186,6 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(f"{path}.{name}", "later than the end of the run (duration)")
 
 
-def node_names(scenario: Scenario) -> list[str]:
-    """Validators and observers, and the clients of all parties of genesis."""
-    ids = [node.id for node in ledger_nodes(scenario)]
-    light = [node.id for node in light_observers(scenario)]
-    parties = [party.id for party in merged(scenario).parties]
-    return [*ids, *light, *(client_id(party, ids) for party in parties)]
-
-
 def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> str:
     """Why a selector picks nobody; empty if it is fine."""
     validators = seats(scenario)
@@ -202,8 +200,9 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
         return "" if rest in known else f'no validator has the {kind} "{rest}"{hint}'
     known = [*(node.id for node in ledger_nodes(scenario)), "primary"]
     what = "node" if "." in selector else "validator"
-    hint = did_you_mean(selector, known)
-    hint = hint if "did you" in hint else did_you_mean(selector, names) or hint
+    hint = (
+        nearest(selector, known) or did_you_mean(selector, names) or did_you_mean(selector, known)
+    )
     return f'unknown {what} "{selector}"{hint}'
 
 
@@ -235,7 +234,8 @@ def _selectors(value: Any, path: str) -> Iterator[tuple[str, str]]:
 
 
 def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
-    names = node_names(scenario)
+    nodes = (*ledger_nodes(scenario), *light_observers(scenario))
+    names = [*(node.id for node in nodes), *client_parties(scenario)]
     for place, fault in entries("faults", scenario.faults, Fault):
         tables: list[tuple[str, msgspec.Struct]] = [(f"{place}.", fault)]
         if fault.when is not None:
@@ -251,23 +251,16 @@ def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
                         yield ScenarioError(path, problem)
 
 
-def _workloads(scenario: Scenario) -> Iterator[ScenarioError]:
-    if not can_make_genesis(scenario):
-        return
-    keys = cheap_keys(scenario)
-    genesis = make_genesis(scenario, keys)
+def _workloads(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
     yield from client_problems(scenario, genesis)
     revoked = list(revocation_problems(scenario, genesis))
     yield from revoked
     sound = not revoked
+    context = Context(genesis, keys, scenario.seed, scenario.duration, scenario.calendar.day)
     for place, workload in entries("workload", scenario.workload, Workload):
         if not _readable(workload):
             sound = False
             continue
-        index = scenario.workload.index(workload)
-        context = Context(
-            genesis, keys, scenario.seed, scenario.duration, scenario.calendar.day, index
-        )
         for problem in workload.problems(context):
             sound = False
             yield ScenarioError(
@@ -300,23 +293,9 @@ def _secretary(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Sce
 def _desks(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
     """What is handed in as it comes to light is sent by a party that sends nothing else."""
     desks = list(entries("workload", scenario.workload, EvidenceDesk))
-    if desks:
-        for path, party in busy_desks(desks, submissions(scenario, genesis, keys)):
+    busy = {item.party for item in submissions(scenario, genesis, keys)} if desks else set()
+    for path, desk in desks:
+        if desk.from_ in busy:
             remedy = "name one that sends nothing else"
-            yield ScenarioError(f"{path}.from", f'"{party}" is busy; {remedy}')
-
-
-RULES: Final[tuple[Rule, ...]] = (
-    _validators,
-    _cities,
-    _latency,
-    protocol_problems,
-    _consensus,
-    _times,
-    genesis_problems,
-    observer_problems,
-    _fault_nodes,
-    fault_problems,
-    _workloads,
-    expect_problems,
-)
+            yield ScenarioError(f"{path}.from", f'"{desk.from_}" is busy; {remedy}')
+        busy.add(desk.from_)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.transactions import BODIES
 from scenarios.convert import entries, whole
@@ -17,21 +18,20 @@ from scenarios.expect_spec import (
     ExpectReceipts,
 )
 from scenarios.faults import FAULTS
-from scenarios.fitting_genesis import can_make_genesis
 from scenarios.fitting_protocol import declared
-from scenarios.genesis import members, merged
-from scenarios.metrics import BESIDE, METRICS, comparable
+from scenarios.metrics import COMPARISON, METRICS, comparable
 from scenarios.schema import Scenario, ledger_nodes, seats
 from scenarios.units import parse_amount
 from scenarios.workload.bodies import CODES
 from scenarios.workload.script import Script, Step
 
 
-def expect_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
     """Everything wrong with the section that its fields alone don't show."""
     yield from _names(scenario)
     yield from _receipts(scenario.expect)
-    yield from _balances(scenario)
+    if genesis is not None:
+        yield from _balances(scenario, genesis)
     yield from _metrics(scenario.expect)
 
 
@@ -39,12 +39,10 @@ def _names(scenario: Scenario) -> Iterator[ScenarioError]:
     expect = scenario.expect
     ids = [validator.id for validator in seats(scenario)]
     for path, culprit in entries("expect.culprits", expect.culprits, str):
-        if culprit not in ids:
-            yield unknown(path, "validator", culprit, ids)
+        yield from unknown(path, "validator", culprit, ids)
     events = (*SOMETIMES, *MILESTONES, *declared(scenario).milestones, *FAULTS)
     for path, event in entries("expect.sometimes", expect.sometimes, str):
-        if event not in events:
-            yield unknown(path, "event", event, events)
+        yield from unknown(path, "event", event, events)
     roles = sorted({node.role for node in ledger_nodes(scenario)})
     for path, role in entries("expect.halt_alone_never", expect.halt_alone_never, str):
         if roles and role not in roles:
@@ -55,10 +53,8 @@ def _names(scenario: Scenario) -> Iterator[ScenarioError]:
 def _receipts(expect: Expect) -> Iterator[ScenarioError]:
     types = (*BODIES, *SYSTEM_TYPES)
     for path, row in entries("expect.receipts", expect.receipts, ExpectReceipts):
-        if whole(row.tx) and row.tx not in types:
-            yield unknown(f"{path}.tx", "transaction", row.tx, types)
-        if row.code not in CODES:
-            yield unknown(f"{path}.code", "code", row.code, CODES)
+        yield from unknown(f"{path}.tx", "transaction", row.tx, types)
+        yield from unknown(f"{path}.code", "code", row.code, CODES)
         bounds = row.min is not None or row.max is not None
         if row.count is not None and bounds:
             yield ScenarioError(path, "wanted count, or min and max, not both")
@@ -71,8 +67,8 @@ def _metrics(expect: Expect) -> Iterator[ScenarioError]:
         if not whole(metric):
             continue
         if metric.name not in METRICS:
-            yield unknown(f"{path}.name", "metric", metric.name, METRICS)
-        elif metric.name.startswith(BESIDE) and expect.beside is None:
+            yield from unknown(f"{path}.name", "metric", metric.name, METRICS)
+        elif metric.name.startswith(COMPARISON) and expect.beside is None:
             message = 'needs another run to compare with: expect.beside = "undisturbed"'
             yield ScenarioError(f"{path}.name", message)
         elif comparable(metric.name, metric.value) is None:
@@ -80,25 +76,20 @@ def _metrics(expect: Expect) -> Iterator[ScenarioError]:
             yield ScenarioError(f"{path}.value", message)
 
 
-def _balances(scenario: Scenario) -> Iterator[ScenarioError]:
-    if not can_make_genesis(scenario):
-        return
-    spec = merged(scenario)
-    created = _created(scenario)
-    accounts = account_names(scenario)
-    assets = [*(spec.currencies or ("PKR",)), *(item.id for item in spec.series), *created]
+def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
+    accounts = account_names(scenario, genesis)
+    series = (item.id for item in genesis.series)
+    assets = [*(genesis.currencies or ("PKR",)), *series, *_created(scenario)]
     for path, row in entries("expect.balance", scenario.expect.balance, ExpectBalance):
-        if whole(row.account) and row.account not in accounts:
-            yield unknown(f"{path}.account", "account", row.account, accounts)
-        if whole(row.amount) and (asset := parse_amount(row.amount).asset) not in assets:
-            yield unknown(f"{path}.amount", "currency or series", asset, assets)
+        yield from unknown(f"{path}.account", "account", row.account, accounts)
+        if whole(row.amount):
+            asset = parse_amount(row.amount).asset
+            yield from unknown(f"{path}.amount", "currency or series", asset, assets)
 
 
-def account_names(scenario: Scenario) -> list[str]:
+def account_names(scenario: Scenario, genesis: Genesis) -> list[str]:
     """The accounts of genesis, and those that scripts open (with the series that they define)."""
-    spec = merged(scenario)
-    crowded = (item.id for crowd in spec.crowds if whole(crowd) for item in members(crowd))
-    return [*(account.id for account in spec.accounts), *_created(scenario), *crowded]
+    return [*(account.id for account in genesis.accounts), *_created(scenario)]
 
 
 def _created(scenario: Scenario) -> list[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from scenarios.convert import entries, whole
-from scenarios.errors import ScenarioError, did_you_mean, quoted, unknown
+from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
@@ -34,10 +34,8 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
     for path, fault in entries("faults", scenario.faults, Fault):
         when = fault.when
         if isinstance(when, When) and whole(when.event) and when.event not in events:
-            hint = did_you_mean(when.event, events)
             known = f"wanted one of {', '.join(events)}, got {quoted(when.event)}"
-            message = known if "; known" in hint else known + hint
-            yield ScenarioError(f"{path}.when.event", message)
+            yield ScenarioError(f"{path}.when.event", known + nearest(when.event, events))
         if whole(fault):
             try:
                 fault.meant_for(protocol).check_messages(protocol)
@@ -63,8 +61,7 @@ def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
     parties = [party.id for party in merged(scenario).parties]
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         for place, party in entries(f"{path}.clients", fault.clients, str):
-            if whole(party) and party not in parties:
-                yield unknown(place, "party", party, parties)
+            yield from unknown(place, "party", party, parties)
 
 
 def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -79,11 +76,10 @@ def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
     ]
     for path, fault in sorted(changes, key=lambda change: change[1].at or 0):
         about, proposer = fault.about, fault.proposer
-        if proposer is not None and proposer not in members:
-            yield unknown(f"{path}.proposer", "validator", proposer, members)
+        yield from unknown(f"{path}.proposer", "validator", proposer, members)
         if fault.CHANGE != "add":
             if about not in members:
-                yield unknown(f"{path}.node", "validator", about, members)
+                yield from unknown(f"{path}.node", "validator", about, members)
             elif fault.CHANGE == "remove":
                 members.remove(about)
         elif about in members:
@@ -101,12 +97,8 @@ def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:
     """Proactive recovery counts keys by itself, and needs somebody to propose."""
-    faults = [
-        (path, fault)
-        for path, fault in entries("faults", scenario.faults, Fault)
-        if whole(fault) and isinstance(fault, ProactiveRecovery | RotateKey)
-    ]
-    recovering = [path for path, fault in faults if isinstance(fault, ProactiveRecovery)]
-    if recovering and len(faults) > len(recovering):
-        path = next(path for path, fault in faults if isinstance(fault, RotateKey))
-        yield ScenarioError(path, f"{recovering[0]} brings new keys already; leave one of them out")
+    recovering = [p for p, f in entries("faults", scenario.faults, ProactiveRecovery) if whole(f)]
+    rotating = [p for p, f in entries("faults", scenario.faults, RotateKey) if whole(f)]
+    if recovering and rotating:
+        message = f"{recovering[0]} brings new keys already; leave one of them out"
+        yield ScenarioError(rotating[0], message)

@@ -7,17 +7,11 @@ from collections.abc import Iterator
 from decimal import Decimal
 from typing import Any, Final
 
+from nodes.ledger.genesis import Genesis
 from scenarios.calendars import shipped_calendars
 from scenarios.convert import entries, whole
-from scenarios.errors import ScenarioError, did_you_mean, quoted
-from scenarios.genesis import (
-    NOTHING,
-    POLICY_AMOUNTS,
-    POLICY_ASSETS,
-    make_genesis,
-    merged,
-    shipped_geneses,
-)
+from scenarios.errors import ScenarioError, unknown
+from scenarios.genesis import KEYS, NOTHING, POLICY_AMOUNTS, make_genesis, merged, shipped_geneses
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
@@ -40,54 +34,32 @@ def cheap_keys(scenario: Scenario) -> Keys:
     return Keys(scenario.seed, "fast")
 
 
-def can_make_genesis(scenario: Scenario) -> bool:
-    """Whether ``make_genesis`` works and what it makes is sound."""
-    return not list(genesis_problems(scenario)) and whole(scenario.genesis)
-
-
-def genesis_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """What is wrong with the section, by itself, over its include, and to the ledger."""
+def checked_genesis(scenario: Scenario, keys: Keys) -> tuple[Genesis | None, list[ScenarioError]]:
+    """The genesis if it is sound, and what is wrong with the section: by itself, over its include,
+    and to the ledger."""
     found = list(_own_problems(scenario.genesis))
-    if not found and whole(scenario.genesis):
-        found = list(_merged_problems(scenario))
-    yield from found
     if found or not whole(scenario.genesis):
-        return
-    genesis = make_genesis(scenario, cheap_keys(scenario))
+        return None, found
+    if found := list(_merged_problems(scenario)):
+        return None, found
+    genesis = make_genesis(scenario, keys)
     places = _Places(scenario.genesis, merged(scenario))
     for problem in genesis.problems():
         path, _, message = problem.partition(": ")
         if path == "first_business_day":
-            yield ScenarioError("calendar.start", message)
+            found.append(ScenarioError("calendar.start", message))
         elif path != "validators":  # said by the rule for [[validators]]
-            yield places.located(path, message)
-
-
-_KEYS: Final = {
-    "parties": "id",
-    "accounts": "id",
-    "crowds": "id",
-    "series": "id",
-    "assets": "id",
-    "fx": "date",
-}
-"""What the entries of each table are known by."""
+            found.append(places.located(path, message))
+    return (None if found else genesis), found
 
 
 def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     """What is wrong with the scenario's own section, before it is laid over the included one."""
-    known = (NOTHING, *shipped_geneses())
-    if spec.include not in known:
-        hint = did_you_mean(spec.include, known)
-        yield ScenarioError("genesis.include", f"unknown genesis {quoted(spec.include)}{hint}")
-    if isinstance(spec.calendar, str) and spec.calendar not in shipped_calendars():
-        hint = did_you_mean(spec.calendar, shipped_calendars())
-        yield ScenarioError("genesis.calendar", f"unknown calendar {quoted(spec.calendar)}{hint}")
+    yield from unknown("genesis.include", "genesis", spec.include, (NOTHING, *shipped_geneses()))
+    yield from unknown("genesis.calendar", "calendar", spec.calendar, shipped_calendars())
     for path, party in entries("genesis.parties", spec.parties, PartySpec):
-        if party.role not in (None, *PARTY_ROLES):
-            hint = did_you_mean(str(party.role), PARTY_ROLES)
-            yield ScenarioError(f"{path}.role", f"unknown role {quoted(party.role)}{hint}")
-    for field, key in _KEYS.items():
+        yield from unknown(f"{path}.role", "role", party.role, PARTY_ROLES)
+    for field, key in KEYS.items():
         seen: dict[Any, int] = {}
         for index, item in enumerate(getattr(spec, field)):
             name = getattr(item, key, None)
@@ -112,9 +84,8 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
                     raise UnitError("wanted a number of 0 or more")
             except UnitError as error:
                 yield ScenarioError(path, f"{error}, got {number}")
-    for name in POLICY_AMOUNTS:
+    for name, asset in POLICY_AMOUNTS.items():
         value = getattr(spec.policies, name)
-        asset = POLICY_ASSETS.get(name, "PKR")
         if isinstance(value, str) and parse_amount(value).asset != asset:
             yield ScenarioError(f"genesis.policies.{name}", f"wanted an amount in {asset}")
 

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from scenarios.convert import entries, whole
+from nodes.ledger.genesis import Genesis
+from scenarios.convert import entries
 from scenarios.errors import ScenarioError, unknown
 from scenarios.fitting_expect import account_names
-from scenarios.fitting_genesis import can_make_genesis
 from scenarios.genesis import merged
 from scenarios.schema import Observer, Scenario
 
 
-def observer_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+def observer_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
     """What is wrong with ``[[observers]]`` beyond single fields."""
     known: list[str] = []
     parties: list[str] = []
-    if can_make_genesis(scenario):
+    if genesis is not None:
         parties = [party.id for party in merged(scenario).parties]
-        known = [*account_names(scenario), *parties]
+        known = [*account_names(scenario, genesis), *parties]
     for path, observer in entries("observers", scenario.observers, Observer):
         if observer.light is not True:
             if observer.watch:
@@ -29,5 +29,5 @@ def observer_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             message = f'a party is called "{observer.id}" already'
             yield ScenarioError(f"{path}.id", f"{message}; give the observer a name of its own")
         for place, name in entries(f"{path}.watch", observer.watch, str):
-            if known and whole(name) and name not in known:
-                yield unknown(place, "account or party", name, known)
+            if known:
+                yield from unknown(place, "account or party", name, known)

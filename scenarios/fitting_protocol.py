@@ -15,24 +15,23 @@ from consensus.protocol import (
     find_protocol,
     known,
 )
+from nodes.ledger.genesis import Genesis
 from nodes.mempool import Mempool
 from scenarios.errors import ScenarioError, unknown
-from scenarios.fitting_genesis import can_make_genesis, cheap_keys
-from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.tuning import tuning
 
 PATH = "consensus.protocol"
 
 
-def protocol_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+def protocol_problems(
+    scenario: Scenario, genesis: Genesis | None, keys: Keys
+) -> Iterator[ScenarioError]:
     """An unknown name, a module that can't be had, and what makes no replica."""
     name = scenario.consensus.protocol
-    if ":" not in name:
-        if name not in PROTOCOLS:
-            yield unknown(PATH, "protocol", name, PROTOCOLS)
-        else:
-            yield from tuning(declaration_of(name), scenario.consensus.tuning)[1]
+    if ":" not in name and name not in PROTOCOLS:
+        yield from unknown(PATH, "protocol", name, PROTOCOLS)
         return
     try:
         find_protocol(name)
@@ -41,10 +40,9 @@ def protocol_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         return
     given, wrongly_set = tuning(declaration_of(name), scenario.consensus.tuning)
     yield from wrongly_set
-    wrong = ""
-    if can_make_genesis(scenario) and not wrongly_set:
-        wrong = _makes_none(name, scenario, given)
-    if wrong:
+    if name in PROTOCOLS or genesis is None or wrongly_set:
+        return
+    if wrong := _replica_problem(name, genesis, keys, given):
         yield ScenarioError(PATH, f'"{name}" is no protocol: {wrong}')
 
 
@@ -53,11 +51,9 @@ def declared(scenario: Scenario) -> Declaration:
     return known(scenario.consensus.protocol)
 
 
-def _makes_none(name: str, scenario: Scenario, tuning: Any) -> str:
+def _replica_problem(name: str, genesis: Genesis, keys: Keys, tuning: Any) -> str:
     """Why what is called so makes no replica; empty if it does, or raises by its own doing:
     that is an error of the protocol, which a run shows."""
-    keys = cheap_keys(scenario)
-    genesis = make_genesis(scenario, keys)
     if not genesis.validators:
         return ""
     id_ = genesis.committee.ids[0]

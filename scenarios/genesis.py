@@ -15,6 +15,7 @@ from functools import cache
 from typing import Any, Final, TypeVar
 
 import msgspec
+from msgspec.structs import asdict, replace
 
 from nodes.ledger.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat, TrustedIssuers
@@ -58,6 +59,16 @@ DEFAULT_CITY: Final = "karachi"
 USUAL_START: Final = datetime.date(2026, 1, 5)
 """First business date where neither the scenario nor its calendar says otherwise."""
 
+KEYS: Final = {
+    "parties": "id",
+    "accounts": "id",
+    "crowds": "id",
+    "series": "id",
+    "assets": "id",
+    "fx": "date",
+}
+"""What the entries of each table are known by."""
+
 S = TypeVar("S", bound=msgspec.Struct)
 
 
@@ -88,23 +99,11 @@ def holidays(calendar: str | tuple[datetime.date, ...] | None) -> tuple[datetime
 
 def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
     """``above`` laid over ``below``; only what ``above`` says replaces anything."""
-    return GenesisSpec(
-        include=NOTHING,
-        calendar=above.calendar if above.calendar is not None else below.calendar,
-        currencies=above.currencies if above.currencies is not None else below.currencies,
-        regulations_commenced=(
-            above.regulations_commenced
-            if above.regulations_commenced is not None
-            else below.regulations_commenced
-        ),
-        parties=_by_key(below.parties, above.parties, "id"),
-        accounts=_by_key(below.accounts, above.accounts, "id"),
-        crowds=_by_key(below.crowds, above.crowds, "id"),
-        series=_by_key(below.series, above.series, "id"),
-        assets=_by_key(below.assets, above.assets, "id"),
-        fx=_by_key(below.fx, above.fx, "date"),
-        policies=_over(below.policies, above.policies),
-    )
+    tables = {
+        name: _by_key(getattr(below, name), getattr(above, name), key) for name, key in KEYS.items()
+    }
+    policies = _over(below.policies, above.policies)
+    return replace(_over(below, above), include=NOTHING, balances=(), policies=policies, **tables)
 
 
 def _by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
@@ -118,12 +117,12 @@ def _by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
 
 
 def _over(below: S, above: S) -> S:
-    written = {
-        name: value
-        for name in above.__struct_fields__
-        if (value := getattr(above, name)) is not None
-    }
-    return msgspec.structs.replace(below, **written)
+    return replace(below, **_written(above))
+
+
+def _written(table: msgspec.Struct) -> dict[str, Any]:
+    """The fields that aren't left out."""
+    return {name: value for name, value in asdict(table).items() if value is not None}
 
 
 def merged(scenario: Scenario) -> GenesisSpec:
@@ -148,10 +147,10 @@ def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> Gene
         accounts[row.account] = _over(accounts.get(row.account, written), written)
         held[row.account] = (*held.get(row.account, ()), row.amount)
     found = tuple(
-        msgspec.structs.replace(account, balance=held.get(id_, account.balance))
+        replace(account, balance=held.get(id_, account.balance))
         for id_, account in accounts.items()
     )
-    return msgspec.structs.replace(spec, accounts=found)
+    return replace(spec, accounts=found)
 
 
 def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
@@ -171,11 +170,6 @@ def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
 def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
     """The first state of the scenario's chain. The scenario has been checked (``problems``)."""
     spec = merged(scenario)
-    given = {
-        name: value
-        for name in ("currencies", "regulations_commenced")
-        if (value := getattr(spec, name)) is not None
-    }
     rates = {
         item.id: ten_thousandths(item.pkr_per_usd)
         for item in spec.series
@@ -221,7 +215,8 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
         policies=_policies(spec.policies),
         checkpoint_interval=scenario.consensus.checkpoint_interval,
         window=scenario.consensus.window,
-        **given,
+        currencies=("PKR",) if spec.currencies is None else spec.currencies,
+        regulations_commenced=bool(spec.regulations_commenced),
     )
 
 
@@ -266,24 +261,12 @@ def _known_cities(scenario: Scenario) -> dict[str, str]:
 
 def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Party]:
     """The parties that are written, and who runs a node and is nothing else on the ledger."""
-    known: dict[str, object] = {}
-    for party in spec.parties:
-        known[party.id] = party
-        yield _party(party, keys)
+    parties = {party.id: party for party in spec.parties}
     for node in ledger_nodes(scenario):
-        if node.id not in known:
-            known[node.id] = node
-            yield Party(id=node.id, role="validator", public_key=keys.party(node.id).public_key)
-
-
-def _party(spec: PartySpec, keys: Keys) -> Party:
-    fields = {
-        name: value
-        for name in spec.__struct_fields__
-        if name not in ("id", "role", "city") and (value := getattr(spec, name)) is not None
-    }
-    role: Any = PARTY_ROLES[spec.role or ""]
-    return Party(id=spec.id, role=role, public_key=keys.party(spec.id).public_key, **fields)
+        parties.setdefault(node.id, PartySpec(id=node.id, role="validator"))
+    for party in parties.values():
+        fields = _written(replace(party, role=PARTY_ROLES[party.role or ""], city=None))
+        yield Party(public_key=keys.party(party.id).public_key, **fields)
 
 
 def _series(spec: SeriesSpec) -> Series:
@@ -309,44 +292,31 @@ def _series(spec: SeriesSpec) -> Series:
 
 
 def _rules(spec: RulesSpec) -> Rules:
-    return Rules(
-        countries=spec.countries,
-        topics=spec.topics,
-        window_days=spec.window_days or 0,
-        approval=spec.approval,
-        **{
-            name: parse_amount(amount).minor
-            for name in ("max_balance", "supply_limit", "window_limit")
-            if (amount := getattr(spec, name)) is not None
-        },
-    )
+    fields = _written(spec)
+    for name in ("max_balance", "supply_limit", "window_limit"):
+        if name in fields:
+            fields[name] = parse_amount(fields[name]).minor
+    return Rules(**fields)
 
 
 _POLICY_NAMES: Final = {"programme_cap": "programme_cap_cents", "ncb_share": "ncb_share_e4"}
-POLICY_ASSETS: Final = {"programme_cap": "USD"}
-"""Currency of a policy's amount, where it isn't PKR."""
-POLICY_AMOUNTS: Final = (
-    "programme_cap",
-    "travel_rule_threshold",
-    "pro_rata_step",
-    "ncb_floor",
-    "ncb_limit",
-)
+POLICY_AMOUNTS: Final = {
+    "programme_cap": "USD",
+    "travel_rule_threshold": "PKR",
+    "pro_rata_step": "PKR",
+    "ncb_floor": "PKR",
+    "ncb_limit": "PKR",
+}
+"""The policies that are amounts, with the currency of each."""
 
 
 def _policies(spec: PolicySpec) -> Policies:
-    fields: dict[str, Any] = {}
-    for name in spec.__struct_fields__:
-        value = getattr(spec, name)
-        if value is None:
-            continue
+    fields = _written(spec)
+    for name, value in fields.items():
         if name in POLICY_AMOUNTS:
-            value = parse_amount(value).minor
+            fields[name] = parse_amount(value).minor
         elif name == "ncb_share":
-            value = ten_thousandths(value)
+            fields[name] = ten_thousandths(value)
         elif name == "claim_topics":
-            value = tuple(
-                TrustedIssuers(topic=topic, issuers=issuers) for topic, issuers in value.items()
-            )
-        fields[_POLICY_NAMES.get(name, name)] = value
-    return Policies(**fields)
+            fields[name] = tuple(TrustedIssuers(topic=t, issuers=ids) for t, ids in value.items())
+    return Policies(**{_POLICY_NAMES.get(name, name): value for name, value in fields.items()})

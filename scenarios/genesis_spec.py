@@ -46,6 +46,7 @@ AccountId = Annotated[
         description='an account id, like "exchange-a/cash"',
     ),
 ]
+Country = Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$", description="two capital letters")]
 
 
 class PartySpec(Table, frozen=True, kw_only=True):
@@ -66,9 +67,7 @@ class PartySpec(Table, frozen=True, kw_only=True):
     """Of an investor: the exchange or dealer that registered it."""
     lei: str | None = None
     """Its legal entity identifier, with valid check digits."""
-    country: (
-        Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$", description="two capital letters")] | None
-    ) = None
+    country: Country | None = None
     """Where it is resident; the rules of a series may depend on it."""
     verified: bool | None = None
     """Whether its identity is verified."""
@@ -122,9 +121,7 @@ class CrowdSpec(Table, frozen=True, kw_only=True):
 class RulesSpec(Table, frozen=True, kw_only=True):
     """Compliance modules of a series; what is left out asks for nothing."""
 
-    countries: tuple[
-        Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$", description="two capital letters")], ...
-    ] = ()
+    countries: tuple[Country, ...] = ()
     """The countries from which holders may come."""
     topics: tuple[str, ...] = ()
     """The claims that holders need."""

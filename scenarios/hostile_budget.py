@@ -15,7 +15,7 @@ from scenarios.errors import ScenarioError
 from scenarios.faults import Fault
 from scenarios.faults.membership import MembershipFault
 from scenarios.faults.revoke_licence import RevokeLicence
-from scenarios.schema import Scenario, Validator, ledger_nodes, seats
+from scenarios.schema import Scenario, seats, selected
 
 FEWEST = 4
 """The ledger takes no seat away below this."""
@@ -50,7 +50,7 @@ def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
         for path, fault in entries("faults", scenario.faults, Fault)
         if isinstance(fault, MembershipFault | RevokeLicence) and isinstance(fault.node, str)
     ]
-    for path, fault in sorted(changes, key=lambda change: _when(change[1])):
+    for path, fault in sorted(changes, key=lambda change: change[1].at or 0):
         about = fault.selectors()[0].removesuffix(".desk")
         adds = isinstance(fault, MembershipFault) and fault.CHANGE == "add"
         removes = isinstance(fault, RevokeLicence) or fault.CHANGE == "remove"
@@ -61,48 +61,29 @@ def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
         yield tuple(members), path
 
 
-def _when(fault: Fault) -> int:
-    return fault.at if isinstance(fault.at, int) else 0
-
-
 def hostile_count(scenario: Scenario, members: Collection[str] | None = None) -> tuple[int, str]:
     """(how many of a committee the faults can make hostile, the path of the fault that made it so
     many); of the first committee by default. Those that are drawn or chosen in the run count as
     others than all the rest."""
     validators = seats(scenario)
     office = {v.id for v in validators} if members is None else set(members)
-    apart = [id_ for id_ in clocks_apart(scenario) if id_ in office]
-    named: dict[str, None] = {}
+    apart = office.intersection(clocks_apart(scenario))
+    named: set[str] = set()
     unnamed = most = 0
     path = "faults"
     for place, fault in entries("faults", scenario.faults, Fault):
-        if not whole(fault):
+        if not whole(fault) or not (is_foreseen(fault) or fault.makes_hostile()):
             continue
-        if is_foreseen(fault):
-            hit = [_named(selector, ledger_nodes(scenario)) or () for selector in fault.selectors()]
-            named.update(dict.fromkeys(id_ for ids in hit for id_ in ids if id_ in apart))
-        elif not fault.makes_hostile():
-            continue
-        for selector in () if is_foreseen(fault) else fault.selectors():
-            found = _named(selector, ledger_nodes(scenario))
+        for selector in fault.selectors():
+            found = selected(scenario, selector)
             if found is None:
                 unnamed += _unnamed(selector, len(validators)) * _windows(fault, scenario)
             else:
-                named.update(dict.fromkeys(id_ for id_ in found if id_ in office))
+                named |= (apart if is_foreseen(fault) else office).intersection(found)
         count = min(len(named) + unnamed, len(office))
         if count > most:
             most, path = count, place
     return most, path
-
-
-def _named(selector: str, validators: list[Validator]) -> list[str] | None:
-    """The validators that a selector is sure to mean; None if the run decides."""
-    kind, _, value = selector.partition(":")
-    if selector == "primary" or (kind == "random" and value):
-        return None
-    if kind in ("role", "city") and value:
-        return [v.id for v in validators if getattr(v, kind) == value]
-    return [v.id for v in validators if v.id == selector]
 
 
 def _unnamed(selector: str, n: int) -> int:

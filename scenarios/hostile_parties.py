@@ -22,8 +22,7 @@ from scenarios.workload.evidence import EvidenceDesk
 def client_parties(scenario: Scenario) -> dict[str, str]:
     """Client node -> its party, of all parties of genesis."""
     ids = [node.id for node in ledger_nodes(scenario)]
-    parties = {party.id: None for party in merged(scenario).parties}
-    return {client_id(party, ids): party for party in parties}
+    return {client_id(party.id, ids): party.id for party in merged(scenario).parties}
 
 
 def hostile_parties(scenario: Scenario) -> frozenset[str]:
@@ -76,13 +75,15 @@ def client_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioEr
 def busy_problems(scenario: Scenario, plan: Iterable[Submission]) -> Iterator[ScenarioError]:
     """Which parties that attack have work of their own in ``plan``."""
     named = list(_named(scenario))
+    if not named:
+        return
     busy: dict[str, str] = {}
-    for submission in plan if named else ():
+    for submission in plan:
         busy.setdefault(submission.party, submission.path.rstrip("."))
-    for path, desk in entries("workload", scenario.workload, EvidenceDesk) if named else ():
+    for path, desk in entries("workload", scenario.workload, EvidenceDesk):
         if isinstance(desk.from_, str):  # it plans nothing
             busy.setdefault(desk.from_, path)
-    known = client_parties(scenario) if named else {}
+    known = client_parties(scenario)
     for path, _, name in named:
         party = known.get(name, "")
         if party in busy:

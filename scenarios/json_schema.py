@@ -9,27 +9,23 @@ import msgspec
 from msgspec import inspect
 
 from consensus.protocol import PROTOCOLS, declaration_of
+from scenarios.convert import struct_type
 from scenarios.descriptions import as_text, descriptions
-from scenarios.faults import FAULTS, Fault
 from scenarios.files.table import FileTable
+from scenarios.loader import FAMILIES
 from scenarios.schema import Consensus, Scenario
 from scenarios.tuning import settings, shown
 from scenarios.units import UNITS, Duration, Probability
-from scenarios.workload import WORKLOADS, Workload
 
-_BASES: Final[dict[type, Iterable[type]]] = {
-    Fault: tuple(FAULTS.values()),
-    Workload: tuple(WORKLOADS.values()),
-}
 _REF: Final = "#/$defs/{name}"
 
 
 def json_schema() -> dict[str, Any]:
     """JSON Schema (2020-12) of what ``scenarios.loader`` reads."""
-    members = [*(cls for family in _BASES.values() for cls in family), FileTable]
+    members = [*(cls for family in FAMILIES.values() for cls in family.values()), FileTable]
     refs, definitions = msgspec.json.schema_components([Scenario, *members], ref_template=_REF)
-    for base, family in _BASES.items():
-        tags = {str(inspect.type_info(cls).tag): cls.__name__ for cls in family}  # type: ignore[attr-defined]
+    for base, family in FAMILIES.items():
+        tags = {tag: cls.__name__ for tag, cls in family.items()}
         definitions[base.__name__] = {
             "anyOf": [{"$ref": _REF.format(name=name)} for name in tags.values()],
             "discriminator": {
@@ -41,7 +37,7 @@ def json_schema() -> dict[str, Any]:
         _write_defaults(cls, definitions[cls.__name__])
         _describe(cls, definitions[cls.__name__])
     _allow_shorthands(definitions["Scenario"])
-    _tell_tuning(definitions["Consensus"]["properties"]["tuning"])
+    _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "chainsim scenario",
@@ -79,7 +75,7 @@ def _structs(roots: Iterable[type]) -> list[type]:
     found: dict[type, None] = {}
 
     def walk(type_: Any) -> None:
-        if isinstance(type_, inspect.StructType) and type_.cls not in (*found, *_BASES):
+        if isinstance(type_, inspect.StructType) and type_.cls not in (*found, *FAMILIES):
             found[type_.cls] = None
             for field in type_.fields:
                 walk(field.type)
@@ -90,19 +86,17 @@ def _structs(roots: Iterable[type]) -> list[type]:
             walk(member)
 
     for root in roots:
-        walk(inspect.type_info(root))
+        walk(struct_type(root))
     return list(found)
 
 
 def _write_defaults(cls: type, definition: dict[str, Any]) -> None:
     """Defaults as they are written: "2s", not 2000000."""
-    info = inspect.type_info(cls)
-    assert isinstance(info, inspect.StructType)
-    for field in info.fields:
+    for field in struct_type(cls).fields:
         schema = definition["properties"][field.encode_name]
         if schema.get("default", "") is None or isinstance(schema.get("default"), dict):
             del schema["default"]  # a table's fields have defaults of their own
-        unit = field.type.extra.get("unit") if _has_extra(field.type) else None  # type: ignore[attr-defined]
+        unit = (getattr(field.type, "extra", None) or {}).get("unit")
         if unit is not None and "default" in schema:
             shown = UNITS[unit].show(field.default)
             # JSON has no decimals: whoever reads a schema can take a binary fraction.
@@ -113,9 +107,7 @@ def _describe(cls: type, definition: dict[str, Any]) -> None:
     """What the table and each of its fields mean, as their docstrings say."""
     definition["description"] = as_text(cls.__doc__ or "")
     texts = descriptions(cls)
-    info = inspect.type_info(cls)
-    assert isinstance(info, inspect.StructType)
-    for field in info.fields:
+    for field in struct_type(cls).fields:
         if field.name in texts:
             schema = definition["properties"][field.encode_name]
             of_type = (schema.get("anyOf") or [schema])[0].get("description")
@@ -123,11 +115,7 @@ def _describe(cls: type, definition: dict[str, Any]) -> None:
             schema["description"] = texts[field.name] + wanted
 
 
-def _has_extra(type_: inspect.Type) -> bool:
-    return isinstance(type_, inspect.Metadata) and type_.extra is not None
-
-
-def _tell_tuning(table: dict[str, Any]) -> None:
+def _describe_tuning(table: dict[str, Any]) -> None:
     """The settings that single protocols declare."""
     table.clear()
     table |= {"type": "object", "description": descriptions(Consensus)["tuning"], "properties": {}}

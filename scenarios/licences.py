@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Licence
-from nodes.ledger.transactions import LicenceSet, Transaction
+from nodes.ledger.transactions import LicenceSet
 from scenarios.convert import entries, whole
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.revoke_licence import RevokeLicence
@@ -22,15 +21,13 @@ def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
     found: list[Submission] = []
     for index, fault in enumerate(scenario.faults):
         if isinstance(fault, RevokeLicence):
-            at_us = fault.at or 0
-            steps: list[tuple[int, Licence]] = [(at_us, "REVOKED")]
+            at_us, path = fault.at or 0, f"faults[{index}]"
+            sender = fault.by or _licensors(genesis)[0]
             if fault.notice:
-                steps.insert(0, (at_us - fault.notice, "SUSPENDED"))
-            for when_us, state in steps:
-                operation = Transaction(LicenceSet(party=fault.firm, state=state)).encode()
-                sender = fault.by or _licensors(genesis)[0]
-                path = f"faults[{index}]"
-                found.append(Submission(when_us, sender, "LICENCE_SET", operation, (), "", path))
+                suspension = LicenceSet(party=fault.firm, state="SUSPENDED")
+                found.append(Submission.of(at_us - fault.notice, sender, suspension, path=path))
+            revocation = LicenceSet(party=fault.firm, state="REVOKED")
+            found.append(Submission.of(at_us, sender, revocation, path=path))
     yield from sorted(found, key=lambda submission: submission.at_us)
 
 

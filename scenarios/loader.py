@@ -27,7 +27,7 @@ from scenarios.fitting import problems
 from scenarios.fitting_protocol import declared
 from scenarios.genesis import first_business_day, merged
 from scenarios.locate import key_lines, line_of
-from scenarios.schema import SCHEMA_VERSION, Scenario
+from scenarios.schema import Scenario
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.write import to_document, to_toml
 
@@ -83,12 +83,11 @@ def load_text(
     seating.spell_cities(document)
     converter = Converter(FAMILIES)
     scenario = converter.struct(Scenario, document)
-    told = [f"{error.path}." for error in unread]
-    errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in told)]
+    paths = [f"{error.path}." for error in unread]
+    errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     if isinstance(scenario, Scenario):
         errors += problems(scenario)
-    errors = [located(error) for error in errors]
-    errors = [seats.told(error) for error in errors]
+    errors = [seats.located(located(error)) for error in errors]
     if errors:
         raise ScenarioErrors(source, _with_lines(errors, text, settings))
     assert isinstance(scenario, Scenario)
@@ -108,8 +107,7 @@ def files_of(argument: str, overrides: Iterable[str] = ()) -> list[Path]:
 
 def resolved_toml(scenario: Scenario) -> str:
     """TOML with every default written out; it loads as an equal scenario."""
-    document: dict[str, Any] = to_document(scenario)
-    return to_toml(document)
+    return to_toml(to_document(scenario))
 
 
 def _read(argument: str) -> str:
@@ -172,6 +170,3 @@ def _with_lines(errors: list[ScenarioError], text: str, settings: list[str]) -> 
 def _touches(path: str, changed: str) -> bool:
     """Whether an error's path lies at or under what an override set."""
     return path == changed or path.startswith((changed + ".", changed + "["))
-
-
-assert SCHEMA_VERSION == 1, "a new schema version needs a way to read the old one"

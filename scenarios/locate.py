@@ -50,9 +50,6 @@ class _Scan:
         self._prefix = path
         self.note(path, line)
 
-    def word(self, text: str) -> None:
-        self._key = self._key + text
-
     def mark(self, mark: str, line: int) -> None:
         if mark == "=":
             base = str(self._stack[-1][0]) if self._stack else self._prefix
@@ -79,8 +76,9 @@ class _Scan:
         self.note(path, line)
         return path
 
-    def value(self, line: int) -> None:
-        """A string or word that may be an array's item."""
+    def word(self, text: str, line: int) -> None:
+        """A string or word that may be part of a key, or an array's item."""
+        self._key += text
         if self._stack and self._stack[-1][1] != -1:
             self._item(line)
 
@@ -117,8 +115,7 @@ def key_lines(text: str) -> dict[str, int]:
         elif token["mark"]:
             scan.mark(token["mark"], line)
         elif token["string"] or token["word"]:
-            scan.value(line)
-            scan.word(token["string"] or token["word"])
+            scan.word(token[0], line)
         line += token[0].count("\n")
         position = token.end()
     return scan.lines

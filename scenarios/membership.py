@@ -14,6 +14,7 @@ from typing import Final
 from consensus.types import Committee, NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
+from scenarios.convert import entries
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import MembershipFault
 from scenarios.faults.proactive_recovery import ProactiveRecovery
@@ -27,7 +28,7 @@ def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
     members = list(genesis.committee.ids)
     served = set(members)
     newest: dict[str, int] = {}
-    for index, fault in _in_order(scenario):
+    for path, fault in _in_order(scenario):
         about = fault.about
         public_key = None
         if fault.CHANGE != "remove":
@@ -38,15 +39,8 @@ def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
             served.add(about)
         proposer = fault.proposer or next((m for m in members if m != about), about)
         body = ValidatorUpdate(change=fault.CHANGE, validator=about, public_key=public_key)
-        yield Submission(
-            fault.at or 0,
-            proposer,
-            "VALIDATOR_UPDATE",
-            Transaction(body).encode(),
-            tuple(m for m in members if m not in (proposer, about)),
-            "",
-            f"faults[{index}]",
-        )
+        cosigners = (m for m in members if m not in (proposer, about))
+        yield Submission.of(fault.at or 0, proposer, body, *cosigners, path=path)
         if fault.CHANGE == "add" and about not in members:
             members.append(about)
         elif fault.CHANGE == "remove" and about in members:
@@ -65,14 +59,10 @@ def later_terms(scenario: Scenario) -> Counter[NodeId]:
     return terms
 
 
-def _in_order(scenario: Scenario) -> list[tuple[int, MembershipFault]]:
-    """Changes of the committee, by index in the file, in order of time."""
-    faults = [
-        (index, fault)
-        for index, fault in enumerate(scenario.faults)
-        if isinstance(fault, MembershipFault)
-    ]
-    return sorted(faults, key=lambda pair: (pair[1].at or 0, pair[0]))
+def _in_order(scenario: Scenario) -> list[tuple[str, MembershipFault]]:
+    """Changes of the committee with their paths, in order of time."""
+    changes = entries("faults", scenario.faults, MembershipFault)
+    return sorted(changes, key=lambda change: change[1].at or 0)
 
 
 class Council:

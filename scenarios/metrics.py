@@ -17,7 +17,7 @@ NUMBER: Final = "a whole number"
 DURATION: Final = UNITS["duration"].wanted
 RATE: Final = UNITS["rate"].wanted
 
-BESIDE: Final = "beside_"
+COMPARISON: Final = "beside_"
 """How the names of metrics begin that need ``expect.beside``: this run's figure in millionths of
 the other one's."""
 

@@ -72,9 +72,7 @@ def _set(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:
             if isinstance(following, int):
                 return f"there is no {step}[{following}]: the file has no {step}"
             here[step] = {}
-            here = here[step]
-        else:
-            here = here[step]
+        here = here[step]
     return ""
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import datetime
 from collections.abc import Collection
 from decimal import Decimal
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Literal
 
 import msgspec
 
@@ -28,8 +28,6 @@ from scenarios.units import (
     takes_file,
 )
 from scenarios.workload import Workload
-
-SCHEMA_VERSION: Final = 1
 
 
 class Calendar(Table, frozen=True, kw_only=True):
@@ -256,10 +254,6 @@ class Scenario(Table, frozen=True, kw_only=True):
     expect: Expect = Expect()
     """What the run must come to."""
 
-    def validator(self, id_: str) -> Validator | None:
-        """The validator with this id, if there is one."""
-        return next((v for v in self.validators if v.id == id_), None)
-
 
 def seats(scenario: Scenario) -> list[Validator]:
     """The validators whose tables could be read (all of them, of a scenario that loaded)."""
@@ -282,6 +276,16 @@ def light_observers(scenario: Scenario) -> list[Observer]:
 def ledger_nodes(scenario: Scenario) -> list[Validator]:
     """All who keep the ledger: validators in proposer order, then observers (no light ones)."""
     return [*seats(scenario), *followers(scenario)]
+
+
+def selected(scenario: Scenario, selector: str) -> list[str] | None:
+    """Those of ``ledger_nodes`` that a fault's selector is sure to mean; None: the run decides."""
+    kind, _, value = selector.partition(":")
+    if selector == "primary" or (kind == "random" and value):
+        return None
+    if kind in ("role", "city") and value:
+        return [node.id for node in ledger_nodes(scenario) if getattr(node, kind) == value]
+    return [node.id for node in ledger_nodes(scenario) if node.id == selector]
 
 
 def client_id(party: str, validators: Collection[str]) -> str:

@@ -62,7 +62,7 @@ class Seating:
                 validator["city"] = self._cities[index % len(self._cities)]
                 self._seated.add(index)
 
-    def told(self, error: ScenarioError) -> ScenarioError:
+    def located(self, error: ScenarioError) -> ScenarioError:
         """An error about what the file doesn't have, as one about what it has."""
         found = _CITY.fullmatch(error.path)
         if found is not None and int(found[1]) in self._seated:

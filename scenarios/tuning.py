@@ -12,7 +12,7 @@ import msgspec
 from msgspec import inspect
 
 from consensus.declaration import Declaration
-from scenarios.convert import FAILED, Converter, struct_type
+from scenarios.convert import Converter, struct_type
 from scenarios.descriptions import descriptions
 from scenarios.errors import ScenarioError, did_you_mean, join
 from scenarios.units import UNITS, Duration, Probability
@@ -67,11 +67,9 @@ def tuning(protocol: Declaration, table: dict[str, Any] | None) -> tuple[Any, li
         path = join(PATH, name)
         if name not in known:
             hint = did_you_mean(name, known) if known else ": this protocol has none of its own"
-            converter.report(path, f"unknown setting{hint}")
+            converter.reject(path, f"unknown setting{hint}")
             continue
-        read = converter.value(known[name].type, value, path)
-        if read is not FAILED:
-            values[known[name].field] = read
+        values[known[name].field] = converter.value(known[name].type, value, path)
     if converter.errors or protocol.tuning is None:
         return None, converter.errors
     try:

@@ -43,7 +43,7 @@ def wanted(type_: inspect.Type) -> str:
     if isinstance(type_, inspect.VarTupleType | inspect.ListType):
         return "an array"
     if isinstance(type_, inspect.IntType):
-        return _wanted_integer(type_)
+        return _wanted_integer(*bounds(type_))
     if isinstance(type_, inspect.StrType):
         choices = CHOICES.fullmatch(type_.pattern or "")
         if choices:
@@ -52,9 +52,14 @@ def wanted(type_: inspect.Type) -> str:
     return _SIMPLE[type(type_)]
 
 
-def _wanted_integer(type_: inspect.IntType) -> str:
+def bounds(type_: inspect.IntType) -> tuple[int | None, int | None]:
+    """The smallest and the largest value; None where there is no limit."""
     low = type_.ge if type_.ge is not None else (None if type_.gt is None else type_.gt + 1)
     high = type_.le if type_.le is not None else (None if type_.lt is None else type_.lt - 1)
+    return low, high
+
+
+def _wanted_integer(low: int | None, high: int | None) -> str:
     if low is not None and high is not None:
         return f"a whole number from {low} to {high}"
     if low is not None:

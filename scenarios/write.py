@@ -15,6 +15,7 @@ import msgspec
 from msgspec import inspect
 
 from scenarios.convert import struct_type
+from scenarios.errors import BARE_KEY
 from scenarios.units import UNITS
 
 
@@ -90,8 +91,7 @@ def _is_tables(value: Any) -> bool:
 
 
 def _key(key: str) -> str:
-    bare = key and all(c.isascii() and (c.isalnum() or c in "-_") for c in key)
-    return key if bare else _string(key)
+    return key if BARE_KEY.fullmatch(key) else _string(key)
 
 
 _ESCAPES = {"\b": "\\b", "\t": "\\t", "\n": "\\n", "\f": "\\f", "\r": "\\r"} | {

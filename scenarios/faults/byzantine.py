@@ -126,7 +126,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         return True
 
     def primitives(self) -> tuple[Primitive, ...]:
-        told: dict[str, Any] = {
+        fields: dict[str, Any] = {
             "nodes": self.selectors(),
             "behaviour": self.behaviour,
             "groups": self.groups,
@@ -139,8 +139,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             "changes": self.changes,
         }
         if self.behaviour != IN_ROUND:
-            return (Hostile(**told),)
-        return (HostileInRound(**told, view=self.view, field=self.field, step=self.step),)
+            return (Hostile(**fields),)
+        return (HostileInRound(**fields, view=self.view, field=self.field, step=self.step),)
 
 
 def _check_known(changes: tuple[str, ...], known: tuple[str, ...]) -> None:

@@ -18,9 +18,9 @@ FASTEST_US: Final = 100
 
 
 class ClientFault(NodeFault, frozen=True, kw_only=True):
-    """Base: an attack that some party's client carries out at a steady rate."""
+    """Base: an attack that some party's client carries out at a steady rate. Its ``kind`` is
+    its name in ``nodes.hostile_clients.ATTACKS``."""
 
-    ATTACK: ClassVar[str]
     NEEDS_MONEY: ClassVar[int] = 1
     """How many accounts of others it wants to pay to, from one of its own; 0: it needs none."""
 
@@ -37,7 +37,7 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
         return (
             HostileClient(
                 nodes=self.selectors(),
-                attack=self.ATTACK,
+                attack=str(self.__struct_config__.tag),
                 interval_us=_HOUR_US // self.rate,
                 receivers=self.receivers,
             ),
@@ -51,34 +51,26 @@ class DoubleSpend(ClientFault, frozen=True, kw_only=True, tag="double-spend"):
     of all these payments can succeed.
     """
 
-    ATTACK: ClassVar[str] = "double-spend"
     NEEDS_MONEY: ClassVar[int] = 2
 
 
 class Flood(ClientFault, frozen=True, kw_only=True, tag="flood"):
     """A client sends more valid requests than the network can order, each to every validator."""
 
-    ATTACK: ClassVar[str] = "flood"
-
 
 class Malformed(ClientFault, frozen=True, kw_only=True, tag="malformed"):
     """A client sends malformed requests: random bytes, too long, out of range, for another
     chain."""
 
-    ATTACK: ClassVar[str] = "malformed"
     NEEDS_MONEY: ClassVar[int] = 0
 
 
 class Replay(ClientFault, frozen=True, kw_only=True, tag="replay"):
     """A client sends the same requests again, before and long after they were executed."""
 
-    ATTACK: ClassVar[str] = "replay"
-
 
 class WrongSignature(ClientFault, frozen=True, kw_only=True, tag="wrong-signature"):
     """A client spends others' money with invalid signatures."""
-
-    ATTACK: ClassVar[str] = "wrong-signature"
 
 
 class PartialSend(ClientFault, frozen=True, kw_only=True, tag="partial-send"):
@@ -86,5 +78,3 @@ class PartialSend(ClientFault, frozen=True, kw_only=True, tag="partial-send"):
 
     Without ``receivers`` each request goes to one random validator.
     """
-
-    ATTACK: ClassVar[str] = "partial-send"

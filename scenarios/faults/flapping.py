@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from scenarios.faults.base import LineFault
 from scenarios.faults.primitives import Flap, Primitive
 from scenarios.units import Duration
@@ -26,9 +28,5 @@ class Flapping(LineFault, frozen=True, kw_only=True, tag="flapping"):
         there = Flap(
             sources=self.sources(), targets=self.targets(), down_us=self.down, up_us=self.up
         )
-        if self.one_way:
-            return (there,)
-        back = Flap(
-            sources=self.targets(), targets=self.sources(), down_us=self.down, up_us=self.up
-        )
-        return (there, back)
+        back = replace(there, sources=there.targets, targets=there.sources)
+        return (there,) if self.one_way else (there, back)

@@ -41,10 +41,6 @@ class MembershipFault(NodeFault, frozen=True, kw_only=True):
         if self.node is None:
             raise ValueError("a change of the committee is about one node")
 
-    def selectors(self) -> tuple[str, ...]:
-        assert self.node is not None
-        return (self.node,)
-
     @property
     def about(self) -> str:
         """The node that is added, removed or given a key."""

@@ -34,10 +34,6 @@ class RevokeLicence(NodeFault, frozen=True, kw_only=True, tag="revoke-licence"):
         if self.notice > self.at:
             raise ValueError("the suspension would come before the run: at is less than notice")
 
-    def selectors(self) -> tuple[str, ...]:
-        assert self.node is not None
-        return (self.node,)
-
     @property
     def firm(self) -> str:
         """The party whose licence it is."""

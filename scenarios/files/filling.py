@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,7 +16,7 @@ from scenarios.convert import Converter
 from scenarios.errors import ScenarioError
 from scenarios.files.expand import Located, is_file
 from scenarios.files.icalendar import ICALENDAR, from_icalendar
-from scenarios.files.kinds import KINDS, Made, Place
+from scenarios.files.kinds import KINDS, Content, Place
 from scenarios.files.sheets import WORKBOOK, FileError, decoded, file_bytes, sheets
 from scenarios.files.table import FileTable
 
@@ -27,27 +28,20 @@ _STAND_INS: Final[dict[str, Any]] = {
 _ITEM: Final = re.compile(r"\[(\d+)\](?:\.(?:body\.)?(\w+))?")
 
 
-class Origins:
-    """Which values came from which files."""
+Origins = dict[str, tuple[str, tuple[Place, ...]]]
+"""By the path of an array: the file that it came from, and the place of each item there."""
 
-    def __init__(self) -> None:
-        self._known: dict[str, tuple[str, tuple[Place, ...]]] = {}
 
-    def add(self, path: str, file: str, made: Made) -> None:
-        """The array at ``path`` came from ``file``."""
-        self._known[path] = (file, made.places)
-
-    def located(self, error: ScenarioError) -> ScenarioError:
-        """An error, at its place in the file that the value came from."""
-        for path, (file, places) in self._known.items():
-            found = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
-            if found is None or int(found[1]) >= len(places):
-                continue
+def _located(origins: Origins, error: ScenarioError) -> ScenarioError:
+    """An error, at its place in the file that the value came from."""
+    for path, (file, places) in origins.items():
+        found = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
+        if found is not None and int(found[1]) < len(places):
             place = places[int(found[1])]
             column = place.columns.get(found[2] or "", 0)
             where = FileError(error.message, place.line, column)
             return ScenarioError(path, f"{file}{where}", error.line)
-        return error
+    return error
 
 
 def fill(
@@ -55,7 +49,7 @@ def fill(
 ) -> tuple[list[ScenarioError], Located]:
     """Puts what files hold where their names stand: (table, key, path, use) of each."""
     errors: list[ScenarioError] = []
-    origins = Origins()
+    origins: Origins = {}
     for table, key, path, use in places:
         named = table[key]
         table[key] = _STAND_INS.get(use)
@@ -63,20 +57,20 @@ def fill(
             if isinstance(named, list):
                 table[key] = [day for item in named for day in _days(item, folder)]
             elif (options := _options(named, path, errors)) is not None:
-                made = _made(use, options, folder)
-                table[key] = made.value
-                origins.add(path, options.file, made)
+                content = _content(use, options, folder)
+                table[key] = content.value
+                origins[path] = (options.file, content.places)
         except FileError as error:
             errors.append(ScenarioError(path, error.message))
         if table[key] is None:
             del table[key]
-    return errors, origins.located
+    return errors, partial(_located, origins)
 
 
 def _days(item: Any, folder: Path) -> list[Any]:
     """What one entry of a list of holidays stands for: a file, a shipped calendar or a day."""
     if is_file(item):
-        days: list[Any] = _made("calendar", FileTable(file=item), folder).value
+        days: list[Any] = _content("calendar", FileTable(file=item), folder).value
         return days
     return list(shipped_holidays(item)) if item in shipped_calendars() else [item]
 
@@ -90,7 +84,7 @@ def _options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | 
     return options if isinstance(options, FileTable) and not converter.errors else None
 
 
-def _made(use: str, options: FileTable, folder: Path) -> Made:
+def _content(use: str, options: FileTable, folder: Path) -> Content:
     """What the file comes to. Raises ``FileError`` with the file's name before its place."""
     try:
         return _read(use, options, folder)
@@ -98,13 +92,13 @@ def _made(use: str, options: FileTable, folder: Path) -> Made:
         raise FileError(f"{options.file}{error}") from None
 
 
-def _read(use: str, options: FileTable, folder: Path) -> Made:
+def _read(use: str, options: FileTable, folder: Path) -> Content:
     data = file_bytes(folder / options.file)
     if use == "calendar" and not data.startswith(WORKBOOK):
         text = decoded(data, options.encoding)
         if text.lstrip().lower().startswith(ICALENDAR):
             days = from_icalendar(text)
-            return Made([day for day, _ in days], tuple(Place(line) for _, line in days))
+            return Content([day for day, _ in days], tuple(Place(line) for _, line in days))
     found = sheets(data, options.encoding)
     if options.sheet is not None:
         names = [sheet.name for sheet in found]

@@ -36,9 +36,7 @@ def holidays(sheets: list[Sheet], options: FileTable) -> Days:
     found = table.read(header, _COLUMNS, options)
     days: Days = []
     for record in found.records:
-        if "date" not in record.cells:
-            raise FileError("the date is missing", record.line)
-        first = found.date(record.cells["date"])
+        first = found.date(record.required("date"))
         last = found.date(record.cells["until"]) if "until" in record.cells else first
         days += span(first, last, record.line)
     return days

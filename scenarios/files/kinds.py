@@ -16,7 +16,7 @@ from scenarios.errors import quoted
 from scenarios.files import matrix, table
 from scenarios.files.holidays import holidays
 from scenarios.files.sheets import FileError, Sheet
-from scenarios.files.table import Column, FileTable, Record, Spelled, Table, words
+from scenarios.files.table import Column, Entry, FileTable, Record, Table, words
 from scenarios.units import CURRENCIES, UnitError, parse_amount, show_amount, whole_amount
 from scenarios.workload.bodies import from_cells
 
@@ -28,7 +28,7 @@ class Place(msgspec.Struct, frozen=True):
     columns: dict[str, int] = {}
 
 
-class Made(msgspec.Struct, frozen=True):
+class Content(msgspec.Struct, frozen=True):
     """What a scenario says instead of the file's name, and where each item came from."""
 
     value: Any
@@ -55,7 +55,7 @@ _REMARKED_CURRENCY: Final = re.compile(
 )
 
 
-def _scale(units: Collection[str], cell: Spelled) -> int:
+def _scale(units: Collection[str], cell: Entry) -> int:
     """By what an amount with these words is multiplied. Raises ``FileError``."""
     factor = 1
     for word in units:
@@ -67,7 +67,7 @@ def _scale(units: Collection[str], cell: Spelled) -> int:
 
 def _money(found: Table, record: Record, key: str, asset: str = "") -> str:
     """An amount as a scenario writes it. Its unit stands in the cell, or in the header."""
-    cell = _wanted(record, key)
+    cell = record.required(key)
     asset = asset.upper() if asset.upper() in CURRENCIES else asset
     header = found.units.get(key, "").split()
     if isinstance(cell.value, str) and not asset:
@@ -78,8 +78,8 @@ def _money(found: Table, record: Record, key: str, asset: str = "") -> str:
         else:
             if amount.asset.lower() not in _MONEY:
                 return show_amount(amount)
-    number, beside = found.number(cell)
-    own = words(beside).split()
+    number, unit = found.number(cell)
+    own = words(unit).split()
     _scale(own, cell)  # knows all its words
     scaled = [w for w in own if w in _SCALES] or [w for w in header if w in _SCALES]
     factor = _scale(scaled or found.remarked(_REMARKED_SCALE).split(), cell)
@@ -91,13 +91,6 @@ def _money(found: Table, record: Record, key: str, asset: str = "") -> str:
         return whole_amount(number * factor, asset)
     except UnitError as error:
         raise FileError(f"{error}, got {quoted(str(cell.value))}", cell.line, cell.column) from None
-
-
-def _wanted(record: Record, key: str) -> Spelled:
-    cell = record.cells.get(key)
-    if cell is None:
-        raise FileError(f"the {key} is missing", record.line)
-    return cell
 
 
 def _places(found: Table) -> tuple[Place, ...]:
@@ -119,16 +112,16 @@ _BID_COLUMNS: Final = (
 )  # fmt: skip
 
 
-def _bids(sheets: list[Sheet], options: FileTable) -> Made:
+def _bids(sheets: list[Sheet], options: FileTable) -> Content:
     found = table.read(table.find(sheets, _BID_COLUMNS), _BID_COLUMNS, options)
     rows = []
     for index, record in enumerate(found.records, start=1):
         number = Decimal(index)
         if "number" in found.units or any("number" in r.cells for r in found.records):
-            number = found.number(_wanted(record, "number"))[0]
+            number = found.number(record.required("number"))[0]
         if number != number.to_integral_value():
             raise FileError("wanted a whole number", record.line, record.cells["number"].column)
-        price, unit = found.number(_wanted(record, "price"))
+        price, unit = found.number(record.required("price"))
         cell = record.cells["price"]
         if any(word not in _PERCENT for word in words(unit).split()):
             raise FileError(f'unknown unit "{unit}"', cell.line, cell.column)
@@ -136,7 +129,7 @@ def _bids(sheets: list[Sheet], options: FileTable) -> Made:
         if "dealer" in record.cells:
             row["dealer"] = str(record.cells["dealer"].value)
         rows.append(row)
-    return Made(rows, _places(found))
+    return Content(rows, _places(found))
 
 
 _BALANCE_COLUMNS: Final = (
@@ -150,18 +143,18 @@ _BALANCE_COLUMNS: Final = (
 )  # fmt: skip
 
 
-def _balances(sheets: list[Sheet], options: FileTable) -> Made:
+def _balances(sheets: list[Sheet], options: FileTable) -> Content:
     found = table.read(table.find(sheets, _BALANCE_COLUMNS), _BALANCE_COLUMNS, options)
     rows = []
     for record in found.records:
         asset = record.cells.get("asset")
         amount = _money(found, record, "amount", str(asset.value) if asset else "")
-        row = {"account": str(_wanted(record, "account").value), "amount": amount}
+        row = {"account": str(record.required("account").value), "amount": amount}
         for key in ("owner", "custodian"):
             if key in record.cells:
                 row[key] = str(record.cells[key].value)
         rows.append(row)
-    return Made(rows, _places(found))
+    return Content(rows, _places(found))
 
 
 _TIMES: Final = frozenset(("us", "ms", "s", "sec", "seconds", "m", "min", "minutes", "h"))
@@ -176,29 +169,28 @@ _STEP_COLUMNS: Final = (
 )
 
 
-def _steps(sheets: list[Sheet], options: FileTable) -> Made:
+def _steps(sheets: list[Sheet], options: FileTable) -> Content:
     header = table.find(sheets, _STEP_COLUMNS, rest=True)
     found = table.read(header, _STEP_COLUMNS, options)
-    return Made([_step(found, record) for record in found.records], _places(found))
+    return Content([_step(found, record) for record in found.records], _places(found))
 
 
 _SHORT: Final = {"sec": "s", "seconds": "s", "min": "m", "minutes": "m"}
 
 
 def _step(found: Table, record: Record) -> dict[str, Any]:
-    cells = dict(record.cells)
-    at = _wanted(record, "at")
+    cells = record.cells
+    at = record.required("at")
     number, unit = found.number(at)
     unit = unit or found.units.get("at", "")
     step: dict[str, Any] = {"at": f"{number:f}{_SHORT.get(unit, unit)}"}
-    step["from"] = str(_wanted(record, "from").value)
-    step["tx"] = _constant(_wanted(record, "tx"))
+    step["from"] = str(record.required("from").value)
+    step["tx"] = _constant(record.required("tx"))
     if "expect_code" in cells:
         step["expect_code"] = _constant(cells["expect_code"])
     if "cosigners" in cells:
         step["cosigners"] = re.findall(r"[^\s,;|]+", str(cells["cosigners"].value))
-    body = {key: cell for key, cell in cells.items() if key not in _OF_STEP}
-    plain: dict[str, Any] = {key: cell.value for key, cell in body.items()}
+    plain = {key: cell.value for key, cell in cells.items() if key not in _OF_STEP}
     if "amount" in cells:
         currency = cells.get("currency")
         plain["amount"] = _money(found, record, "amount", str(currency.value) if currency else "")
@@ -206,7 +198,7 @@ def _step(found: Table, record: Record) -> dict[str, Any]:
     return step
 
 
-def _constant(cell: Spelled) -> str:
+def _constant(cell: Entry) -> str:
     """A name like E_FREE_BAL, however it is written."""
     return "_".join(re.findall(r"[^\s_-]+", str(cell.value))).upper()
 
@@ -214,16 +206,16 @@ def _constant(cell: Spelled) -> str:
 _OF_STEP: Final = ("at", "from", "tx", "expect_code", "cosigners", "currency")
 
 
-def _calendar(sheets: list[Sheet], options: FileTable) -> Made:
+def _calendar(sheets: list[Sheet], options: FileTable) -> Content:
     days = holidays(sheets, options)
-    return Made([day for day, _ in days], tuple(Place(line) for _, line in days))
+    return Content([day for day, _ in days], tuple(Place(line) for _, line in days))
 
 
-def _latency(sheets: list[Sheet], options: FileTable) -> Made:
-    return Made(matrix.latencies(sheets, options))
+def _latency(sheets: list[Sheet], options: FileTable) -> Content:
+    return Content(matrix.latencies(sheets, options))
 
 
-KINDS: Final[dict[str, Callable[[list[Sheet], FileTable], Made]]] = {
+KINDS: Final[dict[str, Callable[[list[Sheet], FileTable], Content]]] = {
     "bids": _bids,
     "balances": _balances,
     "steps": _steps,

@@ -12,7 +12,7 @@ import msgspec
 from scenarios.files import table
 from scenarios.files.sheets import FileError, Row, Sheet
 from scenarios.files.spelling import written
-from scenarios.files.table import Column, FileTable, Header, Spelled, Table, words
+from scenarios.files.table import Column, Entry, FileTable, Header, Table, words
 
 MEASURED: Final = {
     "one way": "one-way", "oneway": "one-way", "round trip": "round-trip",
@@ -51,10 +51,10 @@ def latencies(sheets: list[Sheet], options: FileTable) -> dict[str, Any]:
     found = (find(sheet) for find in (_square, _unnamed) for sheet in sheets)
     square = next((square for square in found if square is not None), None)
     pairs = _from_square(square, options) if square is not None else _from_rows(sheets, options)
-    said = _said(sheets)
-    if said and options.measured and said != options.measured:
-        raise FileError(f"its header says {said}, and measured = {options.measured!r}")
-    measured = options.measured or said
+    heading = _measurement(sheets)
+    if heading and options.measured and heading != options.measured:
+        raise FileError(f"its header says {heading}, and measured = {options.measured!r}")
+    measured = options.measured or heading
     if not measured:
         raise FileError(
             "say how its times were measured: latency = "
@@ -63,7 +63,7 @@ def latencies(sheets: list[Sheet], options: FileTable) -> dict[str, Any]:
     return {"kind": "matrix", "measured": measured, "pairs": _named_alike(pairs)}
 
 
-def _said(sheets: list[Sheet]) -> str:
+def _measurement(sheets: list[Sheet]) -> str:
     """What the titles and headers say of how times were measured."""
     texts = (words(cell) for sheet in sheets for row in sheet.rows[:20] for cell in row.cells
              if isinstance(cell, str))  # fmt: skip
@@ -87,8 +87,8 @@ def _square(sheet: Sheet) -> _Square | None:
     for index, row in enumerate(sheet.rows[: table.DEEPEST_HEADER]):
         for side in (0, last):
             above = {words(name) for name in _names(row, side).values()}
-            beside = {words(r.cells[side]) for r in sheet.rows[index + 1 :] if len(r.cells) > side}
-            if len(above) > 1 and len(above & beside) * 2 > len(above):
+            labels = {words(r.cells[side]) for r in sheet.rows[index + 1 :] if len(r.cells) > side}
+            if len(above) > 1 and len(above & labels) * 2 > len(above):
                 return _Square(sheet, index, side)
     return None
 
@@ -177,21 +177,18 @@ def _from_rows(sheets: list[Sheet], options: FileTable) -> list[dict[str, Any]]:
     unit = found.units.get("latency") or found.remarked(_REMARKED)
     pairs = []
     for record in found.records:
-        for key in ("from", "to", "latency"):
-            if key not in record.cells:
-                raise FileError(f"the {key} is missing", record.line)
-        row: dict[str, Any] = {key: str(record.cells[key].value) for key in ("from", "to")}
-        pairs.append({**row, "ms": _ms(found, record.cells["latency"], unit)})
+        row: dict[str, Any] = {key: str(record.required(key).value) for key in ("from", "to")}
+        pairs.append({**row, "ms": _ms(found, record.required("latency"), unit)})
     return pairs
 
 
-def _ms(found: Table, cell: Spelled, unit: str) -> Decimal:
+def _ms(found: Table, cell: Entry, unit: str) -> Decimal:
     """Milliseconds; a cell without a unit has its column's, or is in milliseconds."""
-    number, beside = found.number(cell)
-    named = [_LONG.get(word, word) for word in (words(beside) or unit).split() if word != "in"]
+    number, own_unit = found.number(cell)
+    named = [_LONG.get(word, word) for word in (words(own_unit) or unit).split() if word != "in"]
     factor = _TO_MS.get(named[0]) if len(named) == 1 else None if named else Decimal(1)
     if factor is None:
-        raise FileError(f'unknown unit "{beside or unit}"', cell.line, cell.column)
+        raise FileError(f'unknown unit "{own_unit or unit}"', cell.line, cell.column)
     if number < 0:
         raise FileError("a latency is 0 or more", cell.line, cell.column)
     return number * factor

@@ -170,9 +170,9 @@ _CANDIDATES: Final = (",", ";", "\t", "|")
 
 def _separators(text: str) -> Iterable[str]:
     """Excel's own line says it; else whatever occurs may be one, and the header will tell."""
-    said = _SEPARATOR_LINE.fullmatch(text.split("\n", 1)[0])
-    if said:
-        return (said[1],)
+    declaration = _SEPARATOR_LINE.fullmatch(text.split("\n", 1)[0])
+    if declaration:
+        return (declaration[1],)
     return tuple(mark for mark in _CANDIDATES if mark in text) or (",",)
 
 
@@ -192,7 +192,7 @@ def _rows(text: str, separator: str) -> Iterator[Row]:
             count += len(cells)
             if count > MOST_CELLS:
                 raise FileError(f"has more than {MOST_CELLS:,} cells", row.line)
-            if _says_something(row) and not _SEPARATOR_LINE.fullmatch(separator.join(cells)):
+            if _has_content(row) and not _SEPARATOR_LINE.fullmatch(separator.join(cells)):
                 yield _bounded(row)
     except csv.Error as error:
         raise FileError(f"can't be read as a table: {error}", line) from None
@@ -206,7 +206,7 @@ def _bounded(row: Row) -> Row:
     return row
 
 
-def _says_something(row: Row) -> bool:
+def _has_content(row: Row) -> bool:
     return any(not isinstance(cell, str) or cell.strip("-=_:. ") for cell in row.cells)
 
 
@@ -244,7 +244,7 @@ def _worksheet(sheet: object, name: str) -> Sheet:
     rows = []
     for number, cells in enumerate(sheet.to_python(skip_empty_area=False), start=1):
         row = Row(number, tuple(map(_typed, cells)))
-        if _says_something(row):
+        if _has_content(row):
             rows.append(row)
     return Sheet(name, tuple(rows))
 

@@ -72,14 +72,14 @@ def decimal_mark(digits: str) -> str:
 class Numbers:
     """How a table writes its numbers."""
 
-    def __init__(self, texts: Iterable[str], said: str | None, separator: str) -> None:
-        """``texts``: its cells. ``said``: by the scenario. ``separator``: of its columns."""
+    def __init__(self, texts: Iterable[str], setting: str | None, separator: str) -> None:
+        """``texts``: its cells. ``setting``: the scenario's. ``separator``: of its columns."""
         found: dict[str, str] = {}
-        for text in texts if said is None else ():
+        for text in texts if setting is None else ():
             number = written(text)
             if number is not None and (mark := decimal_mark(number.digits)) in (".", ","):
                 found.setdefault(mark, text)
-        self._mark = said or next(iter(found), "")
+        self._mark = setting or next(iter(found), "")
         self._contrary = tuple(found.values()) if len(found) > 1 else ()
         self._english = separator == ","
         self.decided: Final = bool(self._mark)
@@ -128,9 +128,9 @@ _YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4})")
 class Dates:
     """How a table writes its dates."""
 
-    def __init__(self, texts: Iterable[str], said: str | None) -> None:
-        self._order = said or ""
-        for text in texts if said is None else ():
+    def __init__(self, texts: Iterable[str], setting: str | None) -> None:
+        self._order = setting or ""
+        for text in texts if setting is None else ():
             found = _YEAR_LAST.fullmatch(_date_alone(text))
             if found is None or self._order:
                 continue

@@ -10,7 +10,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from scenarios.errors import did_you_mean
+from scenarios.errors import nearest
 from scenarios.files.sheets import MOST_ROWS, Cell, FileError, Row, Sheet
 from scenarios.files.spelling import DateOrder, Dates, DecimalMark, Numbers, Unclear, written
 
@@ -35,7 +35,7 @@ class Column(msgspec.Struct, frozen=True):
     units: Collection[str] = ()
 
 
-class Spelled(msgspec.Struct, frozen=True):
+class Entry(msgspec.Struct, frozen=True):
     """A cell that was found, with its place."""
 
     value: Cell
@@ -47,7 +47,13 @@ class Record(msgspec.Struct, frozen=True):
     """A row of a table: its cells by the columns' keys; empty ones are left out."""
 
     line: int
-    cells: dict[str, Spelled]
+    cells: dict[str, Entry]
+
+    def required(self, key: str) -> Entry:
+        """A cell that mustn't be empty. Raises ``FileError``."""
+        if key not in self.cells:
+            raise FileError(f"the {key} is missing", self.line)
+        return self.cells[key]
 
 
 class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -81,16 +87,16 @@ class Table(msgspec.Struct, frozen=True):
     def remarked(self, unit: re.Pattern[str]) -> str:
         """The unit that titles or notes state, as in "Rs in millions": the pattern's first group.
         Raises ``FileError`` if they state two."""
-        said = ""
+        name = ""
         for row in self.remarks:
             for found in unit.finditer(" ".join(map(str, row.cells)).strip()):
-                if said and said.rstrip("s") != words(found[1]).rstrip("s"):
-                    text = f'both "{said}" and "{found[1]}" may be the unit; put it in the header'
+                if name and name.rstrip("s") != words(found[1]).rstrip("s"):
+                    text = f'both "{name}" and "{found[1]}" may be the unit; put it in the header'
                     raise FileError(text, row.line)
-                said = words(found[1])
-        return said
+                name = words(found[1])
+        return name
 
-    def number(self, cell: Spelled) -> tuple[Decimal, str]:
+    def number(self, cell: Entry) -> tuple[Decimal, str]:
         """A cell's number, and the unit beside it. Raises ``FileError``."""
         if isinstance(cell.value, Decimal):
             return cell.value, ""
@@ -99,7 +105,7 @@ class Table(msgspec.Struct, frozen=True):
         except Unclear as error:
             raise FileError(str(error), cell.line, cell.column) from None
 
-    def date(self, cell: Spelled) -> datetime.date:
+    def date(self, cell: Entry) -> datetime.date:
         """A cell's date. Raises ``FileError``."""
         if isinstance(cell.value, datetime.date):
             return cell.value
@@ -117,11 +123,11 @@ def words(header: Cell) -> str:
 
 def _match(header: Cell, columns: Iterable[Column]) -> tuple[Column, str] | None:
     """The column that a header names, and its unit."""
-    said = words(header)
+    name = words(header)
     for column in columns:
-        if said in column.names:
+        if name in column.names:
             return column, ""
-        found = said.split()
+        found = name.split()
         for cut in range(len(found) - 1, 0, -1):
             if found[cut] not in column.units:
                 break
@@ -144,19 +150,19 @@ def find(sheets: Iterable[Sheet], columns: tuple[Column, ...], *, rest: bool = F
     """The header that names the required columns, and most others. ``rest``: columns that nobody
     knows count too, under their own names. Raises ``FileError``."""
     best: list[Header] = []
-    nearest: tuple[int, Row | None] = (-1, None)
+    likeliest: tuple[int, Row | None] = (-1, None)
     for sheet in sheets:
         for index, row in enumerate(sheet.rows[:DEEPEST_HEADER]):
             places = _places(row, columns, rest=rest)
             keys = [key for key, _ in places.values()]
             lacking = [c for c in columns if c.required and c.key not in keys]
-            if len(keys) > nearest[0]:
-                nearest = len(keys), row
+            if len(keys) > likeliest[0]:
+                likeliest = len(keys), row
             if not lacking:
                 best.append(Header(sheet, index, places))
                 break
     if not best:
-        raise _no_header(columns, nearest[1])
+        raise _no_header(columns, likeliest[1])
     best.sort(key=lambda header: -len(header.places))
     if len(best) > 1 and best[0].sheet.name and best[0].sheet.name != best[1].sheet.name:
         names = " and ".join(f'"{header.sheet.name}"' for header in best[:2])
@@ -189,8 +195,7 @@ def _no_header(columns: tuple[Column, ...], row: Row | None) -> FileError:
     seen = [str(cell) for cell in row.cells if cell != ""]
     lacking = [c for c in columns if c.required and not any(_match(s, (c,)) for s in seen)]
     wanted = ", ".join(c.key for c in lacking)
-    hint = did_you_mean(lacking[0].names[0], [words(s) for s in seen]) if lacking else ""
-    hint = "" if hint.startswith("; known") else hint
+    hint = nearest(lacking[0].names[0], [words(s) for s in seen]) if lacking else ""
     header = ", ".join(seen)[:100]
     return FileError(f"no column for {wanted}{hint}; the header is taken to be: {header}", row.line)
 
@@ -212,7 +217,7 @@ def read(header: Header, columns: tuple[Column, ...], options: FileTable) -> Tab
         if row.unclosed:
             raise FileError("a quotation mark is never closed", row.line, len(row.cells))
         cells = {
-            key: Spelled(row.cells[number], row.line, number + 1)
+            key: Entry(row.cells[number], row.line, number + 1)
             for number, (key, _) in places.items()
             if number < len(row.cells) and row.cells[number] != ""
         }
@@ -230,7 +235,7 @@ def read(header: Header, columns: tuple[Column, ...], options: FileTable) -> Tab
                  Dates(_texts(rows), options.dates), tuple(remarks[:DEEPEST_HEADER]))  # fmt: skip
 
 
-def _refuse_split(row: Row, numbers: Iterable[Spelled]) -> None:
+def _refuse_split(row: Row, numbers: Iterable[Entry]) -> None:
     """Raises ``FileError`` if a row is too long because a comma may have split a number."""
     for cell in numbers:
         both = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
@@ -249,9 +254,8 @@ def _numbers(
     """By the wanted columns, and by all others where those leave it open."""
     keys = [column.key for column in columns if column.numeric]
     wanted = [str(r.cells[k].value) for r in records for k in keys if k in r.cells]
-    said = options.decimal
-    own = Numbers(wanted, said, sheet.separator)
-    return own if own.decided else Numbers(_texts(rows), said, sheet.separator)
+    own = Numbers(wanted, options.decimal, sheet.separator)
+    return own if own.decided else Numbers(_texts(rows), options.decimal, sheet.separator)
 
 
 def _texts(rows: Iterable[Row]) -> list[str]:

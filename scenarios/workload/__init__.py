@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from scenarios.workload.auction import Auction
-from scenarios.workload.base import Problem, Submission, Workload
+from scenarios.workload.base import Submission, Workload
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons
 from scenarios.workload.days import Days
@@ -19,7 +19,7 @@ from scenarios.workload.onboarding import Onboarding
 from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
 
-__all__ = ["WORKLOADS", "Problem", "Submission", "Workload"]
+__all__ = ["WORKLOADS", "Submission", "Workload"]
 
 WORKLOADS: Final[dict[str, type[Workload]]] = {
     "script": Script,

@@ -16,12 +16,12 @@ from typing import Annotated
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.allotment import allot, clearing
+from nodes.ledger.allotment import Offer, allot, clearing
 from scenarios.data_files import data_names, data_text
-from scenarios.errors import did_you_mean
+from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.units import Duration, Money, UnitError, parse_amount, takes_file
-from scenarios.workload.base import Problem, Submission, Workload, sender
+from scenarios.workload.base import Submission, Workload
 from scenarios.workload.bodies import ten_thousandths
 from scenarios.workload.context import Context
 
@@ -30,19 +30,11 @@ _HIGHEST_PRICE_E4 = 10_000_000
 """Ten times par: more is an amount in the wrong column."""
 
 
-class LoggedBid(msgspec.Struct, frozen=True):
-    """A row of a published bid log: face value in paisa, clean price per 100 in 10^-4."""
+class LoggedBid(Offer, frozen=True):
+    """A row of a published bid log, whose number is also the dealer's reference."""
 
-    number: int
-    amount: int
-    price_e4: int
     dealer: str = ""
     """Who makes it; empty: whose turn it is."""
-
-    @property
-    def reference(self) -> int:
-        """The dealer's own number for it: the log's."""
-        return self.number
 
 
 class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -69,9 +61,10 @@ def bid_log(name: str) -> tuple[LoggedBid, ...]:
     rows = csv.DictReader(data_text(f"{name}-bids.csv").splitlines())
     return tuple(
         LoggedBid(
-            int(row["bid_no"]),
-            int(Decimal(row["bid_amount_pkr_m"]) * _MILLION_PAISA),
-            ten_thousandths(row["bid_price_per_100"]),
+            number=int(row["bid_no"]),
+            reference=int(row["bid_no"]),
+            amount=int(Decimal(row["bid_amount_pkr_m"]) * _MILLION_PAISA),
+            price_e4=ten_thousandths(row["bid_price_per_100"]),
         )
         for row in rows
     )
@@ -81,18 +74,15 @@ def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
     """What ``bids`` says, in its order."""
     if isinstance(bids, str):
         return bid_log(bids)
-    return tuple(
-        LoggedBid(
-            index if bid.number is None else bid.number,
-            parse_amount(bid.amount).minor,
-            ten_thousandths(bid.price),
-            bid.dealer or "",
-        )
-        for index, bid in enumerate(bids, start=1)
-    )
+    log = []
+    for index, bid in enumerate(bids, start=1):
+        number = index if bid.number is None else bid.number
+        amount, price_e4 = parse_amount(bid.amount).minor, ten_thousandths(bid.price)
+        log.append(LoggedBid(number, number, amount, price_e4, bid.dealer or ""))
+    return tuple(log)
 
 
-class Auction(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="auction"):
+class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """Bids go to the dealers in turn; each pays from ``DEALER/cash`` into ``DEALER/bonds``."""
 
     id: Annotated[str, msgspec.Meta(max_length=64)]
@@ -128,17 +118,17 @@ class Auction(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, t
     """When it is settled; the next business day must have opened by then."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        sbp = sender(context.genesis, "sbp")
+        sbp = context.sender("sbp")
         cut_off_e4, accepted = self.decision()
         target = parse_amount(self.target).minor
         opening = tx.AuctionOpen(id=self.id, series=self.series, target=target)
         closing = tx.AuctionClose(auction=self.id, cutoff_e4=cut_off_e4, amount=accepted)
-        yield _submission(self.opens, sbp, opening)
+        yield Submission.of(self.opens, sbp, opening)
         for index, (dealer, bid) in enumerate(self._bids(context)):
-            yield _submission(self.first_bid + index * self.bid_interval, dealer, bid)
-        yield _submission(self.closes, sbp, closing)
-        yield _submission(self.allots, sbp, self._allotment(context))
-        yield _submission(self.settles, sbp, tx.AuctionSettle(auction=self.id))
+            yield Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
+        yield Submission.of(self.closes, sbp, closing)
+        yield Submission.of(self.allots, sbp, self._allotment(context))
+        yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
 
     def decision(self) -> tuple[int, int]:
         """The desk's cut-off (10^-4) and the face value that it accepts (minor units)."""
@@ -154,109 +144,95 @@ class Auction(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, t
         dealers = tuple(p.id for p in context.genesis.parties if p.role == "dealer")
         return self.dealers or dealers
 
-    def _bids(self, context: Context) -> list[tuple[str, tx.Bid]]:
+    def _bids(self, context: Context) -> Iterator[tuple[str, tx.Bid]]:
         """Every bid with the dealer that makes it."""
         dealers = self._dealers(context)
-        log = enumerate(log_of(self.bids))
-        named = [(bid.dealer or dealers[i % len(dealers)], bid) for i, bid in log]
-        return [
-            (
-                dealer,
-                tx.Bid(
-                    auction=self.id,
-                    reference=bid.reference,
-                    amount=bid.amount,
-                    cash_account=f"{dealer}/{self.cash}",
-                    securities_account=f"{dealer}/{self.securities}",
-                    price_e4=bid.price_e4,
-                ),
+        for index, bid in enumerate(log_of(self.bids)):
+            dealer = bid.dealer or dealers[index % len(dealers)]
+            body = tx.Bid(
+                auction=self.id,
+                reference=bid.reference,
+                amount=bid.amount,
+                cash_account=f"{dealer}/{self.cash}",
+                securities_account=f"{dealer}/{self.securities}",
+                price_e4=bid.price_e4,
             )
-            for dealer, bid in named
-        ]
+            yield dealer, body
 
     def _allotment(self, context: Context) -> tx.AuctionAllot:
         """What follows from the decision; every validator computes it again."""
         log = log_of(self.bids)
         shares = allot(log, *self.decision(), context.genesis.policies.pro_rata_step)
-        dealers = {bid.reference: dealer for dealer, bid in self._bids(context)}
-        return tx.AuctionAllot(
-            auction=self.id,
-            allotments=tuple(
-                tx.Allotment(dealers[bid.reference], bid.reference, shares[bid.number])
-                for bid in log
-                if bid.number in shares
-            ),
+        allotments = tuple(
+            tx.Allotment(dealer, bid.reference, shares[bid.reference])
+            for dealer, bid in self._bids(context)
+            if bid.reference in shares
         )
+        return tx.AuctionAllot(auction=self.id, allotments=allotments)
 
-    def problems(self, context: Context) -> Iterator[Problem]:
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
         bid_problems = list(self._bid_problems())
         yield from bid_problems
         series = [item.id for item in context.genesis.series]
-        if self.series not in series:
-            hint = did_you_mean(self.series, series)
-            yield Problem("series", f'unknown series "{self.series}"{hint}')
-        if not any(party.role == "sbp" for party in context.genesis.parties):
-            yield Problem("", "needs a party with the role sbp in genesis")
+        yield from unknown("series", "series", self.series, series)
+        yield from context.role_problems("sbp")
         yield from self._dealer_problems(context)
         yield from self._amount_problems()
         yield from self._time_problems(context, 1 if bid_problems else len(log_of(self.bids)))
 
-    def _bid_problems(self) -> Iterator[Problem]:
+    def _bid_problems(self) -> Iterator[ScenarioError]:
         """What is wrong with the log by itself."""
         if isinstance(self.bids, str):
-            if self.bids not in bid_logs():
-                hint = did_you_mean(self.bids, bid_logs())
-                yield Problem("bids", f'unknown bid log "{self.bids}"{hint}')
+            yield from unknown("bids", "bid log", self.bids, bid_logs())
             return
         if not self.bids:
-            yield Problem("bids", "wanted at least one bid")
+            yield ScenarioError("bids", "wanted at least one bid")
         seen: dict[int, int] = {}
         for index, bid in enumerate(self.bids):
             place = f"bids[{index}]"
             number = index + 1 if bid.number is None else bid.number
             if number in seen:
-                yield Problem(f"{place}.number", f"{number} is bids[{seen[number]}] already")
+                yield ScenarioError(f"{place}.number", f"{number} is bids[{seen[number]}] already")
             seen.setdefault(number, index)
             amount = parse_amount(bid.amount)
             if amount.asset != "PKR" or not amount.minor:
-                yield Problem(f"{place}.amount", "wanted an amount above zero in PKR")
+                yield ScenarioError(f"{place}.amount", "wanted an amount above zero in PKR")
             try:
                 if not 0 < ten_thousandths(bid.price) <= _HIGHEST_PRICE_E4:
                     raise UnitError("wanted a price per 100 of face value")
             except UnitError as error:
-                yield Problem(f"{place}.price", f"{error}, got {bid.price}")
+                yield ScenarioError(f"{place}.price", f"{error}, got {bid.price}")
 
-    def _dealer_problems(self, context: Context) -> Iterator[Problem]:
+    def _dealer_problems(self, context: Context) -> Iterator[ScenarioError]:
         known = {p.id: p.role for p in context.genesis.parties}
         accounts = [account.id for account in context.genesis.accounts]
         if not self._dealers(context):
-            yield Problem("dealers", "genesis has no party with the role dealer")
+            yield ScenarioError("dealers", "genesis has no party with the role dealer")
         for index, dealer in enumerate(self._dealers(context)):
             path = f"dealers[{index}]" if self.dealers else "dealers"
             if dealer not in known:
-                hint = did_you_mean(dealer, known)
-                yield Problem(path, f'unknown party "{dealer}"{hint}')
+                yield from unknown(path, "party", dealer, known)
             elif known[dealer] != "dealer":
-                yield Problem(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
+                yield ScenarioError(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
             else:
                 for name in (f"{dealer}/{self.cash}", f"{dealer}/{self.securities}"):
                     if name not in accounts:
                         hint = did_you_mean(name, accounts)
-                        yield Problem(path, f'"{dealer}" has no account "{name}"{hint}')
+                        yield ScenarioError(path, f'"{dealer}" has no account "{name}"{hint}')
 
-    def _amount_problems(self) -> Iterator[Problem]:
+    def _amount_problems(self) -> Iterator[ScenarioError]:
         for field, money in (("target", self.target), ("accept", self.accept)):
             if money is not None and parse_amount(money).asset != "PKR":
-                yield Problem(field, "wanted an amount in PKR")
+                yield ScenarioError(field, "wanted an amount in PKR")
         if not parse_amount(self.target).minor:
-            yield Problem("target", "wanted an amount above zero")
+            yield ScenarioError("target", "wanted an amount above zero")
         if self.cut_off is not None:
             try:
                 ten_thousandths(self.cut_off)
             except UnitError as error:
-                yield Problem("cut_off", str(error))
+                yield ScenarioError("cut_off", str(error))
 
-    def _time_problems(self, context: Context, bids: int) -> Iterator[Problem]:
+    def _time_problems(self, context: Context, bids: int) -> Iterator[ScenarioError]:
         last_bid = self.first_bid + (bids - 1) * self.bid_interval
         order = (
             ("opens", self.opens),
@@ -267,13 +243,9 @@ class Auction(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, t
         )
         for (earlier, first), (later, second) in pairwise(order):
             if second <= first:
-                yield Problem(later, f"wanted a time later than {earlier}")
+                yield ScenarioError(later, f"wanted a time later than {earlier}")
         if self.first_bid < self.closes <= last_bid:
             seconds = f"{last_bid // 1_000_000}.{last_bid % 1_000_000 // 1000:03d} s"
-            yield Problem("closes", f"wanted a time later than the last bid, {seconds}")
+            yield ScenarioError("closes", f"wanted a time later than the last bid, {seconds}")
         if self.settles > context.duration_us:
-            yield Problem("settles", "later than the end of the run (duration)")
-
-
-def _submission(at_us: int, party: str, body: tx.AnyBody) -> Submission:
-    return Submission(at_us, party, tx.TYPES[type(body)], tx.Transaction(body).encode())
+            yield ScenarioError("settles", "later than the end of the run (duration)")

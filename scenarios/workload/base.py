@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
-from nodes.ledger.genesis import Genesis
+from nodes.ledger.transactions import TYPES, AnyBody, Transaction
+from scenarios.errors import ScenarioError
 from scenarios.units import show_rate
-
-if TYPE_CHECKING:
-    from scenarios.workload.context import Context
-
+from scenarios.workload.context import Context
 
 HOUR_US: Final = 3_600_000_000
 MOST_SUBMISSIONS: Final = 10_000_000
@@ -38,36 +36,37 @@ class Submission(msgspec.Struct, frozen=True):
     task: str = ""
     """What this is an attempt at, if there are several; one of them must take effect."""
 
+    @classmethod
+    def of(
+        cls, at_us: int, party: str, body: AnyBody, *cosigners: str, path: str = "", task: str = ""
+    ) -> Submission:
+        """The submission of a transaction that never expires."""
+        operation = Transaction(body).encode()
+        return cls(at_us, party, TYPES[type(body)], operation, cosigners, path=path, task=task)
 
-class Problem(msgspec.Struct, frozen=True):
-    """Something wrong with a workload or fault: where (relative to its table), and what."""
 
-    path: str
-    message: str
-
-
-class Workload(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"):
+class Workload(
+    msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="kind"
+):
     """Base of the tables ``[[workload]]``; ``kind`` picks the class from ``WORKLOADS``."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         """All submissions in order of time. Pure: the same context gives the same ones."""
         raise NotImplementedError
 
-    def problems(self, context: Context) -> Iterator[Problem]:
-        """What can't work, said before anything runs: unknown parties, wrong bodies."""
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
+        """What can't work, said before anything runs: unknown parties, wrong bodies. Paths are
+        relative to the workload's table."""
         raise NotImplementedError
 
 
-def steady_problems(rate: int, start_us: int, stop_us: int, each: int = 1) -> Iterator[Problem]:
+def steady_problems(
+    rate: int, start_us: int, stop_us: int, each: int = 1
+) -> Iterator[ScenarioError]:
     """A rate (per hour, of ``each`` submissions) that plans more than a run takes."""
     count = each * rate * (stop_us - start_us) // HOUR_US
     if count > MOST_SUBMISSIONS:
         planned = f"{show_rate(rate)} until stop comes to {count:,} submissions"
-        yield Problem(
+        yield ScenarioError(
             "rate", f"{planned}, wanted at most {MOST_SUBMISSIONS:,}: lower it, or stop earlier"
         )
-
-
-def sender(genesis: Genesis, role: str) -> str:
-    """The first party with a ledger role. Raises ``StopIteration`` if there is none."""
-    return next(party.id for party in genesis.parties if party.role == role)

@@ -19,6 +19,7 @@ from msgspec import inspect
 
 from nodes.ledger import codes
 from nodes.ledger.transactions import BODIES, Body, Money, body_of
+from scenarios.convert import date_of, struct_type
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
 from scenarios.units import UnitError, parse_amount, parse_duration
@@ -30,17 +31,10 @@ CODES: Final = tuple(
 
 _E4: Final = "_e4"
 _US: Final = "_us"
-_KEY_FIELDS: Final = {
-    "PARTY_REGISTER": ("id", "public_key"),
-    "KEY_RECOVER": ("party", "public_key"),
-}
+_KEY_OWNERS: Final = {"PARTY_REGISTER": "id", "KEY_RECOVER": "party"}
 """Types in which a public key may be left out: it is the key of the party named here."""
 
 Report = Callable[[str, str], None]
-
-
-class _Wrong(Exception):
-    """A value can't be what its field wants; the message says why."""
 
 
 def read_body(type_name: str, fields: dict[str, Any], keys: Keys, report: Report) -> Body | None:
@@ -55,9 +49,9 @@ def read_body(type_name: str, fields: dict[str, Any], keys: Keys, report: Report
         report(path, message)
 
     plain = _struct(BODIES[type_name], fields, "body", collect)
-    named = _KEY_FIELDS.get(type_name)
-    if named is not None and named[1] not in plain and isinstance(plain.get(named[0]), str):
-        plain[named[1]] = keys.party(plain[named[0]]).public_key
+    owner = plain.get(_KEY_OWNERS.get(type_name, ""))
+    if isinstance(owner, str) and "public_key" not in plain:
+        plain["public_key"] = keys.party(owner).public_key
     if found:
         return None
     try:
@@ -81,7 +75,7 @@ def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]
             continue
         try:
             plain[name] = _value(known[name].type, name, value, join(path, key), report)
-        except (_Wrong, UnitError) as error:
+        except UnitError as error:
             report(join(path, key), f"{error}, got {quoted(value)}")
     given = {short.get(key, key) for key in fields}
     for name, field in known.items():
@@ -93,9 +87,7 @@ def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]
 @cache
 def _fields_of(cls: type) -> tuple[dict[str, inspect.Field], dict[str, str]]:
     """Fields by their name in the ledger; those names by what people write."""
-    info = inspect.type_info(cls)
-    assert isinstance(info, inspect.StructType)
-    known = {field.encode_name: field for field in info.fields}
+    known = {field.encode_name: field for field in struct_type(cls).fields}
     return known, {name.removesuffix(_E4).removesuffix(_US): name for name in known}
 
 
@@ -115,11 +107,11 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
     if isinstance(core, inspect.IntType):
         return _integer(name, value)
     if isinstance(core, inspect.StrType) and not isinstance(value, str):
-        raise _Wrong("wanted a string")
+        raise UnitError("wanted a string")
     if isinstance(core, inspect.BoolType) and not isinstance(value, bool):
-        raise _Wrong("wanted true or false")
+        raise UnitError("wanted true or false")
     if isinstance(core, inspect.DateType) and type(value) is not datetime.date:
-        raise _Wrong("wanted a date without a time, like 2026-01-05")
+        raise UnitError("wanted a date without a time, like 2026-01-05")
     return value
 
 
@@ -138,7 +130,7 @@ def _integer(name: str, value: Any) -> Any:
     if isinstance(value, str):
         return parse_duration(value) if name.endswith(_US) else parse_amount(value).minor
     if isinstance(value, Decimal):
-        raise _Wrong('wanted a whole number, or an amount like "1000000.00 PKR"')
+        raise UnitError('wanted a whole number, or an amount like "1000000.00 PKR"')
     return value
 
 
@@ -188,10 +180,7 @@ def _from_cell(type_: inspect.Type, cell: Any) -> Any:
     if isinstance(type_, inspect.BoolType):
         return {"true": True, "yes": True, "false": False, "no": False}.get(str(cell).lower(), cell)
     if isinstance(type_, inspect.DateType) and isinstance(cell, str):
-        try:
-            return datetime.date.fromisoformat(cell)
-        except ValueError:
-            return cell
+        return date_of(cell)
     return cell
 
 
@@ -199,4 +188,4 @@ def _bytes(value: Any) -> bytes:
     try:
         return bytes.fromhex(value)
     except (TypeError, ValueError) as error:
-        raise _Wrong("wanted bytes in hexadecimal") from error
+        raise UnitError("wanted bytes in hexadecimal") from error

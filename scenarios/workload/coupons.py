@@ -12,20 +12,21 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.records import Series
 from nodes.ledger.schedule import payment_day, schedule
-from scenarios.errors import did_you_mean
+from scenarios.errors import ScenarioError, unknown
 from scenarios.units import Duration
-from scenarios.workload.base import Problem, Submission, Workload, sender
+from scenarios.workload.base import Submission, Workload
 from scenarios.workload.context import Context
 
 ROLES = ("sbp", "mof")
 """Who must be there: who pays, and whose account is debited."""
 
+_Step = tuple[int, tx.CouponDeclare | tx.CouponPay | tx.Redeem]
 
 MOST_DAYS: Final = 10_000
 """Forty years of business days; each is looked at before the run."""
 
 
-class Coupons(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="coupons"):
+class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     """Day k begins at ``start + k * calendar.day``, as in the workload ``days``.
 
     On each payment day: COUPON_DECLARE ``declare_after`` the beginning, COUPON_PAY ``pay_after``,
@@ -52,33 +53,21 @@ class Coupons(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, t
     """On how many business days all of this is sent again. What is done already gets E_DUP."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        sbp = sender(context.genesis, "sbp")
-        planned = [
-            (at_us, body)
-            for day_us, day in self._days(context)
-            for item in self._series(context)
-            for at_us, body in self._due(context, item, day, day_us)
-        ]
-        for at_us, body in sorted(planned, key=lambda entry: entry[0]):
+        sbp = context.sender("sbp")
+        for at_us, body in sorted(self._steps(context), key=lambda step: step[0]):
             if at_us < context.duration_us:
-                operation = tx.Transaction(body).encode()
-                kind = tx.TYPES[type(body)]
-                task = f"{kind} {body.series} {getattr(body, 'number', '')}"
-                yield Submission(at_us, sbp, kind, operation, task=task)
+                task = f"{tx.TYPES[type(body)]} {body.series} {getattr(body, 'number', '')}"
+                yield Submission.of(at_us, sbp, body, task=task)
 
-    def _days(self, context: Context) -> Iterator[tuple[int, datetime.date]]:
-        """When each business day begins."""
-        at_us, day = self.start, context.genesis.first_business_day
-        while at_us < context.duration_us:
-            yield at_us, day
-            at_us, day = at_us + context.day_us, next_business_day(day, context.genesis.closed)
-
-    def _series(self, context: Context) -> list[Series]:
-        return [s for s in context.genesis.series if not self.series or s.id in self.series]
+    def _steps(self, context: Context) -> Iterator[_Step]:
+        served = [s for s in context.genesis.series if not self.series or s.id in self.series]
+        for day_us, day in context.days(self.start):
+            for series in served:
+                yield from self._due(context, series, day, day_us)
 
     def _due(
         self, context: Context, series: Series, day: datetime.date, day_us: int
-    ) -> Iterator[tuple[int, tx.CouponDeclare | tx.CouponPay | tx.Redeem]]:
+    ) -> Iterator[_Step]:
         """What the desk sends on ``day``: for what falls due, and once more for what did lately."""
         closed = context.genesis.closed
         for coupon in schedule(series, closed):
@@ -102,31 +91,22 @@ class Coupons(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, t
             due = next_business_day(due, closed)
         return False
 
-    def problems(self, context: Context) -> Iterator[Problem]:
-        for role in ROLES:
-            if not any(party.role == role for party in context.genesis.parties):
-                yield Problem("", f"needs a party with the role {role} in genesis")
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
+        yield from context.role_problems(*ROLES)
         known = [item.id for item in context.genesis.series]
         for index, name in enumerate(self.series):
-            if name not in known:
-                hint = did_you_mean(name, known)
-                yield Problem(f"series[{index}]", f'unknown series "{name}"{hint}')
+            yield from unknown(f"series[{index}]", "series", name, known)
         if self.declare_after >= self.pay_after:
-            yield Problem("pay_after", "wanted a time later than declare_after")
+            yield ScenarioError("pay_after", "wanted a time later than declare_after")
         last_page = self.pay_after + (self.pages - 1) * self.page_interval
         if self.redeem_after <= last_page:
-            yield Problem("redeem_after", "wanted a time later than the last page")
+            yield ScenarioError("redeem_after", "wanted a time later than the last page")
         if self.redeem_after >= context.day_us:
-            yield Problem("redeem_after", "wanted less than calendar.day")
+            yield ScenarioError("redeem_after", "wanted less than calendar.day")
             return
         if context.duration_us // context.day_us > MOST_DAYS:
             message = f"the run would have more than {MOST_DAYS} business days"
-            yield Problem("", f"{message}: make calendar.day longer or duration shorter")
+            yield ScenarioError("", f"{message}: make calendar.day longer or duration shorter")
             return
-        due = (
-            self._due(context, item, day, day_us)
-            for day_us, day in self._days(context)
-            for item in self._series(context)
-        )
-        if all(next(found, None) is None for found in due):
-            yield Problem("", "nothing falls due before the end of the run")
+        if not any(self._steps(context)):
+            yield ScenarioError("", "nothing falls due before the end of the run")

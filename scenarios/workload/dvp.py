@@ -6,18 +6,18 @@ from collections.abc import Iterator
 from decimal import Decimal
 
 from nodes.ledger import transactions as tx
-from scenarios.errors import did_you_mean
+from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.rng import Stream
 from scenarios.units import Duration, Rate, UnitError
-from scenarios.workload.base import HOUR_US, Problem, Submission, Workload, steady_problems
+from scenarios.workload.base import HOUR_US, Submission, Workload, steady_problems
 from scenarios.workload.bodies import ten_thousandths
 from scenarios.workload.context import Context
 
 _PER_100_E4 = 1_000_000
 
 
-class Dvp(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="dvp"):
+class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
     """The k-th trade is proposed ``k / rate`` after ``start``, accepted and settled a step later.
 
     Seller, buyer, units and price are drawn. A house sells from ``HOUSE/bonds`` into
@@ -66,13 +66,13 @@ class Dvp(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="
             second = (first + 1 + stream.below(len(self.between) - 1)) % len(self.between)
             seller, buyer = self.between[first], self.between[second]
             name = f"{self.series}/{context.index}/{count}"
-            yield _submission(
+            yield Submission.of(
                 at_us, seller, self._proposal(name, seller, buyer, unit, at_us, stream)
             )
-            yield _submission(at_us + self.step, buyer, tx.DvpAccept(id=name))
+            yield Submission.of(at_us + self.step, buyer, tx.DvpAccept(id=name))
             cancelled = self.cancel_one_in and count % self.cancel_one_in == 0
             end: tx.AnyBody = tx.DvpCancel(id=name) if cancelled else tx.DvpSettle(id=name)
-            yield _submission(at_us + 2 * self.step, buyer, end)
+            yield Submission.of(at_us + 2 * self.step, buyer, end)
 
     def _proposal(
         self, name: str, seller: str, buyer: str, unit: int, at_us: int, stream: Stream
@@ -92,37 +92,33 @@ class Dvp(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="
             deadline_us=at_us + self.deadline,
         )
 
-    def problems(self, context: Context) -> Iterator[Problem]:
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
         known = [item.id for item in context.genesis.series]
-        if self.series not in known:
-            hint = did_you_mean(self.series, known)
-            yield Problem("series", f'unknown series "{self.series}"{hint}')
+        yield from unknown("series", "series", self.series, known)
         if self.start >= self.stop:
-            yield Problem("stop", "wanted a time later than start")
+            yield ScenarioError("stop", "wanted a time later than start")
         if self.stop > context.duration_us:
-            yield Problem("stop", "later than the end of the run (duration)")
+            yield ScenarioError("stop", "later than the end of the run (duration)")
         stop = min(self.stop, context.duration_us)
         yield from steady_problems(self.rate, self.start, stop, each=3)
         if len(self.between) < 2:
-            yield Problem("between", "wanted at least two houses")
+            yield ScenarioError("between", "wanted at least two houses")
         accounts = [account.id for account in context.genesis.accounts]
         for index, house in enumerate(self.between):
             if house in self.between[:index]:
-                yield Problem(f"between[{index}]", f'"{house}" appears twice')
+                yield ScenarioError(f"between[{index}]", f'"{house}" appears twice')
             for name in (f"{house}/{self.cash}", f"{house}/{self.securities}"):
                 if name not in accounts:
                     hint = did_you_mean(name, accounts)
-                    yield Problem(f"between[{index}]", f'"{house}" has no account "{name}"{hint}')
+                    yield ScenarioError(
+                        f"between[{index}]", f'"{house}" has no account "{name}"{hint}'
+                    )
         if self.units < 1:
-            yield Problem("units", "wanted at least 1")
+            yield ScenarioError("units", "wanted at least 1")
         if self.cancel_one_in < 0:
-            yield Problem("cancel_one_in", "wanted 0 or more")
+            yield ScenarioError("cancel_one_in", "wanted 0 or more")
         try:
             if not 0 < ten_thousandths(self.lowest) <= ten_thousandths(self.highest):
-                yield Problem("highest", "wanted no less than lowest, both above zero")
+                yield ScenarioError("highest", "wanted no less than lowest, both above zero")
         except UnitError as error:
-            yield Problem("lowest", str(error))
-
-
-def _submission(at_us: int, party: str, body: tx.AnyBody) -> Submission:
-    return Submission(at_us, party, tx.TYPES[type(body)], tx.Transaction(body).encode())
+            yield ScenarioError("lowest", str(error))

@@ -7,7 +7,7 @@ planned requests stay the same.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from consensus.encoding import encode
@@ -15,22 +15,14 @@ from consensus.limits import MAX_OPERATION_BYTES
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId
 from nodes.ledger.transactions import Evidence, Transaction
-from scenarios.convert import whole
-from scenarios.errors import did_you_mean
+from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.units import Duration
-from scenarios.workload.base import Problem, Submission, Workload
+from scenarios.workload.base import Submission, Workload
 from scenarios.workload.context import Context
 
 
-class EvidenceDesk(
-    Workload,
-    frozen=True,
-    kw_only=True,
-    forbid_unknown_fields=True,
-    tag="evidence",
-    rename={"from_": "from"},
-):
+class EvidenceDesk(Workload, frozen=True, kw_only=True, tag="evidence", rename={"from_": "from"}):
     """Sends one EVIDENCE for each validator and kind of misbehaviour, after the first report."""
 
     from_: PartyId
@@ -43,11 +35,9 @@ class EvidenceDesk(
     def submissions(self, context: Context) -> Iterator[Submission]:
         return iter(())
 
-    def problems(self, context: Context) -> Iterator[Problem]:
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
         parties = [party.id for party in context.genesis.parties]
-        if whole(self.from_) and self.from_ not in parties:
-            hint = did_you_mean(self.from_, parties)
-            yield Problem("from", f'unknown party "{self.from_}"{hint}')
+        yield from unknown("from", "party", self.from_, parties)
 
 
 class Prosecutor:
@@ -70,15 +60,3 @@ class Prosecutor:
             return None
         self._handed_in.add(charge)
         return now_us + self._desk.after, self._node, operation
-
-
-def busy_desks(
-    workloads: Iterable[tuple[str, Workload]], plan: Iterable[Submission]
-) -> Iterator[tuple[str, str]]:
-    """(path, party) of desks whose party sends something else, or has two desks."""
-    senders = {submission.party for submission in plan}
-    for path, workload in workloads:
-        if isinstance(workload, EvidenceDesk):
-            if workload.from_ in senders:
-                yield path, workload.from_
-            senders.add(workload.from_)

@@ -8,10 +8,10 @@ from typing import Annotated
 import msgspec
 
 from nodes.ledger import transactions as tx
-from scenarios.errors import did_you_mean
+from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.units import Duration
-from scenarios.workload.base import Problem, Submission, Workload, sender
+from scenarios.workload.base import Submission, Workload
 from scenarios.workload.context import Context
 
 ROLES = ("mof", "pvara", "secp")
@@ -19,7 +19,7 @@ STARTS = ("NONE", "NOC_GRANTED")
 """Licence states from which onboarding begins."""
 
 
-class Onboarding(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="onboarding"):
+class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     """One step after another, all exchanges alike; each is sent ``step`` after the one before.
 
     Regulations commence (unless they have), the certificate is granted to who has none, goAML is
@@ -43,62 +43,48 @@ class Onboarding(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True
         return self.exchanges or found
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        mof, pvara, secp = (sender(context.genesis, role) for role in ROLES)
+        mof, pvara = context.sender("mof"), context.sender("pvara")
+        at_us = self.start
+        if not context.genesis.regulations_commenced:
+            yield Submission.of(at_us, mof, tx.RegulationsCommence(), pvara)
+            at_us += self.step
+        for stage in filter(None, self._stages(context)):
+            for party, body in stage:
+                yield Submission.of(at_us, party, body)
+            at_us += self.step
+
+    def _stages(self, context: Context) -> Iterator[list[tuple[str, tx.AnyBody]]]:
+        """Who sends what, step by step, once regulations are in force."""
+        pvara, secp = context.sender("pvara"), context.sender("secp")
         licences = {party.id: party.licence for party in context.genesis.parties}
         names = self._exchanges(context)
-        stages: list[list[tuple[str, tx.AnyBody, tuple[str, ...]]]] = []
-        if not context.genesis.regulations_commenced:
-            stages.append([(mof, tx.RegulationsCommence(), (pvara,))])
         new = [name for name in names if licences[name] == "NONE"]
-        if new:
-            stages.append([(pvara, tx.LicenceSet(party=n, state="NOC_GRANTED"), ()) for n in new])
-        stages.append([(pvara, tx.GoamlAttest(party=name), ()) for name in names])
-        stages.append([(secp, tx.SecpIncorporate(party=name), ()) for name in names])
-        stages.append([(pvara, tx.LicenceSet(party=n, state="APPLIED"), ()) for n in names])
-        stages.append([(pvara, tx.LicenceSet(party=n, state="LICENSED"), ()) for n in names])
-        clients = [
-            (name, f"{name}-client-{k}") for name in names for k in range(1, self.clients + 1)
+        yield [(pvara, tx.LicenceSet(party=name, state="NOC_GRANTED")) for name in new]
+        yield [(pvara, tx.GoamlAttest(party=name)) for name in names]
+        yield [(secp, tx.SecpIncorporate(party=name)) for name in names]
+        yield [(pvara, tx.LicenceSet(party=name, state="APPLIED")) for name in names]
+        yield [(pvara, tx.LicenceSet(party=name, state="LICENSED")) for name in names]
+        clients = [(name, f"{name}-client-{k + 1}") for name in names for k in range(self.clients)]
+        signer = context.keys.party
+        yield [
+            (name, tx.PartyRegister(id=id_, role="investor", public_key=signer(id_).public_key))
+            for name, id_ in clients
         ]
-        stages.append(
-            [
-                (
-                    name,
-                    tx.PartyRegister(
-                        id=client,
-                        role="investor",
-                        public_key=context.keys.party(client).public_key,
-                    ),
-                    (),
-                )
-                for name, client in clients
-            ]
-        )
-        stages.append(
-            [
-                (name, tx.AccountOpen(id=f"{client}/main", owner=client), ())
-                for name, client in clients
-            ]
-        )
-        for number, stage in enumerate(filter(None, stages)):
-            for party, body, cosigners in stage:
-                at_us = self.start + number * self.step
-                operation = tx.Transaction(body).encode()
-                yield Submission(at_us, party, tx.TYPES[type(body)], operation, cosigners)
+        yield [(name, tx.AccountOpen(id=f"{id_}/main", owner=id_)) for name, id_ in clients]
 
-    def problems(self, context: Context) -> Iterator[Problem]:
-        for role in ROLES:
-            if not any(party.role == role for party in context.genesis.parties):
-                yield Problem("", f"needs a party with the role {role} in genesis")
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
+        yield from context.role_problems(*ROLES)
         known = {p.id: p for p in context.genesis.parties}
         for index, name in enumerate(self.exchanges):
             party = known.get(name)
             if party is None:
-                hint = did_you_mean(name, known)
-                yield Problem(f"exchanges[{index}]", f'unknown party "{name}"{hint}')
+                yield from unknown(f"exchanges[{index}]", "party", name, known)
             elif party.role != "vasp" or party.licence not in STARTS:
                 what = f'"{name}" is not an exchange on its way to a licence'
-                yield Problem(f"exchanges[{index}]", what)
+                yield ScenarioError(f"exchanges[{index}]", what)
         if not self._exchanges(context):
-            yield Problem("", "genesis has no exchange on its way to a licence")
+            yield ScenarioError("", "genesis has no exchange on its way to a licence")
         if self.start + 8 * self.step > context.duration_us:
-            yield Problem("step", "the last step would come after the end of the run (duration)")
+            yield ScenarioError(
+                "step", "the last step would come after the end of the run (duration)"
+            )

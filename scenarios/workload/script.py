@@ -9,21 +9,16 @@ import msgspec
 
 from nodes.ledger.transactions import Transaction
 from scenarios.convert import entries, whole
-from scenarios.errors import did_you_mean
+from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
+from scenarios.table import Table
 from scenarios.units import Duration, takes_file
-from scenarios.workload.base import Problem, Submission, Workload
+from scenarios.workload.base import Submission, Workload
 from scenarios.workload.bodies import CODES, read_body
 from scenarios.workload.context import Context
 
 
-class Step(
-    msgspec.Struct,
-    frozen=True,
-    kw_only=True,
-    forbid_unknown_fields=True,
-    rename={"from_": "from"},
-):
+class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     """One transaction."""
 
     at: Duration
@@ -32,7 +27,7 @@ class Step(
     """The party that sends it."""
     tx: str
     """Its type, for instance TRANSFER: docs/ledger.md lists all."""
-    body: dict[str, Any] = {}
+    body: dict[str, Any] = {}  # noqa: RUF012 - msgspec copies it
     """The fields of the transaction."""
     cosigners: tuple[PartyId, ...] = ()
     """Parties that countersign."""
@@ -42,7 +37,7 @@ class Step(
     """The receipt code that it must get."""
 
 
-class Script(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="script"):
+class Script(Workload, frozen=True, kw_only=True, tag="script"):
     """Steps may stand in any order; they are sent in order of ``at``."""
 
     steps: Annotated[tuple[Step, ...], takes_file("steps")]
@@ -52,9 +47,7 @@ class Script(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, ta
         def never(path: str, message: str) -> None:
             raise AssertionError(f"{path}: {message}")
 
-        order = sorted(range(len(self.steps)), key=lambda i: (self.steps[i].at, i))
-        for index in order:
-            step = self.steps[index]
+        for index, step in sorted(enumerate(self.steps), key=lambda item: item[1].at):
             body = read_body(step.tx, step.body, context.keys, never)
             assert body is not None
             yield Submission(
@@ -67,29 +60,25 @@ class Script(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, ta
                 f"steps[{index}]",
             )
 
-    def problems(self, context: Context) -> Iterator[Problem]:
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
         parties = [party.id for party in context.genesis.parties]
         for base, step in entries("steps", self.steps, Step):
             named = [(f"{base}.from", step.from_)]
             named += entries(f"{base}.cosigners", step.cosigners, str)
             for path, party in named:
-                if whole(party) and party not in parties:
-                    hint = did_you_mean(party, parties)
-                    yield Problem(path, f'unknown party "{party}"{hint}')
+                yield from unknown(path, "party", party, parties)
             if whole(step.at) and step.at > context.duration_us:
-                yield Problem(f"{base}.at", "later than the end of the run (duration)")
-            if step.expect_code is not None and step.expect_code not in CODES:
-                hint = did_you_mean(step.expect_code, CODES)
-                yield Problem(f"{base}.expect_code", f'unknown code "{step.expect_code}"{hint}')
+                yield ScenarioError(f"{base}.at", "later than the end of the run (duration)")
+            yield from unknown(f"{base}.expect_code", "code", step.expect_code, CODES)
             if whole(step.tx):
                 yield from _body_problems(step, base, context)
 
 
-def _body_problems(step: Step, base: str, context: Context) -> list[Problem]:
-    found: list[Problem] = []
+def _body_problems(step: Step, base: str, context: Context) -> list[ScenarioError]:
+    found: list[ScenarioError] = []
 
     def report(path: str, message: str) -> None:
-        found.append(Problem(f"{base}.{path}", message))
+        found.append(ScenarioError(f"{base}.{path}", message))
 
     read_body(step.tx, step.body, context.keys, report)
     return found

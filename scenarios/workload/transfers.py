@@ -7,18 +7,18 @@ from collections.abc import Iterator
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Account
 from nodes.ledger.transactions import Money as Quantity
-from nodes.ledger.transactions import Transaction, Transfer
-from scenarios.errors import did_you_mean
+from nodes.ledger.transactions import Transfer
+from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
 from scenarios.units import Duration, Money, Rate, parse_amount
-from scenarios.workload.base import HOUR_US, Problem, Submission, Workload, steady_problems
+from scenarios.workload.base import HOUR_US, Submission, Workload, steady_problems
 from scenarios.workload.context import Context
 
 _SENDERS = ("dealer", "sbp")
 """Roles that may always transfer; a VASP may while it is licensed."""
 
 
-class Transfers(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="transfers"):
+class Transfers(Workload, frozen=True, kw_only=True, tag="transfers"):
     """The k-th transfer is sent ``k / rate`` after ``start``, the last one before ``stop``.
 
     Source, target and amount are drawn. What an account receives may be spent again, so with
@@ -44,20 +44,13 @@ class Transfers(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True,
         if self.between:
             return tuple(account for account in genesis.accounts if account.id in self.between)
         asset = parse_amount(self.smallest).asset
-        parties = {party.id: party for party in genesis.parties}
+        senders = {
+            party.id
+            for party in genesis.parties
+            if party.role in _SENDERS or (party.role == "vasp" and party.licence == "LICENSED")
+        }
         funded = {balance.account for balance in genesis.balances if balance.asset == asset}
-        return tuple(
-            account
-            for account in genesis.accounts
-            if account.id in funded
-            and (
-                parties[account.owner].role in _SENDERS
-                or (
-                    parties[account.owner].role == "vasp"
-                    and parties[account.owner].licence == "LICENSED"
-                )
-            )
-        )
+        return tuple(a for a in genesis.accounts if a.id in funded and a.owner in senders)
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         stream = context.stream("transfers")
@@ -71,28 +64,27 @@ class Transfers(Workload, frozen=True, kw_only=True, forbid_unknown_fields=True,
             source, target = accounts[first], accounts[second]
             amount = low.minor + stream.below(high.minor - low.minor + 1)
             body = Transfer(source=source.id, target=target.id, amount=Quantity(low.asset, amount))
-            yield Submission(at_us, source.owner, "TRANSFER", Transaction(body).encode())
+            yield Submission.of(at_us, source.owner, body)
 
-    def problems(self, context: Context) -> Iterator[Problem]:
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
         low, high = parse_amount(self.smallest), parse_amount(self.largest)
         if self.start >= self.stop:
-            yield Problem("stop", "wanted a time later than start")
+            yield ScenarioError("stop", "wanted a time later than start")
         elif self.stop > context.duration_us:
-            yield Problem("stop", "later than the end of the run (duration)")
+            yield ScenarioError("stop", "later than the end of the run (duration)")
         yield from steady_problems(self.rate, self.start, min(self.stop, context.duration_us))
         if low.asset != high.asset:
-            yield Problem("largest", f"wanted {low.asset} as in smallest, got {high.asset}")
+            yield ScenarioError("largest", f"wanted {low.asset} as in smallest, got {high.asset}")
         elif low.minor > high.minor:
-            yield Problem("largest", "wanted no less than smallest")
+            yield ScenarioError("largest", "wanted no less than smallest")
         if low.minor < 1:
-            yield Problem("smallest", "wanted an amount above zero")
+            yield ScenarioError("smallest", "wanted an amount above zero")
         known = {account.id for account in context.genesis.accounts}
         for index, name in enumerate(self.between):
             if name not in known:
-                hint = did_you_mean(name, known)
-                yield Problem(f"between[{index}]", f'unknown account "{name}"{hint}')
+                yield from unknown(f"between[{index}]", "account", name, known)
             elif name in self.between[:index]:
-                yield Problem(f"between[{index}]", f'"{name}" appears twice')
+                yield ScenarioError(f"between[{index}]", f'"{name}" appears twice')
         if len(self.accounts(context.genesis)) < 2:
             where = "between" if self.between else ""
-            yield Problem(where, f"needs two accounts that hold {low.asset} and may send it")
+            yield ScenarioError(where, f"needs two accounts that hold {low.asset} and may send it")
