@@ -7,8 +7,8 @@ auctions, sukuk, metal, the programme's cap and validators; signatures and evide
 
 from __future__ import annotations
 
-import copy
 import datetime
+import pickle
 from collections.abc import Iterator
 from fractions import Fraction
 from typing import Any
@@ -118,7 +118,7 @@ class NaiveLedger:
         """A block ends."""
 
     def do(self, sender: str, type_name: str, cosigners: tuple[str, ...], fields: Fields) -> str:
-        before = copy.deepcopy(self.s)
+        before = pickle.dumps(self.s)  # much quicker than a deep copy
         try:
             keys = self.s["keys"]
             need(self.signing.get(sender, keys[sender]) == keys[sender], "E_SIG")
@@ -129,7 +129,7 @@ class NaiveLedger:
             named = {"id_" if name == "id" else name: value for name, value in fields.items()}
             getattr(self, type_name.lower())(sender, cosigners, **named)
         except No as refusal:
-            self.s = before
+            self.s = pickle.loads(before)
             return str(refusal)
         return "OK"
 
@@ -574,7 +574,7 @@ class NaiveLedger:
         day = self.s["day"]
         need(date == (next_day(day) if day else self.first_day), "E_DATE")
         kept = {name: self.s[name] for name in ("balances", "freezes", "dvps")}
-        self.closes.append((day, copy.deepcopy(kept)))
+        self.closes.append((day, pickle.loads(pickle.dumps(kept))))
         self.s["day"] = date
 
     def fixing(self, name: str, date: datetime.date, value: int) -> None:

@@ -13,13 +13,14 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given, note, settings
 from hypothesis import strategies as st
 from msgspec import inspect
 
 from chainsim.cli import entry
 from scenarios.faults import FAULTS
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped, shipped_text
+from scenarios.rng import Stream
 from scenarios.schema import Scenario
 from scenarios.workload import WORKLOADS
 from scenarios.write import to_document, to_toml
@@ -63,55 +64,52 @@ SCALARS: st.SearchStrategy[Any] = st.one_of(
 )  # fmt: skip
 
 
-def keys() -> st.SearchStrategy[str]:
-    return st.one_of(st.sampled_from(known_words()), st.text(max_size=4))
+SECTIONS = {
+    "genesis": ("include", "parties", "accounts", "series", "fx", "policies"),
+    "expect": ("receipts", "balance", "metric", "sometimes", "culprits"),
+    "consensus": ("window", "checkpoint_interval", "status_interval"),
+    "network": ("latency", "loss", "jitter"),
+    "calendar": ("start", "day"),
+}
 
 
-def values() -> st.SearchStrategy[Any]:
-    return st.recursive(
-        SCALARS,
-        lambda inner: st.one_of(
-            st.lists(inner, max_size=3), st.dictionaries(keys(), inner, max_size=4)
-        ),
-        max_leaves=12,
-    )
+def document_of(stream: Stream, scalars: list[Any], odd_key: str) -> dict[str, Any]:
+    """A document near enough to a scenario to get past the first checks.
 
+    Hypothesis gives the scalars only: drawing the shape too takes it far longer than loading.
+    """
 
-def tables(*names: str) -> st.SearchStrategy[dict[str, Any]]:
-    return st.fixed_dictionaries({}, optional={name: values() for name in names})
+    def up_to(most: int) -> range:
+        return range(stream.between(0, most))
 
+    def key() -> str:
+        return stream.pick(known_words()) if stream.below(4) else odd_key
 
-def documents() -> st.SearchStrategy[dict[str, Any]]:
-    """Documents near enough to scenarios to get past the first checks."""
-    kinds = st.sampled_from([*FAULTS, *WORKLOADS, "odd"])
-    kinded = st.builds(
-        lambda kind, rest: {"kind": kind, **rest},
-        kinds,
-        st.dictionaries(keys(), values(), max_size=6),
-    )
-    return st.builds(
-        lambda base, odd: {**base, **odd},
-        st.fixed_dictionaries(
-            {
-                "name": st.just("fuzz"),
-                "duration": st.sampled_from(["20s", "0s", "x"]),
-                "validators": st.one_of(
-                    st.integers(min_value=-1, max_value=8),
-                    st.lists(tables("id", "role", "city", "name"), max_size=3),
-                ),
-            },
-            optional={
-                "faults": st.lists(kinded, max_size=3),
-                "workload": st.lists(kinded, max_size=3),
-                "genesis": tables("include", "parties", "accounts", "series", "fx", "policies"),
-                "expect": tables("receipts", "balance", "metric", "sometimes", "culprits"),
-                "consensus": tables("window", "checkpoint_interval", "status_interval"),
-                "network": tables("latency", "loss", "jitter"),
-                "calendar": tables("start", "day"),
-            },
-        ),
-        st.dictionaries(keys(), values(), max_size=2),
-    )
+    def value(depth: int = 3) -> Any:
+        if not depth or stream.below(2):
+            return stream.pick(scalars)
+        if stream.below(2):
+            return [value(depth - 1) for _ in up_to(3)]
+        return {key(): value(depth - 1) for _ in up_to(4)}
+
+    def table(*names: str) -> dict[str, Any]:
+        return {name: value() for name in names if stream.below(2)}
+
+    def kinded() -> dict[str, Any]:
+        kind = stream.pick([*FAULTS, *WORKLOADS, "odd"])
+        return {"kind": kind} | {key(): value() for _ in up_to(6)}
+
+    validators = [table("id", "role", "city", "name") for _ in up_to(3)]
+    document: dict[str, Any] = {
+        "name": "fuzz",
+        "duration": stream.pick(["20s", "0s", "x"]),
+        "validators": validators if stream.below(2) else stream.between(-1, 8),
+    }
+    for name in stream.sample([*SECTIONS, "faults", "workload"], stream.between(0, 7)):
+        document[name] = (
+            table(*SECTIONS[name]) if name in SECTIONS else [kinded() for _ in up_to(3)]
+        )
+    return document | {key(): value() for _ in up_to(2)}
 
 
 def check(text: str, overrides: tuple[str, ...] = ()) -> None:
@@ -127,9 +125,11 @@ def check(text: str, overrides: tuple[str, ...] = ()) -> None:
 
 
 @settings(max_examples=300)
-@given(documents())
-def test_any_document(document: dict[str, Any]) -> None:
-    check(to_toml(document))
+@given(st.lists(SCALARS, min_size=4, max_size=8), st.text(max_size=4))
+def test_any_document(scalars: list[Any], odd_key: str) -> None:
+    text = to_toml(document_of(Stream(0, repr((scalars, odd_key))), scalars, odd_key))
+    note(text)
+    check(text)
 
 
 @settings(max_examples=150)

@@ -13,6 +13,11 @@ from nodes.state_tree import Level, Proof, StateTree, verify
 
 keys = st.integers(0, 400).map(lambda n: b"key-%d" % n)
 maps = st.dictionaries(keys, st.binary(max_size=4), max_size=60)
+large_maps = st.builds(
+    lambda first, values: {b"key-%d" % (first + n): bytes([v]) for n, v in enumerate(values)},
+    st.integers(0, 400),
+    st.binary(min_size=21, max_size=60),
+)
 
 
 def tree_of(items: dict[bytes, bytes]) -> StateTree:
@@ -70,8 +75,9 @@ def test_proofs(items: dict[bytes, bytes], key: bytes, other: bytes) -> None:
     assert not verify(sha256(tree.root).digest(), key, value, proof)
 
 
-@given(maps.filter(lambda items: len(items) > 20), keys, st.data())
-def test_damaged_proofs_fail(items: dict[bytes, bytes], key: bytes, data: st.DataObject) -> None:
+@given(large_maps, st.data())
+def test_damaged_proofs_fail(items: dict[bytes, bytes], data: st.DataObject) -> None:
+    key = data.draw(st.sampled_from(list(items)) | keys)
     tree = tree_of(items)
     proof = tree.prove(key)
     value = items.get(key)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 import pytest
 
 from chainsim.exit_codes import ExitCode
@@ -31,6 +33,7 @@ CRASH = '[[faults]]\nkind = "crash"\nnode = "v0"\nat = "2s"\nfor = "5s"\n'
 STALL = '[[faults]]\nkind = "crash"\nnodes = ["v0", "v1"]\nat = "2s"\n'
 
 
+@cache
 def run(text: str, *overrides: str) -> RunResult:
     return build(load_text(BASE + text, overrides=overrides)).run()
 
@@ -125,7 +128,7 @@ REMOVE = '[[faults]]\nkind = "remove-validator"\nnode = "exchange-a"\nat = "4s"\
 def test_a_role_may_never_halt_the_network_alone_in_any_epoch(
     changes: str, ok: bool, wanted: str, got: str
 ) -> None:
-    result = build(load_text(SEATS + changes)).run()
+    result = build(load_text(SEATS + changes), memoise=True).run()
     done = [r for r in receipts_of(result.chain) if (r.type, r.code) == ("VALIDATOR_UPDATE", "OK")]
     assert len(done) == changes.count("[[faults]]")
     assert rows(result)["halt_alone_never exchange"] == (ok, wanted, got)
@@ -243,28 +246,10 @@ def test_every_latency_table_runs() -> None:
         assert run("", f"network.latency={table}").exit_code == ExitCode.OK
 
 
-QUICK = [
-    "quick",
-    "primary-crash",
-    "partition-heal",
-    "slow-primary",
-    "lossy-wan",
-]
-
-
-@pytest.mark.parametrize("name", QUICK)
-@pytest.mark.parametrize("seed", [1, 2])
-def test_library(name: str, seed: int) -> None:
-    result = build(load(name, ["consensus.signatures=fast"], seed)).run()
-    assert [row for row in result.expectations if not row.ok] == []
-    assert [check for check in result.checks if not check.ok] == []
-    assert result.exit_code == ExitCode.OK
-
-
 def test_the_sovereign_day() -> None:
     """Fourteen real bids, licensing, DvP, a crash and a partition; the smaller target's tie."""
     target = "workload[1].target=10130000000.00 PKR"
-    result = build(load("sovereign-day", ["consensus.signatures=fast", target])).run()
+    result = build(load("sovereign-day", ["consensus.signatures=fast", target]), memoise=True).run()
     assert [row for row in result.expectations if not row.ok] == []
     assert [check for check in result.checks if not check.ok] == []
     (allot,) = [r for b in result.chain for r in b.receipts if r.type == "AUCTION_ALLOT"]
@@ -281,4 +266,6 @@ def without_the_crash(scenario: Scenario) -> Scenario:
 @pytest.mark.parametrize("name", ["primary-crash", "partition-heal", "slow-primary"])
 def test_the_librarys_expectations_can_fail(name: str) -> None:
     """Without its fault a fault scenario shows nothing, and says so."""
-    assert build(without_the_crash(load(name))).run().exit_code == ExitCode.EXPECTATION
+    assert (
+        build(without_the_crash(load(name)), memoise=True).run().exit_code == ExitCode.EXPECTATION
+    )

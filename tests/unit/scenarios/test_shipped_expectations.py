@@ -7,6 +7,7 @@ which everything went as far as the scenario itself lets it. It must fail in one
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 from typing import Final
 
 import pytest
@@ -102,6 +103,11 @@ def facts(
     )
 
 
+@cache
+def loaded(name: str) -> Scenario:
+    return load(name)
+
+
 def that_cannot_fail(scenario: Scenario) -> list[str]:
     """Names of the lines that hold in both runs, but for what the scenario ignores."""
     asked = replace(scenario, expect=replace(scenario.expect, halt_alone_never=()))
@@ -114,13 +120,13 @@ def that_cannot_fail(scenario: Scenario) -> list[str]:
 
 @pytest.mark.parametrize("name", shipped())
 def test_each_line_of_a_shipped_scenario_can_fail(name: str) -> None:
-    assert that_cannot_fail(load(name)) == []
+    assert that_cannot_fail(loaded(name)) == []
 
 
 @pytest.mark.parametrize("name", shipped())
 def test_a_shipped_scenario_says_what_must_have_happened(name: str) -> None:
     """Beside what its faults do at a set time anyway: that happens in every run."""
-    scenario = load(name)
+    scenario = loaded(name)
     timed = {str(fault.__struct_config__.tag) for fault in scenario.faults if fault.when is None}
     if {"crash", "power-loss", "restart", "late-start", "rotate-key"} & timed:
         timed |= {"crash", "restart"}
@@ -133,7 +139,7 @@ def test_a_shipped_scenario_says_what_must_have_happened(name: str) -> None:
 @pytest.mark.parametrize("name", [name for name in shipped() if name not in (*BASES, *BY_CHANCE)])
 def test_a_scenario_with_a_liar_says_who_is_proven_to_have_lied(name: str) -> None:
     """Nobody, where all that it says is true, or signed by nobody."""
-    scenario = load(name)
+    scenario = loaded(name)
     liars = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
     hostile = {name for fault in liars for name in fault.selectors()}
     culprits = scenario.expect.culprits
