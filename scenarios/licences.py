@@ -20,7 +20,7 @@ def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
     """In order of time."""
     found: list[Submission] = []
     for index, fault in enumerate(scenario.faults):
-        if isinstance(fault, RevokeLicence):
+        if isinstance(fault, RevokeLicence) and fault.node is not None:  # else reported already
             at_us, path = fault.at or 0, f"faults[{index}]"
             sender = fault.by or _licensors(genesis)[0]
             if fault.notice:

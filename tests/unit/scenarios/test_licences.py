@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from nodes.ledger.transactions import LicenceSet, decode
+from scenarios.errors import ScenarioErrors
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load_text
@@ -58,3 +59,11 @@ def test_several_are_sent_in_order_of_time() -> None:
         (4500, "exchange-b"),
         (5000, "exchange-a"),
     ]
+
+
+@pytest.mark.parametrize("kind", ["revoke-licence", "remove-validator"])
+def test_a_malformed_node_is_reported_where_validation_needs_the_plan(kind: str) -> None:
+    desk = '[[workload]]\nkind = "evidence"\nfrom = "secp"\n'
+    fault = f'[[faults]]\nkind = "{kind}"\nnode = "exchange-"\nat = "5s"\n'
+    with pytest.raises(ScenarioErrors, match=r"faults\[0\]\.node: wanted an id"):
+        load_text(TEXT + desk + fault)
