@@ -7,7 +7,7 @@ small errors of one clock add up.
 from __future__ import annotations
 
 from consensus.protocol import CLOCK_DRIFT_US
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.faults import Fault
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.primitives import Pace, Step

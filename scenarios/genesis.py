@@ -32,7 +32,7 @@ from nodes.ledger.records import (
 )
 from nodes.ledger.schedule import payment_day
 from scenarios.calendars import shipped_holidays
-from scenarios.convert import FAILED, Converter, whole
+from scenarios.conversion import FAILED, Converter, whole
 from scenarios.data_files import data_names, data_text
 from scenarios.genesis_spec import (
     PARTY_ROLES,

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 
 from consensus.types import max_faulty
 from scenarios.clocks_apart import clocks_apart, is_foreseen
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError
 from scenarios.faults import Fault
 from scenarios.faults.membership import MembershipFault

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 
 from nodes.hostile_clients import Purse
 from nodes.ledger.genesis import Genesis
-from scenarios.convert import entries
+from scenarios.conversion import entries
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
 from scenarios.genesis import merged

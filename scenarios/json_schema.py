@@ -9,7 +9,7 @@ import msgspec
 from msgspec import inspect
 
 from consensus.protocol import PROTOCOLS, declaration_of
-from scenarios.convert import struct_type
+from scenarios.conversion import struct_type
 from scenarios.descriptions import as_text, descriptions
 from scenarios.files.table import FileTable
 from scenarios.loader import FAMILIES

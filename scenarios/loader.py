@@ -18,18 +18,18 @@ import msgspec
 
 from scenarios import overrides as setting
 from scenarios import seating
-from scenarios.convert import Converter, Families
+from scenarios.conversion import Converter, Families
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.faults import FAULTS, Fault
-from scenarios.files.expand import expand, named_files
-from scenarios.fitting import problems
-from scenarios.fitting_protocol import declared
+from scenarios.files.references import expand, named_files
 from scenarios.genesis import first_business_day, merged
-from scenarios.locate import key_lines, line_of
+from scenarios.line_numbers import key_lines, line_of
 from scenarios.schema import Scenario
+from scenarios.toml_writer import to_document, to_toml
+from scenarios.validation import problems
+from scenarios.validation_protocol import declared
 from scenarios.workload import WORKLOADS, Workload
-from scenarios.write import to_document, to_toml
 
 __all__ = [
     "ScenarioError",

@@ -14,7 +14,7 @@ from typing import Final
 from consensus.types import Committee, NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
-from scenarios.convert import entries
+from scenarios.conversion import entries
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import MembershipFault
 from scenarios.faults.proactive_recovery import ProactiveRecovery

@@ -16,7 +16,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from consensus.protocol import DEFAULT
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.genesis_spec import GenesisSpec

@@ -12,7 +12,7 @@ import msgspec
 from msgspec import inspect
 
 from consensus.declaration import Declaration
-from scenarios.convert import Converter, struct_type
+from scenarios.conversion import Converter, struct_type
 from scenarios.descriptions import descriptions
 from scenarios.errors import ScenarioError, did_you_mean, join
 from scenarios.units import UNITS, Duration, Probability

@@ -17,9 +17,9 @@ from chainsim.explore.reseating import LEAVING, tolerated, with_joiner, without_
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ONE_FIELD, ByzantineFault
 from scenarios.faults.membership import LASTING
-from scenarios.fitting import problems
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.validation import problems
 
 STEPS: Final = 3
 """The most changes that lead from one scenario to the next."""

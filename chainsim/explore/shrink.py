@@ -18,8 +18,8 @@ from chainsim.explore.model import hostile_in
 from chainsim.explore.outcome import Found, Outcome, Runner, run_scenario
 from chainsim.explore.passes import PASSES, size_of, spelt_out
 from consensus.types import max_faulty
-from scenarios.fitting import problems
 from scenarios.schema import Scenario
+from scenarios.validation import problems
 
 LIMIT_S: Final = 60.0
 OTHER_SEEDS: Final = 12

@@ -17,9 +17,9 @@ from scenarios.faults.windows import Window, windows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.schema import Scenario
+from scenarios.toml_writer import to_document
 from scenarios.units import show_duration
 from scenarios.workload.context import Context
-from scenarios.write import to_document
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
 _WHOM: Final[dict[type[Fault], frozenset[str]]] = {

@@ -19,7 +19,7 @@ from msgspec import inspect
 
 from nodes.ledger import codes
 from nodes.ledger.transactions import BODIES, Body, Money, body_of
-from scenarios.convert import date_of, struct_type
+from scenarios.conversion import date_of, struct_type
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
 from scenarios.units import UnitError, parse_amount, parse_duration

@@ -8,7 +8,7 @@ from typing import Annotated, Any
 import msgspec
 
 from nodes.ledger.transactions import Transaction
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.table import Table

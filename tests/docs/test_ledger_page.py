@@ -12,11 +12,11 @@ from chainsim.checks import CHECKS
 from chainsim.results.market import METRIC_OF, market
 from nodes.ledger import codes
 from nodes.ledger.genesis import Policies
-from scenarios.fitting_genesis import cheap_keys
 from scenarios.genesis import _POLICY_NAMES, make_genesis
 from scenarios.genesis_spec import PolicySpec
 from scenarios.loader import load
 from scenarios.metrics import METRICS
+from scenarios.validation_genesis import cheap_keys
 from tests.docs.code_examples import EXAMPLES
 from tests.docs.pages import ROOT
 

@@ -11,10 +11,10 @@ from chainsim.explore.outcome import run_seed
 from chainsim.explore.planting import Planted, planted
 from chainsim.explore.strategies import STRATEGIES
 from scenarios.faults import FAULTS
-from scenarios.fitting import problems
 from scenarios.loader import load
 from scenarios.rng import PPM, Stream
 from scenarios.schema import UniformLatency
+from scenarios.validation import problems
 from scenarios.workload.transfers import Transfers
 from tests.unit.explore.support import quick_base, shipped_base
 

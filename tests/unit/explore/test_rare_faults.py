@@ -18,9 +18,9 @@ from chainsim.simulation.swaps import swapped
 from consensus.types import max_faulty
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import Fault
-from scenarios.fitting import problems
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
+from scenarios.validation import problems
 from tests.mutants import further
 
 BASE = load("explore-base")

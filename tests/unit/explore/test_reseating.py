@@ -15,9 +15,9 @@ from chainsim.explore.strategies import STRATEGIES
 from chainsim.runs.build import build
 from consensus.types import max_faulty
 from scenarios.faults.membership import MembershipFault
-from scenarios.fitting import problems
 from scenarios.loader import load
 from scenarios.schema import Scenario
+from scenarios.validation import problems
 from tests.unit.explore.support import quick_base, shipped_base
 
 CHANGES = ("add-validator", *LEAVING, "rotate-key", "proactive-recovery")

@@ -12,9 +12,9 @@ from chainsim.explore.planting import Planted, planted
 from chainsim.explore.shrink import shrink
 from chainsim.explore.strategies import STRATEGIES
 from consensus.types import max_faulty
-from scenarios.fitting import problems
 from scenarios.loader import load_text, resolved_toml
 from scenarios.schema import Scenario
+from scenarios.validation import problems
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 
 EMPTY = '\nname = "faults"\nduration = "1s"\nvalidators = 4\n'

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from scenarios.files.expand import expand
 from scenarios.files.kinds import KINDS
+from scenarios.files.references import expand
 from scenarios.files.sheets import FileError, sheets
 from scenarios.files.table import FileTable
 

@@ -21,7 +21,7 @@ def expand(document: dict[str, Any], folder: Path) -> tuple[list[ScenarioError],
     named = [place for place in _places(document) if _names_files(*place)]
     if not named:
         return [], lambda error: error
-    from scenarios.files.filling import fill
+    from scenarios.files.substitution import fill
 
     return fill(named, folder)
 

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import MembershipFault, RotateKey
 from scenarios.faults.proactive_recovery import ProactiveRecovery
-from scenarios.fitting_protocol import declared
 from scenarios.genesis import merged
 from scenarios.hostile_budget import budget_problems
 from scenarios.schema import Scenario, followers, light_observers, seats
+from scenarios.validation_protocol import declared
 
 
 def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.transactions import BODIES
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError, did_you_mean, quoted, unknown
 from scenarios.expect_spec import (
     MILESTONES,
@@ -18,10 +18,10 @@ from scenarios.expect_spec import (
     ExpectReceipts,
 )
 from scenarios.faults import FAULTS
-from scenarios.fitting_protocol import declared
 from scenarios.metrics import COMPARISON, METRICS, comparable
 from scenarios.schema import Scenario, ledger_nodes, seats
 from scenarios.units import parse_amount
+from scenarios.validation_protocol import declared
 from scenarios.workload.bodies import CODES
 from scenarios.workload.script import Script, Step
 

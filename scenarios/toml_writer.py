@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 from msgspec import inspect
 
-from scenarios.convert import struct_type
+from scenarios.conversion import struct_type
 from scenarios.errors import BARE_KEY
 from scenarios.units import UNITS
 

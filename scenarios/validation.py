@@ -1,6 +1,6 @@
 """Checks that the parts of a scenario fit together: every rule that spans several fields.
 
-Works on scenarios that may hold ``FAILED`` in places (see ``convert``): what was reported is
+Works on scenarios that may hold ``FAILED`` in places (see ``conversion``): what was reported is
 passed over, everything else is still checked, so that an author sees all errors at once.
 """
 
@@ -15,15 +15,10 @@ import msgspec
 from consensus.types import max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.cities import CityMatrix, city_matrix, lacking, matrix_names, own_matrix
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError, did_you_mean, nearest, unknown
 from scenarios.faults import Fault
 from scenarios.faults.proactive_recovery import ProactiveRecovery
-from scenarios.fitting_expect import expect_problems
-from scenarios.fitting_faults import fault_problems
-from scenarios.fitting_genesis import cheap_keys, checked_genesis
-from scenarios.fitting_observers import observer_problems
-from scenarios.fitting_protocol import protocol_problems
 from scenarios.genesis_spec import PartySpec
 from scenarios.hostile_parties import busy_problems, client_parties, client_problems
 from scenarios.keys import Keys
@@ -38,6 +33,11 @@ from scenarios.schema import (
     seats,
 )
 from scenarios.units import PPM, UnitError
+from scenarios.validation_expect import expect_problems
+from scenarios.validation_faults import fault_problems
+from scenarios.validation_genesis import cheap_keys, checked_genesis
+from scenarios.validation_observers import observer_problems
+from scenarios.validation_protocol import protocol_problems
 from scenarios.workload import Workload
 from scenarios.workload.context import Context
 from scenarios.workload.evidence import EvidenceDesk

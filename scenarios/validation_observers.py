@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.ledger.genesis import Genesis
-from scenarios.convert import entries
+from scenarios.conversion import entries
 from scenarios.errors import ScenarioError, unknown
-from scenarios.fitting_expect import account_names
 from scenarios.genesis import merged
 from scenarios.schema import Observer, Scenario
+from scenarios.validation_expect import account_names
 
 
 def observer_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from nodes.ledger.genesis import Genesis
 from scenarios.calendars import shipped_calendars
-from scenarios.convert import entries, whole
+from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis import KEYS, NOTHING, POLICY_AMOUNTS, make_genesis, merged, shipped_geneses
 from scenarios.genesis_spec import (
