@@ -99,7 +99,7 @@ def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _matrix(scenario: Scenario) -> CityMatrix | None:
     latency = scenario.network.latency
-    if isinstance(latency, MatrixLatency) and not list(_latency(scenario)):
+    if isinstance(latency, MatrixLatency) and whole(latency) and not list(_latency(scenario)):
         return own_matrix(latency)[0]
     return city_matrix(latency) if isinstance(latency, str) and latency in matrix_names() else None
 
@@ -192,7 +192,7 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
     kind, _, rest = selector.partition(":")
     if selector == "primary" or selector in names:
         return ""
-    if kind == "random":
+    if kind == "random" and (rest == "f" or rest.isdecimal()):
         return _random_problem(rest, len(validators))
     if kind in ("role", "city") and rest:
         known = sorted({getattr(validator, kind) for validator in validators})

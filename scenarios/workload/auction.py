@@ -17,6 +17,7 @@ import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.allotment import Offer, allot, clearing
+from scenarios.conversion import whole
 from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
@@ -178,7 +179,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield from context.role_problems("sbp")
         yield from self._dealer_problems(context)
         yield from self._amount_problems()
-        yield from self._time_problems(context, 1 if bid_problems else len(log_of(self.bids)))
+        sound = whole(self.bids) and not bid_problems
+        yield from self._time_problems(context, len(log_of(self.bids)) if sound else 1)
 
     def _bid_problems(self) -> Iterator[ScenarioError]:
         """What is wrong with the log by itself."""
@@ -189,6 +191,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError("bids", "wanted at least one bid")
         seen: dict[int, int] = {}
         for index, bid in enumerate(self.bids):
+            if not whole(bid):
+                continue  # reported already
             place = f"bids[{index}]"
             number = index + 1 if bid.number is None else bid.number
             if number in seen:

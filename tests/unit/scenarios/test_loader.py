@@ -277,3 +277,20 @@ class TestOverrides:
         (error,) = errors(SMALL, "duration=20")
         assert error.startswith("duration: wanted a duration")
         assert "(line" not in error
+
+
+@pytest.mark.parametrize(
+    ("override", "path"),
+    [
+        (
+            'network.latency={kind="matrix", measured="one-way", pairs=[{from="a", to="b"}]}',
+            "network.latency.pairs[0].ms",
+        ),
+        ('workload[1].bids=[{amount="x", price=95}]', "workload[1].bids[0].amount"),
+        ('faults=[{kind="clog", at="1s", from="random:x"}]', "faults[0].from"),
+    ],
+)
+def test_later_rules_pass_over_what_cannot_be_read(override: str, path: str) -> None:
+    with pytest.raises(ScenarioErrors) as wrong:
+        load("sovereign-day", [override])
+    assert [error.path for error in wrong.value.errors] == [path]
