@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import Check, short
+from chainsim.checks.base import AtHeight, Check, short
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Executed, Installed, Reached, Record
 from consensus.types import Digest, NodeId, Sequence, View
@@ -32,24 +32,23 @@ class Agreement(Check):
         if record.node not in self.context.honest:
             return
         if type(record) is Reached:
-            self._compare(self._decided, "batch", record, record.sequence, record.digest)
+            self._compare(self._decided, "batch", record, record.digest)
         elif type(record) is Executed:
-            self._compare(self._decided, "batch", record, record.sequence, record.batch_digest)
-            self._compare(self._headers, "header", record, record.sequence, record.header_hash)
+            self._compare(self._decided, "batch", record, record.batch_digest)
+            self._compare(self._headers, "header", record, record.header_hash)
         elif type(record) is Installed:
-            self._compare(self._headers, "header", record, record.sequence, record.header_hash)
+            self._compare(self._headers, "header", record, record.header_hash)
 
     def _compare(
         self,
         known: dict[Sequence, tuple[Digest, NodeId, View | None]],
         what: str,
-        record: Record,
-        sequence: Sequence,
+        record: AtHeight,
         digest: Digest,
     ) -> None:
-        found = known.get(sequence)
+        found = known.get(record.sequence)
         if found is None:
-            known[sequence] = digest, record.node, _view(record)
+            known[record.sequence] = digest, record.node, _view(record)
             return
         first, who, before = found
         if first != digest:
@@ -57,7 +56,7 @@ class Agreement(Check):
             told = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
             told += f"{short(first)}{_in(before)}: a fork"
             why = _HEADERS if what == "header" else _why(before, view)
-            self.fail(record.at_us, record.node, sequence, told + why, category=what)
+            self.fail_at(record, told + why, category=what)
 
     def forget(self, last: Sequence) -> None:
         before = len(self._headers)

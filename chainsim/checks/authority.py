@@ -17,7 +17,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ChainProperty
+from chainsim.checks.results import ChainProperty, label, successes
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import quorum_size
@@ -31,7 +31,6 @@ from nodes.ledger.transactions import (
     KeyRotate,
     LicenceSet,
     PartyRegister,
-    decode,
 )
 
 AUTHORITIES: Final = ("mof", "sbp", "pvara")
@@ -93,27 +92,25 @@ class Authority(ChainProperty):
     def on_block(self, record: Executed, block: Block) -> None:
         if self.context.genesis is None:
             return
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            transaction = decode(request.operation)
-            if receipt.code == "OK" and transaction is not None:
+        for request, receipt, body in successes(block):
+            if body is not None:
                 self._acts += 1
-                for problem in self._problems(request, receipt, transaction.body):
-                    who = f"{receipt.type} {receipt.number} of {receipt.client}"
-                    self.fail(record.at_us, record.node, record.sequence, f"{who}: {problem}")
-                self._follow(request, receipt, transaction.body)
+                for problem in self._problems(request, receipt, body):
+                    self.fail_at(record, f"{label(receipt)}: {problem}")
+                self._follow(request, receipt, body)
         for receipt in block.system_receipts:
             if receipt.type == EPOCH_END:
                 members = [name for name, _ in receipt.data if name != "epoch"]
                 if len(members) < min(FEWEST, len(self._members)):
                     what = f"{receipt.type} of block {receipt.height}: fewer than {FEWEST} remain"
-                    self.fail(record.at_us, record.node, record.sequence, what)
+                    self.fail_at(record, what)
                 self._members, self._changing = members, False
                 return  # what is queued comes after the next block
             if receipt.type == VALIDATOR_REMOVAL:
                 self._changing = True
                 for problem in self._removal_problems(receipt):
                     what = f"{receipt.type} of block {receipt.height}: {problem}"
-                    self.fail(record.at_us, record.node, record.sequence, what)
+                    self.fail_at(record, what)
         self._check_seats(record)
 
     def _check_seats(self, record: Executed) -> None:
@@ -124,7 +121,7 @@ class Authority(ChainProperty):
         for id_ in [id_ for id_ in self._revoked if id_ in self._members]:
             del self._revoked[id_]
             what = f"{id_} keeps its seat in the committee, though its licence is revoked"
-            self.fail(record.at_us, record.node, record.sequence, f"{what} and nothing delays that")
+            self.fail_at(record, f"{what} and nothing delays that")
 
     def _problems(self, request: Request, receipt: Receipt, body: Body) -> Iterator[str]:
         sender = self._parties.get(request.sender)

@@ -9,10 +9,13 @@ import msgspec
 
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Record
+from chainsim.trace.records import Executed, Installed, Proven, Reached, Record, Signed
 from consensus.types import NodeId, Sequence
 
 Kind = Literal["safety", "liveness", "coverage", "money"]
+
+AtHeight = Executed | Installed | Proven | Reached | Signed
+"""The records that name a height."""
 
 FINDINGS_KEPT: Final = 100
 """Findings that one check keeps; it counts the rest."""
@@ -132,6 +135,10 @@ class Check:
         if len(self.findings) < FINDINGS_KEPT:
             told = self.context.protocol.say(what)
             self.findings.append(Finding(at_us, node, height, told, category))
+
+    def fail_at(self, record: AtHeight, what: str, category: str = "") -> None:
+        """Records a breach at the time, node and height of ``record``."""
+        self.fail(record.at_us, record.node, record.sequence, what, category)
 
     def result(self) -> CheckResult:
         reason, say = self.unjudged(), self.context.protocol.say

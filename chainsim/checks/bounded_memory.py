@@ -12,7 +12,6 @@ from typing import Final
 
 from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.trace.records import Record
 from consensus.protocol import Parameters
 
 LIMITS: Final[dict[str, Callable[[Parameters], int]]] = {
@@ -39,9 +38,6 @@ class BoundedMemory(Check):
         self._fullest = 0
         """Per cent of a limit."""
         self._looked = 0
-
-    def on_record(self, record: Record) -> None:
-        raise AssertionError("it asks for no records")
 
     def at_end(self, end: RunEnd) -> None:
         for node, status in sorted(end.nodes.items()):

@@ -46,11 +46,11 @@ class ChainIntegrity(Check):
         elif type(record) is Executed and record.block is not None:
             problem = self._problem(record, record.block)
             self._tips[record.node] = record.block.header
-            if not problem:
-                self._epochs.learn(record.block)
             self._height = max(self._height, record.sequence)
             if problem:
-                self.fail(record.at_us, record.node, record.sequence, problem)
+                self.fail_at(record, problem)
+            else:
+                self._epochs.learn(record.block)
 
     def _on_installed(self, record: Installed, header: Header) -> None:
         """A state that was taken over goes forward, and is the one that its header names."""
@@ -65,7 +65,7 @@ class ChainIntegrity(Check):
         elif before is not None and before.height >= header.height:
             problem = f"went back from height {before.height} to a state of others"
         if problem:
-            self.fail(record.at_us, record.node, record.sequence, problem)
+            self.fail_at(record, problem)
 
     def _problem(self, record: Executed, block: Block) -> str:
         header = block.header

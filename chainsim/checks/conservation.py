@@ -8,7 +8,7 @@ honest validator (docs/ledger.md, invariants 1 to 3).
 from __future__ import annotations
 
 from chainsim.checks.context import BalanceKey, CheckContext, LedgerStatus, RunEnd
-from chainsim.checks.results import ChainProperty, all_receipts
+from chainsim.checks.results import ChainProperty, all_receipts, label
 from chainsim.trace.records import Executed
 from consensus.types import NodeId, Sequence
 from nodes.block import Block
@@ -68,8 +68,7 @@ class Conservation(ChainProperty):
                 self._wrong(record, receipt, f"leaves a supply of {self._supply[asset]} {asset}")
 
     def _wrong(self, record: Executed, receipt: Receipt, what: str) -> None:
-        who = f"{receipt.type} {receipt.number} of {receipt.client}"
-        self.fail(record.at_us, record.node, record.sequence, f"{who} {what}")
+        self.fail_at(record, f"{label(receipt)} {what}")
 
     def forget(self, last: Sequence) -> None:
         self._past = {height: undo for height, undo in self._past.items() if height > last}

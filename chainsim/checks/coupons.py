@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ChainProperty
+from chainsim.checks.results import ChainProperty, successes
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.transactions import CouponPay, SeriesDefine, decode
+from nodes.ledger.transactions import CouponPay, SeriesDefine
 
 
 class Coupons(ChainProperty):
@@ -30,17 +30,15 @@ class Coupons(ChainProperty):
         self._payments = 0
 
     def on_block(self, record: Executed, block: Block) -> None:
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if receipt.code != "OK" or receipt.type not in ("COUPON_PAY", "SERIES_DEFINE"):
+        for _, receipt, body in successes(block):
+            if receipt.type not in ("COUPON_PAY", "SERIES_DEFINE"):
                 continue
-            transaction = decode(request.operation)
-            match transaction.body if transaction is not None else None:
+            match body:
                 case SeriesDefine(id=series, issuer_account=issuer):
                     self._issuers[series] = issuer
-                case CouponPay() as body:
+                case CouponPay():
                     for problem in self._problems(body, receipt):
-                        what = f"coupon {body.number} of {body.series} {problem}"
-                        self.fail(record.at_us, record.node, record.sequence, what)
+                        self.fail_at(record, f"coupon {body.number} of {body.series} {problem}")
 
     def _problems(self, body: CouponPay, receipt: Receipt) -> Iterator[str]:
         """Compare one page of payments, and count it as paid."""

@@ -76,10 +76,8 @@ class Durability(Check):
         for index, said in self._acknowledged[record.sequence].items():
             held = receipts[index] if index < len(receipts) else None
             if held is None or (held.client, held.number, held.code) != said:
-                self.fail(
-                    record.at_us,
-                    record.node,
-                    record.sequence,
+                self.fail_at(
+                    record,
                     f"executed a block without the acknowledged request {said[1]} of {said[0]}",
                     "replaced",
                 )

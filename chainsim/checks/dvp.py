@@ -8,15 +8,14 @@ when their series is redeemed give way to the proceeds (docs/ledger.md, invarian
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from itertools import chain
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
 from chainsim.checks.context import BalanceKey, CheckContext, RunEnd
-from chainsim.checks.results import ChainProperty
+from chainsim.checks.results import ChainProperty, body_in, label
 from chainsim.trace.records import Executed
 from consensus.types import Sequence
 from nodes.block import Block
@@ -29,10 +28,8 @@ from nodes.ledger.transactions import (
     DvpSettle,
     ForcedTransfer,
     FreezeOrder,
-    Leg,
     Money,
     Redeem,
-    decode,
 )
 
 _Reserved = tuple[str, str]
@@ -72,6 +69,8 @@ class DeliveryVersusPayment(ChainProperty):
                 self._reserved[account, asset] = amount
         self._owed: dict[_Reserved, int] = dict(self._reserved)
         """What live instructions hold (and what genesis held already)."""
+        self._touched: dict[_Reserved, None] = {}
+        """Where the current block changed either of the two."""
         self._height: Sequence = 0
         genesis = context.genesis
         self._stops = genesis is not None and genesis.policies.deadlines_while_paused == "stop"
@@ -80,25 +79,23 @@ class DeliveryVersusPayment(ChainProperty):
 
     def on_block(self, record: Executed, block: Block) -> None:
         self._height = record.sequence
-        touched: dict[_Reserved, None] = {}
+        self._touched.clear()
         for receipt in block.system_receipts:
-            self._follow_postings(receipt, touched)
+            self._follow_postings(receipt)
         if block.system_receipts or self._open:
-            self._expire(record, block, touched)
+            self._expire(record, block)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            self._follow_postings(receipt, touched)
+            self._follow_postings(receipt)
             if self._stops and receipt.code == "OK" and receipt.type in ("PAUSE", "UNPAUSE"):
                 self._stop_clock(receipt.type == "PAUSE", block.header.time_us)
             if receipt.code == "OK" and receipt.type.startswith(ENDING):
-                transaction = decode(request.operation)
-                if transaction is not None:
-                    self._on_step(record, receipt, transaction.body, touched)
-        for key in touched:
+                self._on_step(record, receipt, body_in(request))
+        for key in self._touched:
             held, owed = self._reserved.get(key, 0), self._owed.get(key, 0)
             if held != owed:
                 where = f"{held} of {key[1]} reserved in {key[0]}"
                 what = f"{where}, but live instructions hold {owed}: stranded"
-                self._wrong(record, what, STRANDED)
+                self.fail_at(record, what, STRANDED)
 
     def _stop_clock(self, pauses: bool, now_us: int) -> None:
         """A pause that is over has put off every deadline by its length."""
@@ -107,102 +104,90 @@ class DeliveryVersusPayment(ChainProperty):
                 instruction.deadline_us += now_us - self._paused_us
         self._paused_us = now_us if pauses else None
 
-    def _follow_postings(self, receipt: Receipt, touched: dict[_Reserved, None]) -> None:
+    def _follow_postings(self, receipt: Receipt) -> None:
         for posting in receipt.postings:
             if posting.partition == "reserved":
                 key = (posting.account, posting.asset)
                 self._reserved[key] = self._reserved.get(key, 0) + posting.delta
-                touched[key] = None
+                self._touched[key] = None
 
-    def _expire(self, record: Executed, block: Block, touched: dict[_Reserved, None]) -> None:
+    def _expire(self, record: Executed, block: Block) -> None:
         """At the start of a block, instructions past their deadline are released, all of them."""
-        expected: dict[BalanceKey, int] = {}
-        for name, instruction in list(self._open.items()):
-            now_us = block.header.time_us if self._paused_us is None else self._paused_us
-            if instruction.deadline_us < now_us:
-                del self._open[name]
-                if instruction.accepted:
-                    self._released += 1
-                    self._owe(instruction.terms, -1, touched)
-                    _add(expected, _moves(instruction.terms, "reserved", "free"))
-        found = _summed(chain.from_iterable(r.postings for r in block.system_receipts))
-        if found != _nonzero(expected):
-            self._wrong(record, "what expired at the start of the block isn't what was released")
+        now_us = block.header.time_us if self._paused_us is None else self._paused_us
+        expired = [name for name, it in self._open.items() if it.deadline_us < now_us]
+        expected = self._release(expired)
+        if _summed(p for r in block.system_receipts for p in r.postings) != _summed(expected):
+            self.fail_at(record, "what expired at the start of the block isn't what was released")
 
-    def _on_step(
-        self, record: Executed, receipt: Receipt, body: Body, touched: dict[_Reserved, None]
-    ) -> None:
+    def _release(self, names: Iterable[str]) -> list[Posting]:
+        """Ends instructions without settlement; returns the postings that free what they held."""
+        postings: list[Posting] = []
+        for name in names:
+            instruction = self._open.pop(name)
+            if instruction.accepted:
+                self._released += 1
+                self._owe(instruction.terms, -1)
+                postings += _moves(instruction.terms, "reserved", "free")
+        return postings
+
+    def _on_step(self, record: Executed, receipt: Receipt, body: Body | None) -> None:
         match body:
             case DvpPropose(id=name):
                 self._open[name] = _Instruction(body, body.deadline_us)
-                self._compare(record, receipt, {})
+                self._compare(record, receipt, ())
             case DvpAccept(id=name) if name in self._open:
                 terms = self._open[name].terms
                 self._open[name].accepted = True
-                self._owe(terms, 1, touched)
+                self._owe(terms, 1)
                 self._compare(record, receipt, _moves(terms, "free", "reserved"))
             case DvpSettle(id=name) if name in self._open and self._open[name].accepted:
                 terms = self._open.pop(name).terms
                 self._settled += 1
-                self._owe(terms, -1, touched)
-                wanted = _settlement(terms)
-                _add(wanted, _coupons_passed_on(terms, receipt))
+                self._owe(terms, -1)
+                wanted = (*_settlement(terms), *_coupons_passed_on(terms, receipt))
                 self._compare(record, receipt, wanted)
             case DvpCancel(id=name) if name in self._open:
-                instruction = self._open.pop(name)
-                moves: dict[BalanceKey, int] = {}
-                if instruction.accepted:
-                    self._released += 1
-                    self._owe(instruction.terms, -1, touched)
-                    moves = _moves(instruction.terms, "reserved", "free")
-                self._compare(record, receipt, moves)
+                self._compare(record, receipt, self._release([name]))
             case Redeem(series=series):
-                self._redeem(record, receipt, series, touched)
+                self._redeem(record, receipt, series)
             case FreezeOrder(account=account, amount=Money(asset=asset)):
-                self._end_all(record, receipt, self._seized(receipt, account, asset), touched)
+                self._end_all(record, receipt, self._seized(receipt, account, asset))
             case ForcedTransfer(source=account, amount=Money(asset=asset)):
-                self._end_all(record, receipt, self._seized(receipt, account, asset), touched)
+                self._end_all(record, receipt, self._seized(receipt, account, asset))
             case DvpAccept(id=name) | DvpSettle(id=name) | DvpCancel(id=name):
-                self._wrong(
+                self.fail_at(
                     record, f"{receipt.type} of {name} succeeded without a live instruction"
                 )
 
-    def _redeem(
-        self, record: Executed, receipt: Receipt, series: str, touched: dict[_Reserved, None]
-    ) -> None:
+    def _redeem(self, record: Executed, receipt: Receipt, series: str) -> None:
         """Proposals end. Of accepted trades whose sellers are paid, the cash takes the place of the
         securities, and stays reserved."""
         left: dict[str, int] = {}
         for posting in receipt.postings:
             if posting.asset == series:
                 left[posting.account] = left.get(posting.account, 0) + posting.delta
-        moves: dict[BalanceKey, int] = {}
+        moves: list[Posting] = []
         for name, instruction in list(self._open.items()):
             terms = instruction.terms
-            if _series(terms) != series:
+            if terms.delivery.amount.asset != series:
                 continue
             if not instruction.accepted:
                 del self._open[name]
             elif left.get(terms.delivery.source, 0) < 0:
-                self._owe(terms, -1, touched)
+                self._owe(terms, -1)
                 amount = replace(terms.delivery.amount, asset=terms.payment.amount.asset)
                 instruction.terms = replace(terms, delivery=replace(terms.delivery, amount=amount))
-                self._owe(instruction.terms, 1, touched)
+                self._owe(instruction.terms, 1)
                 for asset, sign in ((series, -1), (amount.asset, 1)):
                     place = (terms.delivery.source, asset, "reserved")
-                    _add(moves, {place: sign * amount.amount})
-        if _summed(p for p in receipt.postings if p.partition == "reserved") != _nonzero(moves):
-            who = f"{receipt.type} {receipt.number} of {receipt.client}"
-            self._wrong(record, f"{who} didn't reserve the proceeds of what was sold")
+                    moves.append(Posting(*place, sign * amount.amount))
+        if _reservations(receipt.postings) != _reservations(moves):
+            self.fail_at(record, f"{label(receipt)} didn't reserve the proceeds of what was sold")
 
     def _seized(self, receipt: Receipt, account: str, asset: str) -> list[str]:
         """The instructions that an order ends to take so much of what is reserved in an account:
         whole ones, the latest deadline first."""
-        taken = -sum(
-            posting.delta
-            for posting in receipt.postings
-            if (posting.account, posting.asset, posting.partition) == (account, asset, "reserved")
-        )
+        taken = -_summed(receipt.postings).get((account, asset, "reserved"), 0)
         found: list[str] = []
         by_deadline = [(it.deadline_us, name) for name, it in self._open.items()]
         for _, name in sorted(by_deadline, reverse=True) if taken > 0 else ():
@@ -212,49 +197,30 @@ class DeliveryVersusPayment(ChainProperty):
                 taken -= gives
         return found
 
-    def _end_all(
-        self,
-        record: Executed,
-        receipt: Receipt,
-        ended: Iterable[str],
-        touched: dict[_Reserved, None],
-    ) -> None:
+    def _end_all(self, record: Executed, receipt: Receipt, ended: Iterable[str]) -> None:
         """An order gives back, first of all, what the instructions hold that it ends, and nothing
         of others."""
-        expected: dict[BalanceKey, int] = {}
-        for name in ended:
-            instruction = self._open.pop(name)
-            if instruction.accepted:
-                self._released += 1
-                self._owe(instruction.terms, -1, touched)
-                _add(expected, _moves(instruction.terms, "reserved", "free"))
-        found = _summed(p for p in receipt.postings if p.partition == "reserved")
-        wanted = {key: delta for key, delta in expected.items() if key[2] == "reserved"}
-        if found != _nonzero(wanted):
-            who = f"{receipt.type} {receipt.number} of {receipt.client}"
-            self._wrong(record, f"{who} didn't release what the instructions held that it ends")
+        expected = self._release(ended)
+        if _reservations(receipt.postings) != _reservations(expected):
+            self.fail_at(
+                record, f"{label(receipt)} didn't release what the instructions held that it ends"
+            )
 
-    def _owe(self, terms: DvpPropose, sign: int, touched: dict[_Reserved, None]) -> None:
+    def _owe(self, terms: DvpPropose, sign: int) -> None:
         for leg in (terms.delivery, terms.payment):
             key = (leg.source, leg.amount.asset)
             self._owed[key] = self._owed.get(key, 0) + sign * leg.amount.amount
-            touched[key] = None
+            self._touched[key] = None
 
-    def _compare(
-        self, record: Executed, receipt: Receipt, wanted: Mapping[BalanceKey, int]
-    ) -> None:
+    def _compare(self, record: Executed, receipt: Receipt, wanted: Iterable[Posting]) -> None:
         found = _summed(receipt.postings)
-        if found != _nonzero(wanted):
+        if found != _summed(wanted):
             legs = sorted({asset for _, asset, _ in found})
-            self._wrong(
+            self.fail_at(
                 record,
-                f"{receipt.type} {receipt.number} of {receipt.client} moved {legs or 'nothing'}, "
-                "which isn't both of its legs in full",
+                f"{label(receipt)} moved {legs or 'nothing'}, which isn't both of its legs in full",
                 HALF,
             )
-
-    def _wrong(self, record: Executed, what: str, category: str = "") -> None:
-        self.fail(record.at_us, record.node, record.sequence, what, category)
 
     def at_end(self, end: RunEnd) -> None:
         """What validators hold reserved at the end is what live instructions hold."""
@@ -281,10 +247,6 @@ class DeliveryVersusPayment(ChainProperty):
         return f"{self._settled} settled, {self._released} released, {reserved} reserved"
 
 
-def _series(terms: DvpPropose) -> str:
-    return terms.delivery.amount.asset
-
-
 def _given(terms: DvpPropose, account: str, asset: str) -> int:
     """What an account gives of an asset, if the instruction settles."""
     legs = (terms.delivery, terms.payment)
@@ -293,31 +255,21 @@ def _given(terms: DvpPropose, account: str, asset: str) -> int:
     )
 
 
-def _add(into: dict[BalanceKey, int], changes: Mapping[BalanceKey, int]) -> None:
-    for key, delta in changes.items():
-        into[key] = into.get(key, 0) + delta
-
-
-def _moves(terms: DvpPropose, source: str, target: str) -> dict[BalanceKey, int]:
+def _moves(terms: DvpPropose, source: str, target: str) -> Iterator[Posting]:
     """Both legs' amounts between two partitions of the accounts that give them."""
-    changes: dict[BalanceKey, int] = {}
     for leg in (terms.delivery, terms.payment):
-        _add(changes, {(leg.source, leg.amount.asset, source): -leg.amount.amount})
-        _add(changes, {(leg.source, leg.amount.asset, target): leg.amount.amount})
-    return changes
+        yield Posting(leg.source, leg.amount.asset, source, -leg.amount.amount)
+        yield Posting(leg.source, leg.amount.asset, target, leg.amount.amount)
 
 
-def _settlement(terms: DvpPropose) -> dict[BalanceKey, int]:
+def _settlement(terms: DvpPropose) -> Iterator[Posting]:
     """Both legs' amounts from what is reserved to the accounts that receive them."""
-    changes: dict[BalanceKey, int] = {}
-    legs: tuple[Leg, Leg] = (terms.delivery, terms.payment)
-    for leg in legs:
-        _add(changes, {(leg.source, leg.amount.asset, "reserved"): -leg.amount.amount})
-        _add(changes, {(leg.target, leg.amount.asset, "free"): leg.amount.amount})
-    return changes
+    for leg in (terms.delivery, terms.payment):
+        yield Posting(leg.source, leg.amount.asset, "reserved", -leg.amount.amount)
+        yield Posting(leg.target, leg.amount.asset, "free", leg.amount.amount)
 
 
-def _coupons_passed_on(terms: DvpPropose, receipt: Receipt) -> dict[BalanceKey, int]:
+def _coupons_passed_on(terms: DvpPropose, receipt: Receipt) -> tuple[Posting, ...]:
     """After both legs: free cash to the buyer, for coupons that were paid to the seller.
 
     Whether it is what the buyer is due is ``entitlements``' business.
@@ -325,8 +277,8 @@ def _coupons_passed_on(terms: DvpPropose, receipt: Receipt) -> dict[BalanceKey, 
     beyond = receipt.postings[4:]
     to_buyer = all(p.delta < 0 or p.account == terms.delivery.target for p in beyond)
     if to_buyer and not sum(p.delta for p in beyond) and {p.partition for p in beyond} <= {"free"}:
-        return _summed(beyond)
-    return {}
+        return beyond
+    return ()
 
 
 def _summed(postings: Iterable[Posting]) -> dict[BalanceKey, int]:
@@ -334,8 +286,8 @@ def _summed(postings: Iterable[Posting]) -> dict[BalanceKey, int]:
     for posting in postings:
         key = (posting.account, posting.asset, posting.partition)
         changes[key] = changes.get(key, 0) + posting.delta
-    return _nonzero(changes)
-
-
-def _nonzero(changes: Mapping[BalanceKey, int]) -> dict[BalanceKey, int]:
     return {key: delta for key, delta in changes.items() if delta}
+
+
+def _reservations(postings: Iterable[Posting]) -> dict[BalanceKey, int]:
+    return _summed(posting for posting in postings if posting.partition == "reserved")

@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.coupon_books import Book, Trade
-from chainsim.checks.results import ChainProperty
+from chainsim.checks.results import ChainProperty, successes
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.calendar import previous_business_day
@@ -40,7 +40,6 @@ from nodes.ledger.transactions import (
     DvpSettle,
     ForcedTransfer,
     SeriesDefine,
-    decode,
 )
 
 EARLY: Final = "early"
@@ -86,14 +85,10 @@ class Entitlements(ChainProperty):
     def on_block(self, record: Executed, block: Block) -> None:
         for receipt in block.system_receipts:
             self._drop_trades(receipt)
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if receipt.code != "OK":
-                continue
+        for _, receipt, body in successes(block):
             self._drop_trades(receipt)
-            transaction = decode(request.operation)
-            if transaction is not None:
-                for category, what in self._read(transaction.body, receipt):
-                    self.fail(record.at_us, record.node, record.sequence, what, category)
+            for category, what in self._read(body, receipt):
+                self.fail_at(record, what, category)
             for posting in receipt.postings:
                 self._hold(posting)
 
@@ -110,7 +105,7 @@ class Entitlements(ChainProperty):
             if posting.partition == "frozen":
                 book.frozen[posting.account] += posting.delta
 
-    def _read(self, body: Body, receipt: Receipt) -> _Problems:
+    def _read(self, body: Body | None, receipt: Receipt) -> _Problems:
         """What a successful transaction changes in dates and dues, and what is wrong after it."""
         match body:
             case AccountOpen():

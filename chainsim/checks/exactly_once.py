@@ -10,11 +10,11 @@ from typing import Final
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.numbers import Numbers
-from chainsim.checks.results import ENVELOPE_CODES, ChainProperty
+from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, body_in
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.block import Block
-from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister, decode
+from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister
 
 KEYS_CHANGE: Final = ("PARTY_REGISTER", "KEY_ROTATE", "KEY_RECOVER")
 
@@ -41,24 +41,17 @@ class ExactlyOnce(ChainProperty):
             if receipt.code in ENVELOPE_CODES:
                 self._repeats += receipt.number in self._effective[receipt.client]
                 if receipt.postings or receipt.minted:
-                    self.fail(
-                        record.at_us,
-                        record.node,
-                        record.sequence,
-                        f"{who} failed with {receipt.code} and still moved balances",
-                        "failed",
-                    )
+                    what = f"{who} failed with {receipt.code} and still moved balances"
+                    self.fail_at(record, what, "failed")
                 continue
             if not self._effective[receipt.client].add(receipt.number):
-                what = f"{who} took effect a second time"
-                self.fail(record.at_us, record.node, record.sequence, what, "repeated")
+                self.fail_at(record, f"{who} took effect a second time", "repeated")
             if receipt.type in KEYS_CHANGE and receipt.code == "OK":
                 self._follow(block.batch.requests[place])
 
     def _follow(self, request: Request) -> None:
         """Who has which key, and which numbers count under it."""
-        transaction = decode(request.operation)
-        match None if transaction is None else transaction.body:
+        match body_in(request):
             case PartyRegister(id=party, public_key=key):
                 self._keys[party] = key
             case KeyRotate(new_public_key=key):

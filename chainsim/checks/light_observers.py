@@ -44,7 +44,7 @@ class LightObservers(Check):
             problem = self._problem(record)
             self._compared[record.what].add((record.node, *record.subject))
             if problem:
-                self.fail(record.at_us, record.node, record.sequence, problem)
+                self.fail_at(record, problem)
 
     def _keep(self, block: Block) -> None:
         for receipt in all_receipts(block):

@@ -35,10 +35,8 @@ class OnePrepared(Check):
         key = (record.view, record.sequence)
         first, who = self._prepared.setdefault(key, (record.digest, record.node))
         if first != record.digest:
-            self.fail(
-                record.at_us,
-                record.node,
-                record.sequence,
+            self.fail_at(
+                record,
                 f"prepared {short(record.digest)} in view {record.view}, where {who} had "
                 f"prepared {short(first)}: {_TWICE if who == record.node else _QUORUMS}",
             )

@@ -55,7 +55,7 @@ class ProgrammeCap(ChainProperty):
             if self._total > self._cap_cents:
                 what = f"{receipt.type} leaves {int(self._total)} US cents outstanding"
                 what += f", the programme's cap is {self._cap_cents}"
-                self.fail(record.at_us, record.node, record.sequence, what)
+                self.fail_at(record, what)
         self._highest = max(self._highest, self._total)
 
     def _follow(self, receipt: Receipt) -> None:

@@ -52,7 +52,7 @@ class Replayed(ChainProperty):
         ):
             if got != wanted:
                 words = f"from genesis the block gives another {what}"
-                self.fail(record.at_us, record.node, record.sequence, words)
+                self.fail_at(record, words)
                 return
 
     def empty(self) -> str:

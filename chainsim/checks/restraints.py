@@ -13,7 +13,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ChainProperty
+from chainsim.checks.results import ChainProperty, successes
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
@@ -26,7 +26,6 @@ from nodes.ledger.transactions import (
     PartyReadmit,
     Redeem,
     UnfreezeOrder,
-    decode,
 )
 
 UNFREEZES: Final = ("UNFREEZE", "FORCED_TRANSFER", "REDEEM")
@@ -66,11 +65,7 @@ class Restraints(ChainProperty):
     def on_block(self, record: Executed, block: Block) -> None:
         for receipt in block.system_receipts:
             self._judge(record, receipt, None)
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if receipt.code != "OK":
-                continue
-            transaction = decode(request.operation)
-            body = None if transaction is None else transaction.body
+        for _, receipt, body in successes(block):
             self._judge(record, receipt, body)
             match body:
                 case LicenceSet(party=party, state=state):
@@ -138,7 +133,7 @@ class Restraints(ChainProperty):
 
     def _wrong(self, record: Executed, receipt: Receipt, what: str) -> None:
         who = f"{receipt.type} {receipt.number} of {receipt.client or 'the ledger'}"
-        self.fail(record.at_us, record.node, record.sequence, f"{who} {what}")
+        self.fail_at(record, f"{who} {what}")
 
     def empty(self) -> str:
         return (

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 import msgspec
@@ -10,9 +10,11 @@ import msgspec
 from chainsim.checks.base import Check
 from chainsim.checks.numbers import Numbers
 from chainsim.trace.records import Executed, Record
+from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
+from nodes.ledger.transactions import Body, decode
 
 ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
 """Failures that don't use up the request number (docs/ledger.md, Transactions)."""
@@ -71,3 +73,21 @@ class Chain:
 def all_receipts(block: Block) -> tuple[Receipt, ...]:
     """In the order in which they took effect: the ledger's own acts open the block."""
     return block.system_receipts + block.receipts
+
+
+def successes(block: Block) -> Iterator[tuple[Request, Receipt, Body | None]]:
+    """The requests that succeeded, in order, each with its receipt and its body."""
+    for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+        if receipt.code == "OK":
+            yield request, receipt, body_in(request)
+
+
+def body_in(request: Request) -> Body | None:
+    """What a request asks of the ledger; None if it is malformed."""
+    transaction = decode(request.operation)
+    return None if transaction is None else transaction.body
+
+
+def label(receipt: Receipt) -> str:
+    """A transaction as findings name it: ``TRANSFER 7 of bank-a``."""
+    return f"{receipt.type} {receipt.number} of {receipt.client}"

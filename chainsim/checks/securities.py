@@ -7,7 +7,7 @@ counts supplies from receipts (docs/ledger.md, invariants 9, 10 and 13).
 from __future__ import annotations
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ChainProperty
+from chainsim.checks.results import ChainProperty, label, successes
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
@@ -20,7 +20,6 @@ from nodes.ledger.transactions import (
     Redeem,
     SeriesDefine,
     VaultAttest,
-    decode,
 )
 
 
@@ -49,15 +48,11 @@ class Securities(ChainProperty):
             self._supply[name] = self._supply.get(name, 0) + amount
 
     def on_block(self, record: Executed, block: Block) -> None:
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if receipt.code != "OK":
-                continue
-            transaction = decode(request.operation)
-            if transaction is not None:
-                self._read(record, receipt, transaction.body)
+        for _, receipt, body in successes(block):
+            self._read(record, receipt, body)
             self._follow(record, receipt)
 
-    def _read(self, record: Executed, receipt: Receipt, body: Body) -> None:
+    def _read(self, record: Executed, receipt: Receipt, body: Body | None) -> None:
         match body:
             case SeriesDefine():
                 users = [s.id for s in self._series.values() if s.underlying == body.underlying]
@@ -110,8 +105,7 @@ class Securities(ChainProperty):
             self._wrong(record, receipt, f"leaves {supply} of {asset}, backed by {backed}")
 
     def _wrong(self, record: Executed, receipt: Receipt, what: str) -> None:
-        who = f"{receipt.type} {receipt.number} of {receipt.client}"
-        self.fail(record.at_us, record.node, record.sequence, f"{who}: {what}")
+        self.fail_at(record, f"{label(receipt)}: {what}")
 
     def empty(self) -> str:
         return "" if self._series else "no series of securities exists"

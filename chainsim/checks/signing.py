@@ -50,10 +50,8 @@ class OneSigned(Check):
         key = self._key(record)
         first = self._signed.setdefault(key, record.digest)
         if first != record.digest:
-            self.fail(
-                record.at_us,
-                record.node,
-                record.sequence,
+            self.fail_at(
+                record,
                 f"signed {record.type} for {short(record.digest)} in view {record.view} after "
                 f"one for {short(first)}: the sign guard let an honest key equivocate"
                 + (_RESTARTED if self._starts[record.node] > 1 else ""),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Final
 
 from chainsim.checks.base import Check, CheckResult
@@ -21,73 +21,50 @@ from consensus.types import NodeId
 
 NEVER_SAW: Final = "never saw"
 
-_Memory = set[tuple[NodeId, int]]
-"""What a predicate wants to remember of earlier records."""
+_MILESTONES: Final = {"checkpoint-stable": "checkpoint", "state-transferred": "state-transfer"}
 
-
-def _view_change(record: Record, _memory: _Memory) -> bool:
-    return type(record) is Reached and record.event == "new-view-entered" and record.view > 0
-
-
-def _checkpoint(record: Record, _memory: _Memory) -> bool:
-    return type(record) is Reached and record.event == "checkpoint-stable"
-
-
-def _state_transfer(record: Record, _memory: _Memory) -> bool:
-    return type(record) is Reached and record.event == "state-transferred"
-
-
-def _timeout(record: Record, _memory: _Memory) -> bool:
-    return type(record) is TimerExpired and record.key.startswith(("request", "new-view"))
-
-
-def _crash(record: Record, _memory: _Memory) -> bool:
-    return type(record) is NodeChanged and record.state == "down"
-
-
-def _restart(record: Record, memory: _Memory) -> bool:
-    if type(record) is not NodeChanged:
-        return False
-    if record.state == "down":
-        memory.add((record.node, 0))
-    return record.state == "up" and (record.node, 0) in memory
-
-
-def _block(record: Record, _memory: _Memory) -> bool:
-    return type(record) is Executed and record.transactions > 0
-
-
-def _null_request(record: Record, _memory: _Memory) -> bool:
-    return type(record) is Executed and record.transactions == 0
-
-
-def _retransmission(record: Record, memory: _Memory) -> bool:
-    if type(record) is not Signed or record.type != "request":
-        return False
-    key = (record.node, record.sequence)
-    again = key in memory
-    memory.add(key)
-    return again
-
-
-def _misbehaviour(record: Record, _memory: _Memory) -> bool:
-    return type(record) is Accused
-
-
-COVERAGE: Final[dict[str, Callable[[Record, _Memory], bool]]] = {
-    "view-change": _view_change,
-    "checkpoint": _checkpoint,
-    "state-transfer": _state_transfer,
-    "timeout": _timeout,
-    "crash": _crash,
-    "restart": _restart,
-    "block": _block,
-    "null-request": _null_request,
-    "retransmission": _retransmission,
-    "misbehaviour": _misbehaviour,
-}
+COVERAGE: Final = (
+    "view-change",
+    "checkpoint",
+    "state-transfer",
+    "timeout",
+    "crash",
+    "restart",
+    "block",
+    "null-request",
+    "retransmission",
+    "misbehaviour",
+)
 """Events that ``expect.sometimes`` can name; besides them any milestone's or fault's own name. A
 fault that touched nothing hasn't happened."""
+
+
+class Events:
+    """Recognises the events of ``COVERAGE`` in the trace of one run."""
+
+    def __init__(self) -> None:
+        self._crashed: set[NodeId] = set()
+        self._requests: set[tuple[NodeId, int]] = set()
+
+    def name_of(self, record: Record) -> str:
+        """Takes one record, in trace order; returns the event that it is, or ""."""
+        if type(record) is Reached:
+            changed = record.event == "new-view-entered" and record.view > 0
+            return "view-change" if changed else _MILESTONES.get(record.event, "")
+        if type(record) is Executed:
+            return "block" if record.transactions else "null-request"
+        if type(record) is TimerExpired:
+            return "timeout" if record.key.startswith(("request", "new-view")) else ""
+        if type(record) is NodeChanged:
+            if record.state == "down":
+                self._crashed.add(record.node)
+                return "crash"
+            return "restart" if record.state == "up" and record.node in self._crashed else ""
+        if type(record) is Signed and record.type == "request":
+            if (record.node, record.sequence) in self._requests:
+                return "retransmission"
+            self._requests.add((record.node, record.sequence))
+        return "misbehaviour" if type(record) is Accused else ""
 
 
 class Sometimes(Check):
@@ -109,7 +86,8 @@ class Sometimes(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         names = context.sometimes
-        self._missing = {name: _Memory() for name in names if name in COVERAGE}
+        self._events: Final = Events()
+        self._missing = {name for name in names if name in COVERAGE}
         self._missing_names = {name for name in names if name not in COVERAGE}
         self._idle: dict[str, str] = {}
         """Of faults that began: why they did nothing."""
@@ -118,9 +96,11 @@ class Sometimes(Check):
             self.subscribes = ()
 
     def on_record(self, record: Record) -> None:
-        for name, memory in list(self._missing.items()):
-            if COVERAGE[name](record, memory):
-                del self._missing[name]
+        # To recognise a retransmission costs memory for each request.
+        if self._missing and (type(record) is not Signed or "retransmission" in self._missing):
+            name = self._events.name_of(record)
+            if name in self._missing:
+                self._missing.remove(name)
                 self._seen.append(name)
         if self._missing_names:
             name = _own_name(record)

@@ -178,7 +178,8 @@ class FollowsSpecification(Check):
         seat = self._seats.get(record.node)
         if seat is None:
             if record.node in self._clients and record.message.TYPE == "reply":
-                self._answered(record.node, record.message)
+                reply: Any = record.message
+                self._facts.replies[record.node, reply.number, reply.result].add(reply.sender)
         elif seat.order.waiting:
             seat.order.waiting.append(record)
         else:
@@ -232,8 +233,8 @@ class FollowsSpecification(Check):
         seat = self._seats.get(record.node)
         if seat is not None:
             roots = (record.state_root, record.reply_root)
-            told = (seat.node, record.sequence, record.header_hash, roots)
-            self._judge(record, record.sequence, self._specification.takes_over(*told))
+            state = (record.sequence, record.header_hash, roots)
+            self._judge(record, record.sequence, self._specification.takes_over(seat.node, *state))
             self._told(seat, record.at_us)
 
     def _changed(self, record: NodeChanged) -> None:
@@ -267,8 +268,8 @@ class FollowsSpecification(Check):
 
     def _confirmed(self, record: Confirmed) -> None:
         if record.node in self._clients:
-            told = (record.node, record.number, record.result)
-            self._judge(record, 0, self._specification.believes(*told))
+            fault = self._specification.believes(record.node, record.number, record.result)
+            self._judge(record, 0, fault)
 
     # -- what is said and heard -----------------------------------------------------------------
 
@@ -325,9 +326,6 @@ class FollowsSpecification(Check):
             fault = self._hear[kind](node, message, now_us)
             if fault:
                 self._judge(record, 0, fault)
-
-    def _answered(self, client: str, message: Any) -> None:
-        self._facts.replies[client, message.number, message.result].add(message.sender)
 
     def _hears_checkpoint(self, node: Validator, vote: Any, _now_us: int) -> str:
         self._specification.hears(node, vote.sender, checkpoint_statement(vote))

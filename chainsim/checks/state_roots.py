@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from chainsim.checks.base import Check, short
+from chainsim.checks.base import AtHeight, Check, short
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Executed, Installed, Reached, Record, Signed
 from consensus.types import Digest, NodeId, Sequence
@@ -32,24 +32,20 @@ class StateRoots(Check):
                 batch = record.batch_digest
             elif not record.replayed:
                 self._taken[record.node] = record.sequence
-            self._compare("state root", record, record.sequence, record.state_root, batch)
-            self._compare("reply root", record, record.sequence, record.reply_root, batch)
+            self._compare("state root", record, record.state_root, batch)
+            self._compare("reply root", record, record.reply_root, batch)
         elif type(record) is Signed or type(record) is Reached:
-            self._compare("checkpoint", record, record.sequence, record.digest)
+            self._compare("checkpoint", record, record.digest)
 
-    def _compare(
-        self, what: str, record: Record, sequence: Sequence, digest: Digest, batch: Digest = b""
-    ) -> None:
+    def _compare(self, what: str, record: AtHeight, digest: Digest, batch: Digest = b"") -> None:
         if record.node not in self.context.honest:
             return
-        first, who, other = self._known.setdefault((what, sequence), (digest, record.node, batch))
+        key = (what, record.sequence)
+        first, who, other = self._known.setdefault(key, (digest, record.node, batch))
         if first != digest:
-            self.fail(
-                record.at_us,
-                record.node,
-                sequence,
-                f"{what} {short(digest)} differs from {short(first)} at {who}: "
-                + self._why((record.node, who), batch, other),
+            why = self._why((record.node, who), batch, other)
+            self.fail_at(
+                record, f"{what} {short(digest)} differs from {short(first)} at {who}: {why}"
             )
 
     def _why(self, nodes: tuple[NodeId, NodeId], batch: Digest, other: Digest) -> str:

@@ -58,10 +58,8 @@ class TrueVotes(Check):
                 continue
             self._votes += 1
             if (signer, vote.epoch, vote.view, vote.sequence, vote.digest) not in self._sent:
-                self.fail(
-                    record.at_us,
-                    record.node,
-                    record.sequence,
+                self.fail_at(
+                    record,
                     f"executed on {one(self._vote)} of {signer} for {short(vote.digest)} in "
                     f"view {vote.view}, which {signer} never sent",
                 )

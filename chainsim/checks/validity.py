@@ -42,8 +42,7 @@ class Validity(ChainProperty):
             self._requests += 1
             who = f"request {request.number} of {request.sender}"
             if not self._authentic(request):
-                what = f"{who} isn't signed by its key"
-                self.fail(record.at_us, record.node, record.sequence, what, "forged")
+                self.fail_at(record, f"{who} isn't signed by its key", "forged")
             elif codes.get((request.sender, request.number)) in ENVELOPE_CODES:
                 continue
             elif request.digest in self._submitted:
@@ -53,8 +52,7 @@ class Validity(ChainProperty):
                 request.sender in self._honest_parties
                 and request.number not in self._effective[request.sender]
             ):
-                what = f"{who} was never submitted"
-                self.fail(record.at_us, record.node, record.sequence, what, "invented")
+                self.fail_at(record, f"{who} was never submitted", "invented")
 
     def _authentic(self, request: Request) -> bool:
         return request.chain == self.context.chain and self.context.verifier.verify(

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
-from chainsim.checks import COVERAGE
+from chainsim.checks.sometimes import Events
 from chainsim.results.run_result import RunResult
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
@@ -35,18 +34,10 @@ class Coverage:
     messages that were sent (as ``message:fetch-batch``)."""
 
     def __init__(self, recorder: Recorder) -> None:
-        self._seen: dict[str, None] = {}
-        self._down: set[str] = set()
-        readers: dict[type[Record], Callable[[Any], None]] = {
-            Reached: self._reached,
-            Executed: self._executed,
-            TimerExpired: self._timer,
-            NodeChanged: self._node,
-            FaultChanged: self._fault,
-            Accused: self._accused,
-        }
-        for kind, reader in readers.items():
-            recorder.subscribe(kind, reader)
+        self._seen: set[str] = set()
+        self._events: Final = Events()
+        for kind in (Reached, Executed, TimerExpired, NodeChanged, FaultChanged, Accused):
+            recorder.subscribe(kind, self._on_record)
 
     def seen(self, result: RunResult) -> tuple[str, ...]:
         """All names, sorted, once the run is over."""
@@ -55,31 +46,10 @@ class Coverage:
         names += [f"dropped:{cause}" for cause, count in messages.dropped_by_cause.items() if count]
         return tuple(sorted({*self._seen, *names}))
 
-    def _reached(self, record: Reached) -> None:
-        self._seen[record.event] = None
-        if record.event == "new-view-entered" and record.view > 0:
-            self._seen["view-change"] = None
-        elif record.event == "checkpoint-stable":
-            self._seen["checkpoint"] = None
-        elif record.event == "state-transferred":
-            self._seen["state-transfer"] = None
-
-    def _executed(self, record: Executed) -> None:
-        self._seen["block" if record.transactions else "null-request"] = None
-
-    def _timer(self, record: Record) -> None:
-        if COVERAGE["timeout"](record, set()):
-            self._seen["timeout"] = None
-
-    def _node(self, record: NodeChanged) -> None:
-        if record.state == "down":
-            self._down.add(record.node)
-            self._seen["crash"] = None
-        elif record.state == "up" and record.node in self._down:
-            self._seen["restart"] = None
-
-    def _fault(self, record: FaultChanged) -> None:
-        self._seen[f"fault:{record.kind}"] = None
-
-    def _accused(self, _record: Accused) -> None:
-        self._seen["misbehaviour"] = None
+    def _on_record(self, record: Record) -> None:
+        if type(record) is Reached:
+            self._seen.add(record.event)
+        elif type(record) is FaultChanged:
+            self._seen.add(f"fault:{record.kind}")
+        if name := self._events.name_of(record):
+            self._seen.add(name)
