@@ -268,12 +268,9 @@ def save(job: Job, done: SweepReport, out: Path, *, shrink: bool) -> None:
 
 def drawn_of(job: Job, group: Group) -> Scenario:
     """The scenario of a group's first failure."""
-    from chainsim.explore.strategies import STRATEGIES
-    from scenarios.loader import load_text
+    from chainsim.explore.strategies import scenario_of_find
 
-    if group.scenario:
-        return load_text(group.scenario)
-    return STRATEGIES[job.strategy](job.base, job.model, group.seed)
+    return scenario_of_find(job.base, job.strategy, job.model, group.seed, group.scenario)
 
 
 def keep_regressions(job: Job, done: SweepReport) -> None:

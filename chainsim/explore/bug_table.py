@@ -63,11 +63,6 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
         """Violated by some find."""
         return tuple(dict.fromkeys(name for hunt in self.hunts for name in hunt.violated))
 
-    @property
-    def best(self) -> Cell | None:
-        """The strategy with the lowest median, then with the highest rate."""
-        return min((cell for cell in self.cells if cell.finds), key=_rank, default=None)
-
 
 class BugTable(msgspec.Struct, frozen=True, kw_only=True):
     """The result of a pass over planted bugs."""
@@ -150,10 +145,6 @@ def _cell(strategy: str, hunts: list[Hunt]) -> Cell:
         rate=(round(low, 7), round(high, 7)),
         checks=tuple(dict.fromkeys(name for hunt in hunts for name in hunt.violated)),
     )
-
-
-def _rank(cell: Cell) -> tuple[bool, float, float]:
-    return cell.median is None, cell.median or 0.0, -cell.rate[0]
 
 
 def shares(rows: Iterable[Row]) -> tuple[Share, ...]:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from chainsim.explore.drawing import Draw
-from chainsim.explore.ground import ground, with_faults
+from chainsim.explore.ground import ground, round_losses, with_faults
 from chainsim.explore.liars import with_single_lies
 from chainsim.explore.model import BYZANTINE, FaultModel, cast_of
 from consensus.declaration import Declaration
@@ -97,18 +97,7 @@ def _network(draw: Draw, view: int, length_us: int) -> list[Fault]:
     lines = [(first, second), (second, first)]
     if draw.stream.chance(300_000):
         lines = lines[:1]
-    return [
-        FAULTS["mangle"](
-            type=kind,  # type: ignore[call-arg]
-            view=view,
-            from_=source,
-            to=target,
-            drop=True,
-            at=1,
-            for_=length_us,
-        )
-        for source, target in lines
-    ]
+    return round_losses(kind, view, lines, length_us)
 
 
 def _process(draw: Draw, who: dict[str, Any], view: int) -> Fault:

@@ -7,6 +7,7 @@ there are.
 from __future__ import annotations
 
 import gc
+from collections import Counter
 from hashlib import sha256
 from typing import Final
 
@@ -94,9 +95,23 @@ def run_chunk(job: Job, first: int, count: int, parents: tuple[Parents, ...] = (
         if collecting:
             gc.enable()
             gc.unfreeze()
-    digests = tuple(outcome.digest for outcome in outcomes) if job.digests else ()
-    chunk = _summed(first, outcomes, tuple(states), wall_clock.cpu_ns() - start_ns)
-    return msgspec.structs.replace(chunk, digests=digests)
+    busy_ns = wall_clock.cpu_ns() - start_ns
+    failures = [outcome for outcome in outcomes if outcome.found]
+    lines = "".join(f"{outcome.seed} {outcome.digest}\n" for outcome in outcomes)
+    return Chunk(
+        first=first,
+        runs=len(outcomes),
+        failures=len(failures),
+        outcomes=tuple(failures[:FAILURES_KEPT]),
+        failing=tuple(outcome.seed for outcome in failures),
+        digest=sha256(lines.encode()).hexdigest(),
+        coverage=dict(Counter(name for outcome in outcomes for name in outcome.coverage)),
+        deliveries=sum(outcome.deliveries for outcome in outcomes),
+        deliveries_by_bucket=dict(Counter(each.deliveries // BUCKET * BUCKET for each in outcomes)),
+        busy_ns=busy_ns,
+        states=tuple(states),
+        digests=tuple(outcome.digest for outcome in outcomes) if job.digests else (),
+    )
 
 
 def _run(
@@ -114,7 +129,7 @@ def _run(
             outcome = run_scenario(
                 scenario, memoise=memoise, listen=reached.listen, further=job.further
             )
-            outcome = _apart(outcome, seed, scenario)
+            outcome = _in_sweep(outcome, seed, scenario)
             states.append(tuple(state for state in reached.seen if state not in known))
             known.update(reached.seen)
         else:
@@ -130,35 +145,7 @@ def _run(
     return outcomes, states
 
 
-def _apart(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
+def _in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
     """Under the sweep's seed, which needn't be the scenario's; a failure with the scenario."""
     toml = resolved_toml(scenario) if outcome.found else ""
     return msgspec.structs.replace(outcome, seed=seed, scenario=toml)
-
-
-def _summed(
-    first: int, outcomes: list[Outcome], states: tuple[tuple[int, ...], ...], busy_ns: int
-) -> Chunk:
-    digest = sha256()
-    coverage: dict[str, int] = {}
-    buckets: dict[int, int] = {}
-    for outcome in outcomes:
-        digest.update(f"{outcome.seed} {outcome.digest}\n".encode())
-        for name in outcome.coverage:
-            coverage[name] = coverage.get(name, 0) + 1
-        bucket = outcome.deliveries // BUCKET * BUCKET
-        buckets[bucket] = buckets.get(bucket, 0) + 1
-    failures = [outcome for outcome in outcomes if outcome.found]
-    return Chunk(
-        first=first,
-        runs=len(outcomes),
-        failures=len(failures),
-        outcomes=tuple(failures[:FAILURES_KEPT]),
-        failing=tuple(outcome.seed for outcome in failures),
-        digest=digest.hexdigest(),
-        coverage=coverage,
-        deliveries=sum(outcome.deliveries for outcome in outcomes),
-        deliveries_by_bucket=buckets,
-        busy_ns=busy_ns,
-        states=states,
-    )

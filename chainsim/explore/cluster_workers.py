@@ -14,7 +14,6 @@ from functools import cache
 from hashlib import sha256
 from pathlib import Path
 from threading import Event, RLock, Thread
-from types import TracebackType
 from typing import Any, Final
 
 import msgspec
@@ -110,12 +109,7 @@ class ClusterWorkers(Executor):
         if wait:
             self._watch.join()
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         self.shutdown(wait=kind is not KeyboardInterrupt)
 
     def _hand_out(self, future: Future[Any], arguments: tuple[Any, ...]) -> None:

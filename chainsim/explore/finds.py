@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
@@ -44,7 +45,7 @@ class Findings:
 
     def __init__(self) -> None:
         self._groups: dict[Key, Group] = {}
-        self.kinds: dict[str, int] = {}
+        self.kinds: Counter[str] = Counter()
         """How many violations of each kind of check."""
         self.ungrouped = 0
         """Failures beyond the maximum number of groups."""
@@ -59,8 +60,7 @@ class Findings:
         failures."""
         for outcome in outcomes:
             failures -= 1
-            for found in outcome.found:
-                self.kinds[found.kind] = self.kinds.get(found.kind, 0) + 1
+            self.kinds.update(found.kind for found in outcome.found)
             group = self._groups.get(outcome.key)
             if group is not None:
                 group.count += 1

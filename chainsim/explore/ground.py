@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 import msgspec
 
 from chainsim.explore.model import Cast, FaultModel, cast_of, last_beginning_us, resized
 from scenarios.faults import Fault
+from scenarios.faults.mangle import Mangle
 from scenarios.genesis import merged
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, UniformLatency
@@ -26,6 +28,10 @@ LATENCIES: Final = 8
 CENSOR: Final = "censor"
 CASH: Final = "PKR"
 """What the steady traffic moves."""
+
+
+Line = tuple[tuple[str, ...], tuple[str, ...]]
+"""(senders, receivers)."""
 
 
 class CantDraw(Exception):
@@ -119,3 +125,13 @@ def clean(scenario: Scenario, strategy: str) -> tuple[Cast, tuple[str, ...], int
             f"with {len(cast.hostile)} hostile ones leave none"
         )
     return cast, tuple(id_ for id_ in cast.ids if id_ not in cast.hostile), budget
+
+
+def round_losses(
+    types: str | tuple[str, ...], view: int, lines: Iterable[Line], length_us: int
+) -> list[Fault]:
+    """Faults that drop the messages of these types and of one view on each line, from the start."""
+    return [
+        Mangle(type=types, view=view, from_=source, to=target, drop=True, at=1, for_=length_us)
+        for source, target in lines
+    ]

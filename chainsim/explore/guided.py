@@ -56,14 +56,13 @@ class Corpus:
     """What a sweep has learned so far, merged chunk by chunk in order of seeds."""
 
     def __init__(self, first: int) -> None:
-        self._first: Final = first // GENERATION
         self._next = first
         """The first seed that isn't merged."""
         self._known: set[int] = set()
         self._entries: list[Entry] = []
         self._ready: tuple[Entry, ...] = ()
         """The entries of whole generations."""
-        self._generation = self._first
+        self._generation = first // GENERATION
 
     @property
     def states(self) -> int:

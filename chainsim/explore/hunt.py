@@ -18,10 +18,10 @@ from chainsim.explore.judges import judges
 from chainsim.explore.model import FaultModel
 from chainsim.explore.outcome import run_scenario
 from chainsim.explore.planting import Planted, planted
-from chainsim.explore.runner import Sweep, Tell, sweep
+from chainsim.explore.runner import Tell, sweep
 from chainsim.explore.shrink import LIMIT_S, shrink
-from chainsim.explore.strategies import STRATEGIES
-from scenarios.loader import load_text, resolved_toml
+from chainsim.explore.strategies import scenario_of_find
+from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 
@@ -116,9 +116,9 @@ def hunt(
         commit=commit,
         interrupted=found.interrupted,
     )
-    first = _first(found)
-    if first is None:
+    if not found.findings.groups:
         return made
+    first = found.findings.groups[0]
     return msgspec.structs.replace(
         made,
         runs=first.seed - seeds.start + 1,
@@ -139,19 +139,10 @@ def _refused(job: Job, first: Group) -> str | None:
         return None
     if SPECIFICATION not in first.also:
         return first.detail if first.check == SPECIFICATION else ""
-    scenario = (
-        load_text(first.scenario)
-        if first.scenario
-        else STRATEGIES[job.strategy](job.base, job.model, first.seed)
-    )
+    scenario = scenario_of_find(job.base, job.strategy, job.model, first.seed, first.scenario)
     with planted(job.mutant):
         outcome = run_scenario(scenario, further=job.further)
     return next((found.detail for found in outcome.found if found.check == SPECIFICATION), "")
-
-
-def _first(found: Sweep) -> Group | None:
-    groups = found.findings.groups
-    return groups[0] if groups else None
 
 
 def shrunk(
@@ -159,11 +150,7 @@ def shrunk(
 ) -> Small:
     """The smallest scenario that shows the mutant, from the one that a strategy found."""
     assert found.seed is not None
-    scenario = (
-        load_text(found.scenario)
-        if found.scenario
-        else STRATEGIES[found.strategy](base, model, found.seed)
-    )
+    scenario = scenario_of_find(base, found.strategy, model, found.seed, found.scenario)
     with planted(what):
         small = shrink(scenario, found.check, limit_s=limit_s)
     return Small(

@@ -19,7 +19,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.explore.bug_table import BugTable, Row, row_of
 from chainsim.explore.hunt import Hunt, Small, hunt, shrunk
-from chainsim.explore.journal import WrongJournal
+from chainsim.explore.journal import WrongJournal, whole_lines
 from chainsim.explore.judges import judges
 from chainsim.explore.model import FaultModel
 from chainsim.explore.planting import Mutant, Planted
@@ -106,12 +106,8 @@ class HuntJournal:
                 file.write(msgspec.json.encode(line) + b"\n")
 
     def _read(self, data: bytes) -> None:
-        decoder = msgspec.json.Decoder(Line)
-        for text in data.split(b"\n"):
-            try:
-                self._keep(decoder.decode(text))
-            except msgspec.DecodeError:
-                continue  # the line that an interrupt cut
+        for line in whole_lines(data.split(b"\n"), Line):
+            self._keep(line)
         if data and not data.endswith(b"\n") and self.path is not None:
             with self.path.open("ab") as file:
                 file.write(b"\n")

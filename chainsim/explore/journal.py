@@ -5,10 +5,11 @@ A torn last line (the process was killed in the middle of it) is ignored, so its
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeVar
 
 import msgspec
 
@@ -16,6 +17,8 @@ from chainsim import __version__
 from chainsim.explore.chunks import CHUNK, Chunk, Job
 from chainsim.explore.guided import COVERAGE
 from scenarios.loader import resolved_toml
+
+T = TypeVar("T")
 
 NAME: Final = "journal.jsonl"
 
@@ -46,17 +49,12 @@ def job_digest(job: Job) -> str:
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
 
-def header_of(job: Job) -> Header:
-    """The header of a sweep's journal."""
-    return Header(version=__version__, job=job_digest(job), chunk=CHUNK)
-
-
 class Journal:
     """The journal of one sweep in ``folder``. Raises ``WrongJournal`` as soon as something is."""
 
     def __init__(self, folder: Path, job: Job, *, resume: bool) -> None:
         self.path: Final = folder / NAME
-        self._header: Final = header_of(job)
+        self._header: Final = Header(version=__version__, job=job_digest(job), chunk=CHUNK)
         self._done: dict[tuple[int, int], Chunk] = {}
         try:
             folder.mkdir(parents=True, exist_ok=True)
@@ -96,7 +94,7 @@ class Journal:
             raise WrongJournal(
                 f"{self.path} is of another sweep: its scenario, strategy, model or version differs"
             )
-        for line in _readable(lines):
+        for line in whole_lines(lines, Line):
             self._done[line.chunk.first, line.count] = line.chunk
 
 
@@ -107,13 +105,11 @@ class Line(msgspec.Struct, frozen=True):
     chunk: Chunk
 
 
-def _readable(lines: Iterator[bytes]) -> Iterator[Line]:
-    decoder = msgspec.json.Decoder(Line)
+def whole_lines(lines: Iterable[bytes], kind: type[T]) -> Iterator[T]:
+    """The decoded lines of a journal, without those that an interrupt tore."""
     for line in lines:
-        try:
-            yield decoder.decode(line)
-        except msgspec.DecodeError:
-            continue
+        with suppress(msgspec.DecodeError):
+            yield msgspec.json.decode(line, type=kind)
 
 
 def as_begun(runs: Path, job: Job) -> Job:

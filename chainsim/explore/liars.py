@@ -9,10 +9,10 @@ import msgspec
 
 from chainsim.explore.drawing import Draw, voices
 from chainsim.explore.model import (
-    BESIDE,
     BYZANTINE,
     LATER,
     RARE,
+    UNCOMMON,
     FaultModel,
     behaviours_of,
     possible,
@@ -87,7 +87,7 @@ def _byzantine(draw: Draw) -> Fault:
     known = possible(behaviours_of(draw.model), draw.cast.protocol) or ("silent",)
     rare = [name for name in known if name in RARE]
     later = [name for name in known if name in LATER]
-    common = [name for name in known if name not in (*RARE, *LATER, *BESIDE)]
+    common = [name for name in known if name not in UNCOMMON]
     common = common or [*rare, *later] or list(known)
     weighted = [name for name in common for _ in range(LIES.get(name, 1))]
     behaviour = stream.pick(weighted)

@@ -10,7 +10,7 @@ repeated exactly.)
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from concurrent.futures import FIRST_COMPLETED, Executor, Future, wait
+from concurrent.futures import Executor, as_completed
 from typing import Final
 
 import msgspec
@@ -18,6 +18,7 @@ import msgspec
 from chainsim.explore.judges import judges_of
 from chainsim.explore.outcome import Found, Outcome, run_scenario
 from chainsim.explore.planting import Planted, planted
+from chainsim.explore.runner import Interrupted
 from chainsim.explore.statistics import wilson
 from chainsim.runs.build import Simulation
 from chainsim.trace.recorder import Recorder
@@ -28,7 +29,6 @@ TOLD: Final = ("view-change-started", "new-view-entered", "checkpoint-stable", "
 """Milestones that are reported, besides faults and processes that start or end."""
 EVENTS: Final = 12
 """How many are told, at most."""
-LOOK_S: Final = 0.1
 
 
 class Point(msgspec.Struct, frozen=True, kw_only=True):
@@ -104,8 +104,6 @@ def likelihood(
     """The share of runs that still fail in the same way, for ``check`` (by default the first
     violated one), at ``points`` equally distant moments, and half as many more where it rises most.
     Raises ``NothingFails``."""
-    from chainsim.explore.runner import Interrupted
-
     with planted(mutant):
         story = _Story(scenario, check)
     task = Task(scenario=scenario, failure=story.failure, tries=tries, mutant=mutant)
@@ -148,14 +146,12 @@ def _between(first: Point, last: Point, count: int) -> list[int]:
 
 
 def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Point]:
-    flying: set[Future[Point]] = {executor.submit(measure, task, at_us) for at_us in moments}
+    futures = [executor.submit(measure, task, at_us) for at_us in moments]
     try:
-        while flying:
-            done, flying = wait(flying, timeout=LOOK_S, return_when=FIRST_COMPLETED)
-            for future in done:
-                yield future.result()
+        for future in as_completed(futures):
+            yield future.result()
     finally:
-        for future in flying:
+        for future in futures:
             future.cancel()
 
 

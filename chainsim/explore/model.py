@@ -36,8 +36,9 @@ LATER: Final = (
 )
 """Behaviours that were added later. They are drawn from a stream of their own and replace another
 one now and then, so that all other seeds stay as they were."""
-BESIDE: Final = ("usurp-view", "wrong-field")
+SECONDARY: Final = ("usurp-view", "wrong-field")
 """Behaviours that a hostile validator may have beside its main one."""
+UNCOMMON: Final = (*RARE, *LATER, *SECONDARY)
 UNDRAWN: Final = ("wrong-allotment",)
 """Behaviours that exploring doesn't draw, because no base scenario has an auction."""
 
@@ -97,9 +98,9 @@ def behaviours_of(model: FaultModel) -> tuple[str, ...]:
     """The behaviours that may be drawn, including ``twins``; rare and later ones come last.
     Behaviours that need other hostile validators are left out, because the budget is too small for
     them."""
-    apart = (*IN_COMPANY, *BY_ROUND, *UNDRAWN, *RARE, *LATER, *BESIDE)
+    apart = (*IN_COMPANY, *BY_ROUND, *UNDRAWN, *UNCOMMON)
     alone = tuple(name for name in BEHAVIOURS if name not in apart)
-    return model.behaviours or (*alone, "twins", *RARE, *LATER, *BESIDE)
+    return model.behaviours or (*alone, "twins", *UNCOMMON)
 
 
 def possible(names: tuple[str, ...], protocol: Declaration) -> tuple[str, ...]:
@@ -173,12 +174,8 @@ def kind_of(fault: Fault) -> str:
 
 def hostile_in(scenario: Scenario) -> tuple[str, ...]:
     """Validators that the scenario's faults make hostile, in the order of the scenario."""
-    ids = [validator.id for validator in scenario.validators]
-    named: dict[str, None] = {}
-    for fault in scenario.faults:
-        if fault.makes_hostile():
-            named.update(dict.fromkeys(fault.selectors()))
-    return tuple(id_ for id_ in ids if id_ in named)
+    named = {id_ for fault in scenario.faults if fault.makes_hostile() for id_ in fault.selectors()}
+    return tuple(validator.id for validator in scenario.validators if validator.id in named)
 
 
 def _busy_us(scenario: Scenario) -> int:

@@ -13,6 +13,7 @@ import msgspec
 from chainsim.explore.drawing import DRAWERS, Draw, draw_faults, drawn_kinds, weighted
 from chainsim.explore.liars import single_changes
 from chainsim.explore.model import BYZANTINE, FaultModel, cast_of, hostile_in, kind_of
+from chainsim.explore.passes import with_changed_fault
 from chainsim.explore.reseating import LEAVING, tolerated, with_joiner, without_idle_observers
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ONE_FIELD, ByzantineFault
@@ -64,7 +65,7 @@ def _drop(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenar
 def _add(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
     """Add a fault, drawn as usual, but no further change of the committee: the drawer doesn't know
     the existing ones."""
-    kinds = [k for k in drawn_kinds(model) if k in DRAWERS and k not in LASTING and k != BYZANTINE]
+    kinds = [k for k in drawn_kinds(model) if k in DRAWERS and k not in LASTING]
     if not kinds or len(scenario.faults) >= MOST_FAULTS or len(scenario.validators) < 2:
         return scenario.faults
     draw = Draw(stream, cast_of(scenario), model)
@@ -90,7 +91,7 @@ def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scen
         changes["at"] = max(1, (fault.at or 0) + stream.below(2 * reach_us) - reach_us)
     else:
         changes[name] = max(1_000, getattr(fault, name) * stream.pick((1, 2, 3, 8)) // 2)
-    return _with(scenario.faults, index, changes)
+    return with_changed_fault(scenario, index, changes).faults
 
 
 def _times(fault: Fault) -> tuple[str, ...]:
@@ -121,15 +122,7 @@ def _lie_anew(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Sc
     if not liars:
         return scenario.faults
     changes = single_changes(scenario.consensus.protocol, stream)
-    return _with(scenario.faults, stream.pick(liars), {"changes": changes})
-
-
-def _with(faults: Faults, index: int, changes: dict[str, Any]) -> Faults:
-    try:
-        changed = msgspec.structs.replace(faults[index], **changes)
-    except ValueError:  # it can't be so
-        return faults
-    return (*faults[:index], changed, *faults[index + 1 :])
+    return with_changed_fault(scenario, stream.pick(liars), {"changes": changes}).faults
 
 
 _WEIGHTED: Final[tuple[Step, ...]] = (_add, _add, _retime, _retime, _take, _drop, _lie_anew)

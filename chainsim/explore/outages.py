@@ -12,6 +12,7 @@ from typing import Any, Final
 from chainsim.explore.drawing import drawn_kinds
 from chainsim.explore.model import Cast, FaultModel, last_beginning_us
 from scenarios.faults import FAULTS, Fault, When
+from scenarios.faults.mangle import Mangle
 from scenarios.rng import PPM, Stream
 
 OFTEN: Final = 1
@@ -37,8 +38,7 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
     if stream.chance(PPM // 2):  # what was rewritten has to last for longer
         begins = When(event="checkpoint-stable", count=stream.between(1, len(cast.ids) * 2))
         length_us = cast.timeout_us * stream.between(1, 6)
-        lost: dict[str, Any] = {"type": "checkpoint", "drop": True, "for_": length_us}
-        faults.append(FAULTS["mangle"](**lost, when=begins))
+        faults.append(Mangle(type="checkpoint", drop=True, when=begins, for_=length_us))
     for _ in range(stream.between(2, 3)):
         count = stream.between(1, len(cast.ids))
         hit = sorted(stream.sample(cast.ids, count), key=cast.ids.index)

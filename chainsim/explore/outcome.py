@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -47,16 +48,16 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The result of one seed."""
 
     seed: int
-    digest: str
+    digest: str = ""
     """Of the milestone stream; empty if the run broke."""
     found: tuple[Found, ...]
     """Violated properties that the scenario doesn't expect to break, in the order of the checks."""
-    kinds: tuple[str, ...]
+    kinds: tuple[str, ...] = ()
     """Kinds of the scenario's faults, sorted; for hostile validators their behaviours."""
-    validators: int
-    height: int
-    deliveries: int
-    coverage: tuple[str, ...]
+    validators: int = 0
+    height: int = 0
+    deliveries: int = 0
+    coverage: tuple[str, ...] = ()
     scenario: str = ""
     """The scenario of a failure as TOML, if its seed alone doesn't determine it (``coverage``)."""
 
@@ -117,6 +118,8 @@ def run_scenario(
     by then. ``memoise`` and ``further`` are those of ``build``. ``listen`` is given the recorder
     before the run; ``begin`` may run a part of it.
     """
+    kinds, validators = fault_kinds(scenario), len(scenario.validators)
+    outcome = partial(Outcome, seed=scenario.seed, kinds=kinds, validators=validators)
     recorder = Recorder()
     if listen is not None:
         listen(recorder)
@@ -131,10 +134,9 @@ def run_scenario(
         place = _where(error)
         broken = Found(BROKEN, "error", f"{place}: {error}"[:DETAIL], category=place)
         before = () if simulation is None else simulation.suite.so_far()
-        return _outcome(scenario, found=(broken, *_against(scenario, before)))
+        return outcome(found=(broken, *_against(scenario, before)))
     simulation.discard()
-    return _outcome(
-        scenario,
+    return outcome(
         digest=result.digest,
         found=_against(scenario, result.checks),
         height=result.height,
@@ -159,27 +161,6 @@ def _against(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found
         )
         for check in verdicts
         if not check.ok and check.kind in unwanted
-    )
-
-
-def _outcome(
-    scenario: Scenario,
-    *,
-    found: tuple[Found, ...],
-    digest: str = "",
-    height: int = 0,
-    deliveries: int = 0,
-    coverage: tuple[str, ...] = (),
-) -> Outcome:
-    return Outcome(
-        seed=scenario.seed,
-        digest=digest,
-        found=found,
-        kinds=fault_kinds(scenario),
-        validators=len(scenario.validators),
-        height=height,
-        deliveries=deliveries,
-        coverage=coverage,
     )
 
 

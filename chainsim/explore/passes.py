@@ -31,6 +31,8 @@ TIMES: Final = ("at", "for_", "until", "every", "when", "downtime")
 """Fields that say when a fault acts. Other passes simplify them, because a fault without an end is
 outside the fault model."""
 
+TARGETS: Final = ("node", "nodes", "from_", "to")
+"""Fields that say whom a fault hits."""
 ROUND_US: Final = 10_000
 """Times are rounded to a multiple of this if the run still fails."""
 
@@ -128,11 +130,11 @@ def narrow_windows(scenario: Scenario) -> Iterator[Scenario]:
         for name in ("for_", "downtime"):
             length_us = getattr(fault, name, None)
             if length_us is not None and length_us > 2 * ROUND_US:
-                yield _with_fault(scenario, index, {name: _rounded(length_us // 2)})
+                yield with_changed_fault(scenario, index, {name: _rounded(length_us // 2)})
         for name in ("at", "for_"):
             at_us = getattr(fault, name)
             if at_us is not None and at_us % ROUND_US:
-                yield _with_fault(scenario, index, {name: _rounded(at_us)})
+                yield with_changed_fault(scenario, index, {name: _rounded(at_us)})
 
 
 def fewer_nodes(scenario: Scenario) -> Iterator[Scenario]:
@@ -143,7 +145,7 @@ def fewer_nodes(scenario: Scenario) -> Iterator[Scenario]:
             if isinstance(several, tuple) and len(several) > 1:
                 for left in without_parts(several):
                     if left:
-                        yield _with_fault(scenario, index, {name: left})
+                        yield with_changed_fault(scenario, index, {name: left})
 
 
 def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
@@ -154,13 +156,13 @@ def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
             continue
         for kept in range(2, len(groups), 2):
             if all(groups[:kept]) or kept > 2:
-                yield _with_fault(scenario, index, {"groups": groups[:kept]})
+                yield with_changed_fault(scenario, index, {"groups": groups[:kept]})
         everybody = tuple(v.id for v in scenario.validators if v.id not in fault.selectors())
         for place in range(0, len(groups), 2):
             pair = (everybody, everybody)
             if groups[place : place + 2] != pair:
                 changed = (*groups[:place], *pair, *groups[place + 2 :])
-                yield _with_fault(scenario, index, {"groups": changed})
+                yield with_changed_fault(scenario, index, {"groups": changed})
 
 
 def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
@@ -174,10 +176,10 @@ def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
             default = field.default
             if default is msgspec.NODEFAULT or getattr(fault, field.name) == default:
                 continue
-            yield _with_fault(scenario, index, {field.name: default})
+            yield with_changed_fault(scenario, index, {field.name: default})
         if fault.when is not None and fault.when.count > 1:
             when = msgspec.structs.replace(fault.when, count=1)
-            yield _with_fault(scenario, index, {"when": when})
+            yield with_changed_fault(scenario, index, {"when": when})
 
 
 PASSES: Final[dict[str, Pass]] = {
@@ -213,7 +215,7 @@ def _rounded(time_us: int) -> int:
     return max(ROUND_US, time_us // ROUND_US * ROUND_US)
 
 
-def _with_fault(scenario: Scenario, index: int, changes: dict[str, Any]) -> Scenario:
+def with_changed_fault(scenario: Scenario, index: int, changes: dict[str, Any]) -> Scenario:
     """The scenario with a changed fault; unchanged if the new fault is invalid."""
     fault = _changed(scenario.faults[index], changes)
     if fault is None:
@@ -232,22 +234,12 @@ def _changed(fault: Fault, changes: dict[str, Any]) -> Fault | None:
 def _without_node(fault: Fault, gone: str) -> Fault | None:
     """The fault without a validator that was removed; None if it hits nobody any more."""
     changes: dict[str, Any] = {}
-    for name in (
-        "node",
-        "nodes",
-        "from_",
-        "to",
-        "receivers",
-        "bridge",
-        "groups",
-        "members",
-        "order",
-    ):
+    for name in (*TARGETS, "receivers", "bridge", "groups", "members", "order"):
         value = getattr(fault, name, None)
         left = _without(value, gone)
         if left == value:
             continue
-        if not left and name in ("node", "nodes", "from_", "to"):
+        if not left and name in TARGETS:
             return None
         if name == "groups" and not all(left) and len(left) <= 2:
             return None

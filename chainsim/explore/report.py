@@ -16,7 +16,7 @@ from chainsim.explore.chunks import Job
 from chainsim.explore.coverage import WANTED
 from chainsim.explore.finds import Group
 from chainsim.explore.model import BYZANTINE
-from chainsim.explore.runner import Sweep, rate
+from chainsim.explore.runner import Sweep
 from chainsim.explore.strategies import kinds_of
 
 GROUPS_SHOWN = 12
@@ -65,7 +65,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
 
 def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> SweepReport:
     """The plain value of a sweep."""
-    speed = rate(found)
+    seconds = max(1, found.wall_ns) / 1e9
+    share = 1 - found.resumed / max(1, found.runs)  # runs from the journal took no time now
     return SweepReport(
         scenario=job.base.name,
         strategy=job.strategy,
@@ -80,9 +81,9 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         coverage=dict(sorted(found.coverage.items())),
         never_seen=never_seen(job, found.coverage),
         median_deliveries=found.median_deliveries,
-        seeds_per_s=speed.seeds_per_s,
-        seeds_per_core_s=speed.seeds_per_core_s,
-        deliveries_per_s=speed.deliveries_per_s,
+        seeds_per_s=round(found.runs * share / seconds, 1),
+        seeds_per_core_s=found.seeds_per_core_second,
+        deliveries_per_s=int(found.deliveries * share / seconds),
         wall_s=round(found.wall_ns / 1e9, 3),
         resumed=found.resumed,
         interrupted=found.interrupted,

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from consensus.types import max_faulty
-from scenarios.faults import Fault
 from scenarios.faults.membership import AddValidator
 from scenarios.faults.revoke_licence import RevokeLicence
 from scenarios.genesis import merged
@@ -78,7 +77,9 @@ def leave(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
 
 def rotate(draw: Draw) -> dict[str, Any]:
     """A validator gets a new key."""
-    return _about(draw, "rotate-key", sitting(draw))
+    victim = draw.stream.pick(sitting(draw))
+    draw.changes.append(("rotate-key", victim))
+    return {"node": victim, "at": draw.moment_us()}
 
 
 def recover(draw: Draw) -> dict[str, Any]:
@@ -107,14 +108,10 @@ def with_joiner(scenario: Scenario) -> Scenario:
 
 def without_idle_observers(scenario: Scenario) -> Scenario:
     """The scenario without observers that no fault refers to."""
-    named = {selector for fault in scenario.faults for selector in _selectors(fault)}
+    named = {selector for fault in scenario.faults for selector in fault.selectors()}
+    named |= {fault.when.node for fault in scenario.faults if fault.when and fault.when.node}
     kept = tuple(observer for observer in scenario.observers if observer.id in named)
     return msgspec.structs.replace(scenario, observers=kept)
-
-
-def _selectors(fault: Fault) -> tuple[str, ...]:
-    waits_for = fault.when.node if fault.when is not None else None
-    return (*fault.selectors(), *(() if waits_for is None else (waits_for,)))
 
 
 def with_licences(scenario: Scenario) -> Scenario:
@@ -130,12 +127,6 @@ def with_licences(scenario: Scenario) -> Scenario:
     genesis = scenario.genesis
     genesis = msgspec.structs.replace(genesis, parties=(*genesis.parties, *new))
     return msgspec.structs.replace(scenario, genesis=genesis)
-
-
-def _about(draw: Draw, kind: str, among: list[str]) -> dict[str, Any]:
-    victim = draw.stream.pick(among)
-    draw.changes.append((kind, victim))
-    return {"node": victim, "at": draw.moment_us()}
 
 
 def sitting(draw: Draw) -> list[str]:

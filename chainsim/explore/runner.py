@@ -8,6 +8,7 @@ progress are finished and kept. A broken executor ends a sweep in the same way.
 from __future__ import annotations
 
 import signal
+from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import (
     FIRST_COMPLETED,
@@ -19,11 +20,9 @@ from concurrent.futures import (
     wait,
 )
 from contextlib import contextmanager
+from hashlib import sha256
 from multiprocessing import get_context
-from types import TracebackType
 from typing import Any, Final
-
-import msgspec
 
 from chainsim import wall_clock
 from chainsim.explore.chunks import CHUNK, Chunk, Job, run_chunk
@@ -55,7 +54,7 @@ class Sweep:
         self.failures = 0
         self.findings: Final = Findings()
         self.first_failure: int | None = None
-        self.coverage: dict[str, int] = {}
+        self.coverage: Counter[str] = Counter()
         self.deliveries = 0
         self.busy_ns = 0
         self.interrupted = False
@@ -66,7 +65,7 @@ class Sweep:
         self.wall_ns = 0
         self.states = 0
         """Different protocol states that ``coverage`` reached."""
-        self._buckets: dict[int, int] = {}
+        self._buckets: Counter[int] = Counter()
         self._digests: list[str] = []
 
     def merge(self, chunk: Chunk) -> None:
@@ -76,10 +75,8 @@ class Sweep:
         self.findings.add(chunk.outcomes, chunk.failures)
         if self.first_failure is None and chunk.failing:
             self.first_failure = chunk.failing[0]
-        for name, count in chunk.coverage.items():
-            self.coverage[name] = self.coverage.get(name, 0) + count
-        for bucket, count in chunk.deliveries_by_bucket.items():
-            self._buckets[bucket] = self._buckets.get(bucket, 0) + count
+        self.coverage.update(chunk.coverage)
+        self._buckets.update(chunk.deliveries_by_bucket)
         self.deliveries += chunk.deliveries
         self.busy_ns += chunk.busy_ns
         self._digests.append(chunk.digest)
@@ -87,8 +84,6 @@ class Sweep:
     @property
     def digest(self) -> str:
         """Over all runs in order of seeds: equal sweeps have equal digests."""
-        from hashlib import sha256
-
         return sha256("\n".join(self._digests).encode()).hexdigest()
 
     @property
@@ -177,7 +172,9 @@ class _Run:
                 self._told()
         except Interrupted:
             self._sweep.interrupted = True
-            self._land_what_flies()
+            self._cancel_queued()
+            while self._flying:
+                self._collect()
 
     def _hand_out(self) -> bool:
         """Submits as many chunks as there is room for; False when there is nothing more."""
@@ -188,23 +185,22 @@ class _Run:
             if span is None or (self._corpus is not None and not self._corpus.may_begin(span[0])):
                 return False
             self._due = next(self._spans, None)
-            more: tuple[Any, ...] = ()
             if self._corpus is not None:
-                more = (self._corpus.parents(*span),)
-                self._parents[span[0]] = more[0]
+                self._parents[span[0]] = self._corpus.parents(*span)
             number, self._number = self._number, self._number + 1
             known = self._journal.done(*span) if self._journal is not None else None
             if known is not None:
                 self._sweep.resumed += known.runs
                 self._land(number, known)
             else:
-                future = self._submitted((*span, *more))
-                self._flying[future] = (number, *span)
+                self._flying[self._submitted(*span)] = (number, *span)
         return True
 
-    def _submitted(self, arguments: tuple[Any, ...]) -> Future[Chunk]:
+    def _submitted(self, first: int, count: int) -> Future[Chunk]:
         try:
-            return self._executor.submit(run_chunk, self._job, *arguments)
+            return self._executor.submit(
+                run_chunk, self._job, first, count, self._parents.get(first, ())
+            )
         except (BrokenExecutor, OSError) as error:
             raise _Lost(_words(error)) from None
 
@@ -240,9 +236,7 @@ class _Run:
                 self._learn(self._corpus, due)
             if due.failures and self._job.stop_on_failure:
                 self._stopped = True
-                for future in list(self._flying):
-                    if future.cancel():
-                        del self._flying[future]
+                self._cancel_queued()
 
     def _learn(self, corpus: Corpus, chunk: Chunk) -> None:
         """Scenarios are drawn a second time here, which costs less than sending them."""
@@ -254,12 +248,11 @@ class _Run:
         corpus.merge(chunk.first, chunk.states, scenario_of)
         self._sweep.states = corpus.states
 
-    def _land_what_flies(self) -> None:
-        for future in list(self._flying):
-            if future.cancel():
-                del self._flying[future]
-        while self._flying:
-            self._collect()
+    def _cancel_queued(self) -> None:
+        """Takes back the chunks that haven't begun."""
+        self._flying = {
+            future: span for future, span in self._flying.items() if not future.cancel()
+        }
 
     def _told(self) -> None:
         if self._tell is not None:
@@ -305,14 +298,9 @@ class Workers(ProcessPoolExecutor):
         with _deaf():
             return super().submit(fn, *args, **kwargs)
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         if kind is not KeyboardInterrupt:
-            super().__exit__(kind, error, trace)
+            super().__exit__(kind, *details)
         else:
             # Shutting down forgets both. It comes first, and is waited for: of what was cancelled
             # nobody must be told that its process died.
@@ -346,22 +334,3 @@ def _deaf() -> Iterator[None]:
         yield
     finally:
         signal.signal(signal.SIGINT, before)
-
-
-class Rate(msgspec.Struct, frozen=True):
-    """How fast a sweep was."""
-
-    seeds_per_s: float
-    seeds_per_core_s: float
-    deliveries_per_s: int
-
-
-def rate(found: Sweep) -> Rate:
-    """The speed for the seeds that ran now, without those from the journal."""
-    seconds = max(1, found.wall_ns) / 1e9
-    share = 1 - found.resumed / max(1, found.runs)
-    return Rate(
-        round(found.runs * share / seconds, 1),
-        found.seeds_per_core_second,
-        int(found.deliveries * share / seconds),
-    )

@@ -28,18 +28,15 @@ Stand = tuple[int, bool, int, bool]
 """(views behind, changing views, blocks behind, up)."""
 
 
-class _Validator:
+class _Validator(msgspec.Struct):
     """The progress of a validator, according to its own records."""
 
-    __slots__ = ("changing", "committed", "executed", "prepared", "up", "view")
-
-    def __init__(self) -> None:
-        self.view = 0
-        self.changing = False
-        self.executed = 0
-        self.prepared = 0
-        self.committed = 0
-        self.up = True
+    view: int = 0
+    changing: bool = False
+    executed: int = 0
+    prepared: int = 0
+    committed: int = 0
+    up: bool = True
 
 
 class ProtocolStates:

@@ -16,15 +16,7 @@ from chainsim.explore.drawing import Draw, draw_faults, drawn_kinds, weighted
 from chainsim.explore.ground import ground, with_faults, with_steady_traffic
 from chainsim.explore.guided import COVERAGE, Parents, guided
 from chainsim.explore.liars import draw_hostile, with_single_lies
-from chainsim.explore.model import (
-    BESIDE,
-    BYZANTINE,
-    LATER,
-    RARE,
-    FaultModel,
-    behaviours_of,
-    cast_of,
-)
+from chainsim.explore.model import BYZANTINE, UNCOMMON, FaultModel, behaviours_of, cast_of
 from chainsim.explore.outages import OFTEN, draw_outages
 from chainsim.explore.priorities import other_kinds, pct
 from chainsim.explore.rare_faults import draw_rare, rare_kinds, with_intruder, with_own_stream
@@ -32,6 +24,7 @@ from chainsim.explore.reseating import with_joiner, with_licences
 from chainsim.explore.rounds import draw_rounds
 from chainsim.explore.twin_rounds import twins
 from scenarios.faults import Fault
+from scenarios.loader import load_text
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 
@@ -78,6 +71,13 @@ def drawn(
     return STRATEGIES[strategy](base, model, seed)
 
 
+def scenario_of_find(
+    base: Scenario, strategy: str, model: FaultModel, seed: int, toml: str
+) -> Scenario:
+    """The scenario that a find keeps as ``toml``; if it keeps none, the one that its seed draws."""
+    return load_text(toml) if toml else drawn(base, strategy, model, seed)
+
+
 def kinds_of(strategy: str, model: FaultModel) -> tuple[str, ...]:
     """The kinds of faults that a strategy draws, hostile validators included."""
     match strategy:
@@ -95,9 +95,8 @@ def narrowed(model: FaultModel, stream: Stream) -> FaultModel:
     if BYZANTINE not in kinds and BYZANTINE in drawn_kinds(model) and stream.chance(PPM // 2):
         kinds = (*kinds, BYZANTINE)
     known = behaviours_of(model)
-    seldom = (*RARE, *LATER, *BESIDE)
-    common = tuple(name for name in known if name not in seldom)
-    rest = tuple(name for name in known if name in seldom)
+    common = tuple(name for name in known if name not in UNCOMMON)
+    rest = tuple(name for name in known if name in UNCOMMON)
     behaviours = (*(_part(common, stream) if common else ()), *rest)
     kinds = (*kinds, *rare_kinds(model))
     return msgspec.structs.replace(model, kinds=kinds, behaviours=behaviours)

@@ -83,21 +83,8 @@ def compared(first: Chunk, second: Chunk) -> Chunk:
         return first
     failing = sorted({*first.failing, *odd})
     known = {outcome.seed: outcome for outcome in first.outcomes}
-    outcomes = [_odd(seed) if seed in odd else known.get(seed) for seed in failing]
-    kept = tuple(outcome for outcome in outcomes if outcome is not None)[:FAILURES_KEPT]
+    known |= {seed: Outcome(seed=seed, found=(Found(CHECK, "error", DETAIL),)) for seed in odd}
+    kept = tuple(known[seed] for seed in failing if seed in known)[:FAILURES_KEPT]
     return msgspec.structs.replace(
         first, failing=tuple(failing), failures=len(failing), outcomes=kept
-    )
-
-
-def _odd(seed: int) -> Outcome:
-    return Outcome(
-        seed=seed,
-        digest="",
-        found=(Found(CHECK, "error", DETAIL),),
-        kinds=(),
-        validators=0,
-        height=0,
-        deliveries=0,
-        coverage=(),
     )

@@ -8,13 +8,14 @@ it arrives late.
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Final
 
-from chainsim.explore.ground import clean, ground, with_faults
+from chainsim.explore.ground import clean, ground, round_losses, with_faults
 from chainsim.explore.model import BYZANTINE, FaultModel, last_beginning_us
 from consensus.declaration import Declaration
 from consensus.messages import Status
 from scenarios.faults import FAULTS, Fault
+from scenarios.faults.mangle import Mangle
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 
@@ -56,8 +57,7 @@ def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 def _turn_ends(protocol: Declaration, view: int, at_us: int, length_us: int) -> Fault:
     """Make the primary of a view stop proposing. In Twins the leader changes with each round; here
     a primary is replaced only if it does nothing."""
-    lost: dict[str, Any] = {"type": protocol.proposal.TYPE, "view": view, "drop": True}
-    return FAULTS["mangle"](**lost, at=at_us, for_=length_us)
+    return Mangle(type=protocol.proposal.TYPE, view=view, drop=True, at=at_us, for_=length_us)
 
 
 def _sides(stream: Stream, single: tuple[str, ...], doubled: tuple[str, ...]) -> Sides:
@@ -86,18 +86,6 @@ def _cut(
     types: tuple[str, ...], view: int, sides: Sides, single: tuple[str, ...], length_us: int
 ) -> list[Fault]:
     """The faults that cut the other processes of one view apart, in both directions."""
-    parts = [tuple(id_ for id_ in single if sides[id_, 0] == side) for side in (0, 1)]
-    if not all(parts):
-        return []
-    return [
-        FAULTS["mangle"](
-            type=types,  # type: ignore[call-arg]
-            view=view,
-            from_=source,
-            to=target,
-            drop=True,
-            at=1,
-            for_=length_us,
-        )
-        for source, target in (parts, parts[::-1])
-    ]
+    first, second = (tuple(id_ for id_ in single if sides[id_, 0] == side) for side in (0, 1))
+    lines = [(first, second), (second, first)] if first and second else []
+    return round_losses(types, view, lines, length_us)

@@ -133,10 +133,6 @@ def test_the_best_strategy_finds_most_and_then_soonest() -> None:
     assert best_strategy(ROWS) == "random"  # two each, and a middle one of 50 against none
     assert best_strategy(ROWS[1:2]) == "random"  # 10 against 30
     assert best_strategy(()) == ""
-    best = ROWS[1].best
-    assert best is not None
-    assert best.strategy == "random"
-    assert ROWS[3].best is None
 
 
 def test_a_kept_table_reads_back_without_the_words() -> None:

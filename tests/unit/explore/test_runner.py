@@ -182,7 +182,7 @@ def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> 
 
     class Listing(Here):
         def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
-            seeds.append(args[1:])
+            seeds.append(args[1:3])
             return super().submit(fn, *args, **kwargs)
 
     sweep(a_job(), 10, 34, Listing())

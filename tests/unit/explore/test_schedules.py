@@ -9,8 +9,8 @@ from chainsim.cli.explore import STRATEGIES as OFFERED
 from chainsim.explore.byzzfuzz import NETWORK, PROCESS, lies
 from chainsim.explore.ground import CantDraw
 from chainsim.explore.model import (
-    BESIDE,
     BYZANTINE,
+    SECONDARY,
     FaultModel,
     cast_of,
     hostile_in,
@@ -102,12 +102,12 @@ def test_byzzfuzz_draws_few_faults_each_in_one_round() -> None:
         liars = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
         cuts = [fault for fault in scenario.faults if isinstance(fault, Mangle)]
         assert len(liars) + len(cuts) == len(scenario.faults) > 0
-        assert len([lie for lie in liars if lie.behaviour not in BESIDE]) <= PROCESS
+        assert len([lie for lie in liars if lie.behaviour not in SECONDARY]) <= PROCESS
         assert len(cuts) <= 2 * NETWORK
         assert len(hostile_in(scenario)) <= 1
         assert all(cut.view is not None and isinstance(cut.type, str) for cut in cuts)
         for lie in liars:
-            if lie.behaviour in BESIDE:
+            if lie.behaviour in SECONDARY:
                 continue
             (kind,) = lie.types
             assert lie.field in known[kind]
