@@ -23,6 +23,18 @@ Authentic = Callable[[Message], bool]
 """Whether a message carries its sender's valid signature under the committee's keys."""
 
 
+def signed_by_member(
+    chain: bytes, committee: Committee, verify: Callable[..., bool], message: Message
+) -> bool:
+    """Whether ``message`` is of this chain and epoch, and signed by the member that it names."""
+    if message.chain != chain or message.epoch != committee.epoch:
+        return False
+    if message.sender not in committee:
+        return False
+    key = committee.public_key(message.sender)
+    return verify(key, message.signing_bytes, message.signature)  # type: ignore[attr-defined]
+
+
 def mask_of(committee: Committee, senders: Iterable[str]) -> int:
     """Bit mask of distinct committee members among ``senders`` (rule 2: strangers don't count)."""
     mask = 0

@@ -7,11 +7,12 @@ first trusts them all, without having seen a block.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
-from consensus.certificates import certified_state_is_valid
+from consensus.certificates import certified_state_is_valid, signed_by_member
 from consensus.crypto import Verifier
-from consensus.messages import CertifiedState, Message
+from consensus.messages import CertifiedState
 from consensus.types import Committee, Sequence
 
 
@@ -60,19 +61,8 @@ class Configurations:
     def is_valid(self, certified: CertifiedState) -> bool:
         """Whether a quorum of the committee in force at that sequence signed this state."""
         committee = self.at(certified.sequence)
-
-        def authentic(message: Message) -> bool:
-            return self.authentic(message, committee)
-
+        authentic = partial(signed_by_member, self._chain, committee, self._verify)
         return certified_state_is_valid(certified, committee, authentic)
-
-    def authentic(self, message: Message, committee: Committee) -> bool:
-        """Whether ``message`` is of ``committee``'s epoch and signed by the member it names."""
-        position = committee.position(message.sender)
-        if position < 0 or message.chain != self._chain or message.epoch != committee.epoch:
-            return False
-        key = committee.members[position].public_key
-        return self._verify(key, message.signing_bytes, message.signature)  # type: ignore[attr-defined]
 
     def ended_at(self, sequence: Sequence) -> CertifiedState | None:
         """What ended an epoch at ``sequence``, if that is known."""

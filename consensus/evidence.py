@@ -12,10 +12,11 @@ sign guard is filled again from its vote log after a crash (rules 23 and 24).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 
 import msgspec
 
-from consensus.certificates import Authentic, stable_proof_is_valid
+from consensus.certificates import Authentic, signed_by_member, stable_proof_is_valid
 from consensus.common.guard import guard_key, statement
 from consensus.common_messages import uncovered_in
 from consensus.crypto import Verifier
@@ -56,30 +57,15 @@ def public_rules(
     kinds: Mapping[str, Judge],
 ) -> Rules:
     """What a third party goes by; ``before`` is the committee of the epoch before, if any."""
-    authentic = authenticator(chain, committee, verifier)
+    authentic = partial(signed_by_member, chain, committee, verifier.verify)
 
     def proves(proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
         if before is not None and proof and proof[0].epoch == before.epoch:
-            old = authenticator(chain, before, verifier)
+            old = partial(signed_by_member, chain, before, verifier.verify)
             return stable_proof_is_valid(proof, sequence, None, before, old)
         return stable_proof_is_valid(proof, sequence, None, committee, authentic)
 
     return Rules(committee, window, authentic, proves, kinds)
-
-
-def authenticator(chain: bytes, committee: Committee, verifier: Verifier) -> Authentic:
-    """Checks signatures of ``committee`` on ``chain``."""
-
-    def authentic(message: Message) -> bool:
-        if message.chain != chain or message.epoch != committee.epoch:
-            return False
-        if message.sender not in committee:
-            return False
-        key = committee.public_key(message.sender)
-        signature: bytes = message.signature  # type: ignore[attr-defined]
-        return verifier.verify(key, message.signing_bytes, signature)
-
-    return authentic
 
 
 def verify(misbehaviour: Misbehaviour, rules: Rules) -> Verdict:

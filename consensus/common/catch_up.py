@@ -128,9 +128,7 @@ class CatchUp(ABC, Generic[C]):
         core = self.core
         status = core.sign(
             Status(
-                core.chain,
-                core.committee.epoch,
-                core.id,
+                *core.origin,
                 core.view,
                 core.active,
                 core.stable,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from consensus.certificates import mask_of
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.core import Core
 from consensus.effects import Compact, Settle
@@ -244,7 +245,4 @@ class Checkpoints:
 
     def voters_mask(self, sequence: Sequence) -> int:
         """Bit mask of the members whose CHECKPOINT for ``sequence`` is held."""
-        mask = 0
-        for sender in self._votes.get(sequence, ()):
-            mask |= 1 << self.core.committee.index(sender)
-        return mask
+        return mask_of(self.core.committee, self._votes.get(sequence, ()))

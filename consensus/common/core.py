@@ -11,7 +11,12 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from consensus.certificates import Authentic, commit_certificate_is_valid, stable_proof_is_valid
+from consensus.certificates import (
+    Authentic,
+    commit_certificate_is_valid,
+    signed_by_member,
+    stable_proof_is_valid,
+)
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.guard import SignGuard
 from consensus.configurations import Configurations
@@ -223,6 +228,11 @@ class Core(ABC):
 
     # -- cryptography -----------------------------------------------------------------
 
+    @property
+    def origin(self) -> tuple[bytes, int, NodeId]:
+        """(chain, epoch, sender): the first fields of this replica's messages."""
+        return self.chain, self.committee.epoch, self.id
+
     def sign(self, message: M) -> M | None:
         """``message`` with its signature, or None if this replica must not sign it.
 
@@ -264,7 +274,7 @@ class Core(ABC):
 
         def authentic(message: Message) -> bool:
             self._verifications += 1
-            return self.configurations.authentic(message, committee)
+            return signed_by_member(self.chain, committee, self._verify, message)
 
         return authentic
 

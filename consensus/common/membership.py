@@ -178,7 +178,7 @@ class Membership:
         core = self.core
         states = self.states_since(epoch)
         if states:
-            proof = core.sign(StateProof(core.chain, core.committee.epoch, core.id, states))
+            proof = core.sign(StateProof(*core.origin, states))
             if proof is not None:
                 core.send(to, proof)
 

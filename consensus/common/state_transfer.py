@@ -106,9 +106,8 @@ class StateTransfer:
         """Start fetching, or change to another target; pieces that both have in common are kept."""
         core = self.core
         if self.target is None:
-            core.milestone(
-                "state-transfer-started", core.view, target.sequence, target.digest, self._why()
-            )
+            why = f"executed {core.executed}"
+            core.milestone("state-transfer-started", core.view, target.sequence, target.digest, why)
             core.set_timer(TRANSFER, core.parameters.status_interval_us)
         self.target, self._later = target, None
         self._asked.clear()
@@ -117,9 +116,6 @@ class StateTransfer:
         self.due = core.transferring = True
         if target.state is not None and core.store is not None:
             core.store.aim(target.state)
-
-    def _why(self) -> str:
-        return f"executed {self.core.executed}"
 
     def _learn(self, found: Target) -> None:
         """Add newly learnt facts about the state that is being fetched."""
@@ -178,9 +174,7 @@ class StateTransfer:
             self._asked.setdefault(path, {})
             self._asked[path].pop(source, None)
             self._asked[path][source] = core.now_us
-            message = core.sign(
-                FetchState(core.chain, core.committee.epoch, core.id, self.target.sequence, path)
-            )
+            message = core.sign(FetchState(*core.origin, self.target.sequence, path))
             assert message is not None
             core.send(source, message)
 
@@ -341,16 +335,7 @@ class StateTransfer:
         if core.store is None or len(message.path) > MAX_PATH or not self._may_answer(message):
             return
         piece = core.store.piece(message.sequence, message.path) or b""
-        answer = core.sign(
-            State(
-                core.chain,
-                core.committee.epoch,
-                core.id,
-                message.sequence,
-                message.path,
-                piece,
-            )
-        )
+        answer = core.sign(State(*core.origin, message.sequence, message.path, piece))
         assert answer is not None
         core.send(message.sender, answer)
 

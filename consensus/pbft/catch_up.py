@@ -3,7 +3,7 @@ and 17)."""
 
 from __future__ import annotations
 
-from consensus.certificates import mask_to_bytes
+from consensus.certificates import mask_of, mask_to_bytes
 from consensus.common import catch_up
 from consensus.messages import CommitCertificate, SlotStatus, Status
 from consensus.pbft.core import Core
@@ -16,21 +16,15 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
 
     core: Core
 
-    def __init__(self, core: Core) -> None:
-        super().__init__(core)
-
     def agrees(self) -> bool:
         """Whether there are slots above the last executed one."""
         return any(sequence > self.core.executed for sequence in reversed(self.core.slots))
 
     def view_changes(self) -> int:
         """Bit mask of the members whose VIEW-CHANGE for the pending view is held."""
-        core, mask = self.core, 0
-        if not core.active:
-            for sender, message in core.views.received.items():
-                if message.view >= core.view:
-                    mask |= 1 << core.committee.index(sender)
-        return mask
+        core = self.core
+        held = () if core.active else core.views.received.items()
+        return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
 
     def slots(self) -> tuple[SlotStatus, ...]:
         """What is held of each slot above the last executed one, in the active view."""

@@ -120,7 +120,7 @@ class Core(common.Core):
         self.normal.epoch_entered()
 
     def installed(self, state: CheckpointState) -> None:
-        self.normal.jumped()
+        self.proposer.skip_to(self.executed + 1)
 
     def vote_again(self) -> None:
         self.normal.vote_again()

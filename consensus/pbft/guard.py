@@ -9,9 +9,6 @@ from __future__ import annotations
 from typing import ClassVar, Final
 
 from consensus.common import guard
-from consensus.common.guard import guard_key, statement
-
-__all__ = ["GUARDED", "SignGuard", "guard_key", "statement"]
 
 GUARDED: Final = frozenset(
     {"pre-prepare", "prepare", "commit", "checkpoint", "view-change", "new-view"}

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from consensus.certificates import Authentic, prepared_certificate_is_valid, stable_proof_is_valid
+from consensus.certificates import Authentic, prepared_certificate_is_valid
 from consensus.limits import MAX_VIEW
 from consensus.messages import (
     NULL_DIGEST,
@@ -60,22 +60,16 @@ def view_change_is_valid(
     committee: Committee,
     window: int,
     authentic: Authentic,
-    proves: Callable[[tuple[Checkpoint, ...], Sequence], bool] | None = None,
+    proves: Callable[[tuple[Checkpoint, ...], Sequence], bool],
 ) -> bool:
     """Every embedded signature, distinctness, v < v' and h < n <= h + L (rule 13).
 
     ``proves`` says whether C makes its sequence stable: the checkpoint that began the epoch was
-    signed by the committee before (rule 27). None: all is of one epoch.
+    signed by the committee before (rule 27).
     """
     if not _is_plausible(message, committee, window) or not authentic(message):
         return False
-    if proves is None:
-        proven = stable_proof_is_valid(
-            message.checkpoints, message.stable, None, committee, authentic
-        )
-    else:
-        proven = proves(message.checkpoints, message.stable)
-    return proven and all(
+    return proves(message.checkpoints, message.stable) and all(
         prepared_certificate_is_valid(certificate, committee, authentic)
         for certificate in message.prepared
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final, TypeVar
 
+from consensus.common.ballot import Ballot
 from consensus.effects import TimerKey
 from consensus.events import Executed
 from consensus.messages import (
@@ -93,26 +94,16 @@ class NormalCase:
         slot.advance(Phase.PRE_PREPARED)
         core.milestone("pre-prepare-accepted", proposal.view, proposal.sequence, proposal.digest)
         if proposal.sender != core.id:
-            self._prepare(slot, proposal)
+            self._vote(Prepare, proposal, slot.prepares)
         self._check_prepared(slot)
 
-    def _prepare(self, slot: Slot, proposal: PrePrepare) -> None:
-        vote = self._vote(Prepare, proposal)
-        if vote is not None:
-            self.core.broadcast(vote)
-            slot.prepares.votes[self.core.position] = vote
-
-    def _commit(self, slot: Slot, proposal: PrePrepare) -> None:
-        vote = self._vote(Commit, proposal)
-        if vote is not None:
-            self.core.broadcast(vote)
-            slot.commits.votes[self.core.position] = vote
-
-    def _vote(self, kind: type[V], proposal: PrePrepare) -> V | None:
-        """This replica's vote for ``proposal``, or None if the sign guard forbids it."""
+    def _vote(self, kind: type[V], proposal: PrePrepare, ballot: Ballot[V]) -> None:
+        """Send and count this replica's vote for ``proposal``, unless it must not sign it."""
         core = self.core
-        view, sequence, digest = proposal.view, proposal.sequence, proposal.digest
-        return core.sign(kind(core.chain, core.committee.epoch, core.id, view, sequence, digest))
+        vote = core.sign(kind(*core.origin, proposal.view, proposal.sequence, proposal.digest))
+        if vote is not None:
+            core.broadcast(vote)
+            ballot.votes[core.position] = vote
 
     # -- PREPARE (rule 4) -------------------------------------------------------------
 
@@ -142,7 +133,7 @@ class NormalCase:
         slot.certificate_batch = proposal.batch
         core.persist(PreparedRecord(slot.certificate))
         core.milestone("prepared", proposal.view, proposal.sequence, proposal.digest)
-        self._commit(slot, proposal)
+        self._vote(Commit, proposal, slot.commits)
         self._check_committed(slot)
 
     # -- COMMIT (rule 5) --------------------------------------------------------------
@@ -168,15 +159,9 @@ class NormalCase:
         if commits is None:
             return
         slot.advance(Phase.COMMITTED)
-        core.milestone("committed", proposal.view, proposal.sequence, proposal.digest)
-        certificate = CommitCertificate(
-            core.committee.epoch,
-            proposal.view,
-            proposal.sequence,
-            proposal.digest,
-            commits,
-        )
-        self.decide(slot, proposal.batch, certificate)
+        place = (proposal.view, proposal.sequence, proposal.digest)
+        core.milestone("committed", *place)
+        self.decide(slot, proposal.batch, CommitCertificate(core.committee.epoch, *place, commits))
 
     # -- execution (rule 6) -----------------------------------------------------------
 
@@ -243,10 +228,6 @@ class NormalCase:
         self.future.clear()
         self.core.pool.release_selected()
 
-    def jumped(self) -> None:
-        """A later state was installed: nothing is proposed below it."""
-        self.core.proposer.skip_to(self.core.executed + 1)
-
     def vote_again(self) -> None:
         """A transfer is over: vote on what was accepted meanwhile."""
         core = self.core
@@ -255,10 +236,10 @@ class NormalCase:
             if not core.active or proposal is None or core.slots.get(slot.sequence) is not slot:
                 continue
             if proposal.sender != core.id and core.position not in slot.prepares.votes:
-                self._prepare(slot, proposal)
+                self._vote(Prepare, proposal, slot.prepares)
                 self._check_prepared(slot)
             if slot.phase is Phase.PREPARED and core.position not in slot.commits.votes:
-                self._commit(slot, proposal)
+                self._vote(Commit, proposal, slot.commits)
                 self._check_committed(slot)
 
     def resume(self) -> None:

@@ -79,15 +79,7 @@ class Proposer:
             else:
                 break
             proposal = core.sign(
-                PrePrepare(
-                    core.chain,
-                    core.committee.epoch,
-                    core.id,
-                    core.view,
-                    self._next,
-                    batch.digest,
-                    batch=batch,
-                )
+                PrePrepare(*core.origin, core.view, self._next, batch.digest, batch=batch)
             )
             slot = core.slot(self._next)
             self._next += 1

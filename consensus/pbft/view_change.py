@@ -42,9 +42,7 @@ class ViewChanger:
             return
         message = core.sign(
             ViewChange(
-                core.chain,
-                core.committee.epoch,
-                core.id,
+                *core.origin,
                 view,
                 core.stable,
                 core.checkpoints.proof,
@@ -142,22 +140,12 @@ class ViewChanger:
             return
         proposals = []
         for sequence, digest in select(voters).proposals:
-            proposal = core.sign(
-                PrePrepare(core.chain, core.committee.epoch, core.id, core.view, sequence, digest)
-            )
+            proposal = core.sign(PrePrepare(*core.origin, core.view, sequence, digest))
             if proposal is None:
                 return
             proposals.append(proposal)
-        new_view = core.sign(
-            NewView(
-                core.chain,
-                core.committee.epoch,
-                core.id,
-                core.view,
-                tuple((vc.sender, vc.digest_bytes) for vc in voters),
-                tuple(proposals),
-            )
-        )
+        named = tuple((vc.sender, vc.digest_bytes) for vc in voters)
+        new_view = core.sign(NewView(*core.origin, core.view, named, tuple(proposals)))
         if new_view is None:
             return
         record = NewViewRecord(new_view, tuple(voters))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from consensus.common.answers import Answers
@@ -27,9 +27,9 @@ from consensus.types import Digest, NodeId, Sequence, View
 class Entry:
     """A NEW-VIEW that is being checked: what it names, and what is still missing."""
 
-    def __init__(self, new_view: NewView) -> None:
+    def __init__(self, new_view: NewView, voters: Iterable[ViewChange] = ()) -> None:
         self.new_view: Final = new_view
-        self.view_changes: dict[NodeId, ViewChange] = {}
+        self.view_changes = {voter.sender: voter for voter in voters}
         self.selection: Selection | None = None
         """Set once V is complete and O follows from it."""
         self.batches: dict[Digest, Batch] = {}
@@ -60,8 +60,7 @@ class Entrance:
         if has_all and select(record.view_changes).min_sequence <= core.stable:
             return
         core.current_view.restore_unfinished()
-        entry = self.entries[new_view.sender] = Entry(new_view)
-        entry.view_changes = {vc.sender: vc for vc in record.view_changes}
+        self.entries[new_view.sender] = Entry(new_view, record.view_changes)
         core.timeouts.quorum_wants_view()
         self.check_entries()
 
@@ -97,8 +96,7 @@ class Entrance:
 
     def made(self, new_view: NewView, voters: list[ViewChange]) -> None:
         """This replica made a NEW-VIEW: it is checked like anybody's."""
-        entry = self.entries[self.core.id] = Entry(new_view)
-        entry.view_changes = {vc.sender: vc for vc in voters}
+        self.entries[self.core.id] = Entry(new_view, voters)
         self.check_entries()
 
     def _is_well_formed(self, message: NewView) -> bool:
@@ -153,19 +151,10 @@ class Entrance:
         core = self.core
         for sender, digest in entry.new_view.view_changes:
             if sender not in entry.view_changes:
-                self._ask(
-                    FetchViewChange(
-                        core.chain,
-                        core.committee.epoch,
-                        core.id,
-                        entry.new_view.view,
-                        sender,
-                        digest,
-                    )
-                )
+                self._ask(FetchViewChange(*core.origin, entry.new_view.view, sender, digest))
         if entry.selection is not None:
             for sequence, digest in self._missing_batches(entry, entry.selection):
-                self._ask(FetchBatch(core.chain, core.committee.epoch, core.id, sequence, digest))
+                self._ask(FetchBatch(*core.origin, sequence, digest))
 
     def _ask(self, message: FetchViewChange | FetchBatch) -> None:
         signed = self.core.sign(message)
@@ -209,9 +198,7 @@ class Entrance:
             return
         if not self._may_have(message.sender, (message.sequence, message.digest)):
             return
-        reply = core.sign(
-            BatchReply(core.chain, core.committee.epoch, core.id, message.sequence, batch)
-        )
+        reply = core.sign(BatchReply(*core.origin, message.sequence, batch))
         if reply is not None:
             core.send(message.sender, reply)
 

@@ -121,11 +121,7 @@ class Agreement:
             self.early.keep(message)
             return
         ballot = height.ballot(message) if message.sequence == height.sequence else None
-        if ballot is not None:
-            self._count(message, ballot)
-
-    def _count(self, message: V, ballot: Ballot[V]) -> None:
-        if ballot.take(message, self.core):
+        if ballot is not None and ballot.take(message, core):
             self.go_on()
 
     def compare(self, shown: tuple[Prepare, ...]) -> None:
@@ -157,8 +153,7 @@ class Agreement:
         core = self.core
         if core.position in ballot.votes:
             return
-        place = (proposal.view, proposal.sequence, proposal.digest)
-        vote = core.sign(kind(core.chain, core.committee.epoch, core.id, *place))
+        vote = core.sign(kind(*core.origin, proposal.view, proposal.sequence, proposal.digest))
         if vote is not None:
             core.broadcast(vote)
             ballot.votes[core.position] = vote

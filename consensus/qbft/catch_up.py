@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from consensus.certificates import mask_to_bytes
+from consensus.certificates import mask_of, mask_to_bytes
 from consensus.common import catch_up
 from consensus.common.ballot import compare
 from consensus.messages import SlotStatus, Status, Vote
@@ -26,11 +26,8 @@ class CatchUp(catch_up.CatchUp[Seals]):
 
     def view_changes(self) -> int:
         """Bit mask of the members whose ROUND-CHANGE for this round or a later one is held."""
-        core, mask = self.core, 0
-        for sender, change in core.agreement.current.changes.items():
-            if change.view >= core.view:
-                mask |= 1 << core.committee.index(sender)
-        return mask
+        core, held = self.core, self.core.agreement.current.changes.items()
+        return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
 
     def slots(self) -> tuple[SlotStatus, ...]:
         """What is held of this round."""

@@ -87,9 +87,7 @@ class Proposer:
         core = self.core
         proposal = core.sign(
             Proposal(
-                core.chain,
-                core.committee.epoch,
-                core.id,
+                *core.origin,
                 core.view,
                 core.height,
                 batch.digest,

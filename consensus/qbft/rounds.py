@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from msgspec.structs import replace
+
 from consensus.common.timeouts import MAX_DOUBLINGS, least_us
 from consensus.effects import TimerKey
 from consensus.qbft.core import Core
@@ -128,16 +130,12 @@ class Rounds:
         if core.halted or view <= core.view or not core.agreement.is_undecided:
             return
         prepared = current.prepared
-        message = RoundChange(core.chain, core.committee.epoch, core.id, view, core.height)
+        message = RoundChange(*core.origin, view, core.height)
         if prepared is not None:
-            message = RoundChange(
-                core.chain,
-                core.committee.epoch,
-                core.id,
-                view,
-                core.height,
-                prepared.view,
-                prepared.proposal.digest,
+            message = replace(
+                message,
+                prepared_view=prepared.view,
+                prepared_digest=prepared.proposal.digest,
                 batch=prepared.proposal.batch,
                 prepares=prepared.prepares,
             )

@@ -270,7 +270,7 @@ def stable_at_weak_and_believed() -> Patch:
             for vote in proof
         )
 
-    modules = (certificates, common_core, new_view, evidence)
+    modules = (certificates, common_core, evidence)
     believed = [(module, "stable_proof_is_valid", valid) for module in modules]
 
     @contextmanager

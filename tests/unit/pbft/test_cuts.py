@@ -10,10 +10,11 @@ from __future__ import annotations
 
 import pytest
 
+from consensus.common.guard import statement
 from consensus.effects import Effect, Persist
 from consensus.encoding import encode
 from consensus.messages import Message
-from consensus.pbft.guard import GUARDED, statement
+from consensus.pbft.guard import GUARDED
 from tests.unit.pbft.bench import Bench, Host
 
 SECOND = 1_000_000

@@ -365,16 +365,13 @@ def test_rule_32_a_view_change_is_sized_before_its_signatures_are_checked() -> N
         asked.append(message)
         return True
 
-    assert not view_change_is_valid(long, bench.committee, 20, authentic)
+    rules = (bench.committee, 20, authentic, lambda proof, _stable: all(map(authentic, proof)))
+    assert not view_change_is_valid(long, *rules)
     padded = msgspec.structs.replace(many[0], prepares=many[0].prepares * 400)
-    assert not view_change_is_valid(
-        view_change(bench, "r2", 1, (padded,)), bench.committee, 20, authentic
-    )
+    assert not view_change_is_valid(view_change(bench, "r2", 1, (padded,)), *rules)
     assert asked == []
     assert isinstance(long, ViewChange)
-    assert view_change_is_valid(
-        view_change(bench, "r2", 1, many[:20]), bench.committee, 20, authentic
-    )
+    assert view_change_is_valid(view_change(bench, "r2", 1, many[:20]), *rules)
 
 
 @pytest.mark.parametrize(

@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import pytest
 
+from consensus.common.guard import statement
 from consensus.effects import Effect
 from consensus.messages import Message
-from consensus.pbft.guard import GUARDED, statement
+from consensus.pbft.guard import GUARDED
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 VICTIM = "r3"

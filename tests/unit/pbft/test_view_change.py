@@ -73,7 +73,9 @@ def new_view(
 
 def valid(bench: Bench, message: ViewChange) -> bool:
     core = bench["r0"].replica.core
-    return view_change_is_valid(message, bench.committee, 20, core.authentic)
+    return view_change_is_valid(
+        message, bench.committee, 20, core.authentic, core.valid_stable_proof
+    )
 
 
 def test_rule_12_no_part_in_a_lower_view_after_view_change(bench: Bench) -> None:
