@@ -53,10 +53,10 @@ class Agreement(Check):
         first, who, before = found
         if first != digest:
             view = _view(record)
-            told = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
-            told += f"{short(first)}{_in(before)}: a fork"
+            fork = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
+            fork += f"{short(first)}{_in(before)}: a fork"
             why = _HEADERS if what == "header" else _why(before, view)
-            self.fail_at(record, told + why, category=what)
+            self.fail_at(record, fork + why, category=what)
 
     def forget(self, last: Sequence) -> None:
         before = len(self._headers)

@@ -31,7 +31,7 @@ class ArrivalOrder:
         """The node reached something, and the trace tells it later."""
         self.waiting.append(None)
 
-    def told(self) -> list[Arrived]:
+    def published(self) -> list[Arrived]:
         """A step is told, and read: returns what is to be read after it."""
         waiting = self.waiting
         due: list[Arrived] = []

@@ -133,8 +133,8 @@ class Check:
         """Records a breach; recording is append-only."""
         self._breaches += 1
         if len(self.findings) < FINDINGS_KEPT:
-            told = self.context.protocol.say(what)
-            self.findings.append(Finding(at_us, node, height, told, category))
+            words = self.context.protocol.say(what)
+            self.findings.append(Finding(at_us, node, height, words, category))
 
     def fail_at(self, record: AtHeight, what: str, category: str = "") -> None:
         """Records a breach at the time, node and height of ``record``."""

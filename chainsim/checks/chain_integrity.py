@@ -141,11 +141,11 @@ class ChainIntegrity(Check):
                 signers.add(vote.sender)
         self._certificates += 1
         if len(signers) < committee.quorum:
-            told = (
+            problem = (
                 f"its certificate holds {len(signers)} valid {self._votes} of distinct validators, "
             )
-            told += f"{committee.quorum} are needed (PBFT rules 2 and 5)"
-            return f"{told}: {', '.join(wrong) or 'there are no others'}"
+            problem += f"{committee.quorum} are needed (PBFT rules 2 and 5)"
+            return f"{problem}: {', '.join(wrong) or 'there are no others'}"
         return ""
 
     def forget(self, last: Sequence) -> None:

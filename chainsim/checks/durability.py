@@ -64,8 +64,8 @@ class Durability(Check):
             if outcome is None:
                 return  # client history reports it
             self._count += 1
-            said = (self.context.clients[record.node], record.number, outcome.code)
-            self._acknowledged.setdefault(outcome.height, {})[outcome.index] = said
+            answer = (self.context.clients[record.node], record.number, outcome.code)
+            self._acknowledged.setdefault(outcome.height, {})[outcome.index] = answer
             if outcome.height not in self._holders:
                 self._holders[outcome.height] = frozenset(
                     node for node, height in self._heights.items() if height >= outcome.height
@@ -73,12 +73,12 @@ class Durability(Check):
 
     def _compare(self, record: Executed) -> None:
         receipts = record.block.receipts if record.block is not None else ()
-        for index, said in self._acknowledged[record.sequence].items():
+        for index, answer in self._acknowledged[record.sequence].items():
             held = receipts[index] if index < len(receipts) else None
-            if held is None or (held.client, held.number, held.code) != said:
+            if held is None or (held.client, held.number, held.code) != answer:
                 self.fail_at(
                     record,
-                    f"executed a block without the acknowledged request {said[1]} of {said[0]}",
+                    f"executed a block without the acknowledged request {answer[1]} of {answer[0]}",
                     "replaced",
                 )
 

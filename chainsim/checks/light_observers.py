@@ -64,9 +64,9 @@ class LightObservers(Check):
         )
         if held == record.amounts:
             return ""
-        told = ", ".join(str(amount) for amount in record.amounts)
+        believed = ", ".join(str(amount) for amount in record.amounts)
         true = ", ".join(str(amount) for amount in held)
-        return f"believes that {record.account} holds {told} {record.asset}; it is {true}"
+        return f"believes that {record.account} holds {believed} {record.asset}; it is {true}"
 
     def _block_problem(self, record: Proven) -> str:
         header = self._headers.get(record.sequence)

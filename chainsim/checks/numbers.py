@@ -6,28 +6,28 @@ from __future__ import annotations
 class Numbers:
     """A set of numbers that only grows."""
 
-    __slots__ = ("_apart", "_next")
+    __slots__ = ("_beyond_gap", "_next")
 
     def __init__(self) -> None:
         self._next = 1
         """All numbers from 1 to the one before it are in."""
-        self._apart: set[int] = set()
+        self._beyond_gap: set[int] = set()
 
     def __contains__(self, number: int) -> bool:
-        return 0 < number < self._next or number in self._apart
+        return 0 < number < self._next or number in self._beyond_gap
 
     def __len__(self) -> int:
-        return self._next - 1 + len(self._apart)
+        return self._next - 1 + len(self._beyond_gap)
 
     def add(self, number: int) -> bool:
         """Whether it is new."""
         if number in self:
             return False
         if number != self._next:
-            self._apart.add(number)
+            self._beyond_gap.add(number)
             return True
         self._next += 1
-        while self._apart and self._next in self._apart:
-            self._apart.remove(self._next)
+        while self._beyond_gap and self._next in self._beyond_gap:
+            self._beyond_gap.remove(self._next)
             self._next += 1
         return True

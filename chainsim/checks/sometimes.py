@@ -127,11 +127,13 @@ class Sometimes(Check):
 
 def unseen(names: Iterable[str], result: CheckResult) -> list[str]:
     """Those of ``names`` that never happened, by this check's result."""
-    told = [finding.what for finding in result.findings]
+    findings = [finding.what for finding in result.findings]
     return [
         name
         for name in names
-        if any(what.startswith((f"{NEVER_SAW} {name}:", f"{NEVER_SAW} {name} (")) for what in told)
+        if any(
+            what.startswith((f"{NEVER_SAW} {name}:", f"{NEVER_SAW} {name} (")) for what in findings
+        )
     ]
 
 

@@ -10,11 +10,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Final, NamedTuple, cast
 
-from chainsim.checks import blocks_told
+from chainsim.checks import block_translation
 from chainsim.checks.arrival_order import ArrivalOrder
 from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.messages_told import Translation, checkpoint_statement, statement, votes_of
+from chainsim.checks.message_translation import (
+    Translation,
+    checkpoint_statement,
+    statement,
+    votes_of,
+)
 from chainsim.specification import Facts, Specification
 from chainsim.specification.bounds import may_keep
 from chainsim.specification.duties import (
@@ -137,9 +142,9 @@ class FollowsSpecification(Check):
     def listen(self, recorder: Recorder) -> None:
         for kind in self._read:
             recorder.subscribe(kind, self._unread.append, _NAMES.get(kind, ()))
-        recorder.subscribe(Executed, self._put_off)
+        recorder.subscribe(Executed, self._read_if_due)
 
-    def _put_off(self, _record: Executed) -> None:
+    def _read_if_due(self, _record: Executed) -> None:
         if len(self._unread) >= AT_ONCE:
             self.catch_up()
 
@@ -163,10 +168,10 @@ class FollowsSpecification(Check):
         if seat is not None:
             seat.order.withheld()
 
-    def _told(self, seat: _Seat, now_us: int) -> None:
+    def _published(self, seat: _Seat, now_us: int) -> None:
         """A record that may have been withheld is read: what arrived after it is due."""
         if seat.order.waiting:
-            self._read_late(seat.node, seat.order.told(), now_us)
+            self._read_late(seat.node, seat.order.published(), now_us)
 
     def _read_late(self, node: Validator, arrivals: Iterable[Arrived], now_us: int) -> None:
         """What is read late reminds from now on, as what it is owed waits too."""
@@ -191,7 +196,7 @@ class FollowsSpecification(Check):
         seat = self._seats.get(record.node)
         if seat is not None:
             self._reaches(seat.node, record)
-            self._told(seat, record.at_us)
+            self._published(seat, record.at_us)
 
     def _reaches(self, node: Validator, record: Reached) -> None:
         rules, event, sequence = self._specification, record.event, record.sequence
@@ -221,13 +226,13 @@ class FollowsSpecification(Check):
         seat, block = self._seats.get(record.node), record.block
         if seat is None or block is None:
             return
-        told = blocks_told.told(record, block, self._facts, self._parties)
-        fault = self._specification.executes(seat.node, told, record.replayed)
-        if told.successors and not fault:
-            epoch = self._facts.era_at(told.sequence + 1).epoch
-            self._signatures.begins(epoch, blocks_told.successors(block))
-        self._judge(record, told.sequence, fault)
-        self._told(seat, record.at_us)
+        translation = block_translation.block_of(record, block, self._facts, self._parties)
+        fault = self._specification.executes(seat.node, translation, record.replayed)
+        if translation.successors and not fault:
+            epoch = self._facts.era_at(translation.sequence + 1).epoch
+            self._signatures.begins(epoch, block_translation.successors(block))
+        self._judge(record, translation.sequence, fault)
+        self._published(seat, record.at_us)
 
     def _installed(self, record: Installed) -> None:
         seat = self._seats.get(record.node)
@@ -235,7 +240,7 @@ class FollowsSpecification(Check):
             roots = (record.state_root, record.reply_root)
             state = (record.sequence, record.header_hash, roots)
             self._judge(record, record.sequence, self._specification.takes_over(seat.node, *state))
-            self._told(seat, record.at_us)
+            self._published(seat, record.at_us)
 
     def _changed(self, record: NodeChanged) -> None:
         seat = self._seats.get(record.node)
@@ -253,13 +258,13 @@ class FollowsSpecification(Check):
         seat = self._seats.get(record.node)
         if seat is not None:
             self._specification.timer(seat.node, record.key)
-            self._told(seat, record.at_us)
+            self._published(seat, record.at_us)
 
     def _accused(self, record: Accused) -> None:
         seat = self._seats.get(record.node)
         if seat is not None:
             self._judge(record, 0, self._specification.accuses(record.culprit))
-            self._told(seat, record.at_us)
+            self._published(seat, record.at_us)
 
     # -- clients ------------------------------------------------------------------------------
 
@@ -296,12 +301,12 @@ class FollowsSpecification(Check):
         if kind == COMMIT:
             self._facts.sent[node.name, statement(message)].add(message.signature)
         elif kind == "certified-batch":
-            for signer, said, signature in votes_of(message.certificate):
+            for signer, vote_statement, signature in votes_of(message.certificate):
                 if signer == node.name:
-                    self._facts.sent[signer, said].add(signature)
+                    self._facts.sent[signer, vote_statement].add(signature)
         elif kind == VIEW_CHANGE:
-            told = self._translated.view_change(message)
-            self._judge(record, 0, self._specification.sends_view_change(node, told))
+            translation = self._translated.view_change(message)
+            self._judge(record, 0, self._specification.sends_view_change(node, translation))
         elif kind == NEW_VIEW:
             order = self._translated.new_view(message)
             self._judge(record, 0, self._specification.sends_new_view(node, order))
@@ -342,9 +347,9 @@ class FollowsSpecification(Check):
         return ""
 
     def _hears_view_change(self, node: Validator, message: Any, now_us: int) -> str:
-        told = self._translated.view_change(message)
-        self._specification.hears_view_change(node, told)
-        reminded = (self._facts, node, told, now_us)
+        translation = self._translated.view_change(message)
+        self._specification.hears_view_change(node, translation)
+        reminded = (self._facts, node, translation, now_us)
         return owes_joining(*reminded) or owes_opening(*reminded)
 
     def _hears_certificate(self, node: Validator, message: Any, now_us: int) -> str:

@@ -97,8 +97,8 @@ class Stall:
             know = "knows" if len(having) == 1 else "know"
             return f"only {names(having)} {know} of request {number}; {waits}"
         wanted = end.clients.get(client, "")
-        told = f", and {client} waits for {wanted}" if wanted else ""
-        return f"no validator has request {number} waiting{told}; {waits}"
+        of_client = f", and {client} waits for {wanted}" if wanted else ""
+        return f"no validator has request {number} waiting{of_client}; {waits}"
 
     def waits(self, end: RunEnd) -> str:
         """What the validators wait for; who waits for the same thing is named together. Who lacks
@@ -106,12 +106,12 @@ class Stall:
         groups: dict[tuple[int, str, str, str], list[NodeId]] = {}
         for node, status in end.nodes.items():
             groups.setdefault(self._state(node, status), []).append(node)
-        told = sorted(groups.items(), key=lambda group: (group[0][0], -len(group[1])))
+        ranked = sorted(groups.items(), key=lambda group: (group[0][0], -len(group[1])))
         words = [
             f"{names(nodes)} {many if len(nodes) > 1 else one}{rest}"
-            for (_, one, many, rest), nodes in told[:GROUPS_NAMED]
+            for (_, one, many, rest), nodes in ranked[:GROUPS_NAMED]
         ]
-        more = sum(len(nodes) for _, nodes in told[GROUPS_NAMED:])
+        more = sum(len(nodes) for _, nodes in ranked[GROUPS_NAMED:])
         return "; ".join(words) + (f"; and {more} more" if more else "")
 
     def _state(self, node: NodeId, status: NodeStatus) -> tuple[int, str, str, str]:

@@ -39,15 +39,15 @@ def admitted(client: Any, threads: Mapping[str, int]) -> tuple[frozenset[str], d
     # A planted bug is in all threads of a process, and threads don't make Python quicker.
     refused = {worker: "has more than one thread" for worker, n in threads.items() if n > 1}
     asked = [worker for worker in threads if worker not in refused]
-    told = client.run(fingerprint, workers=asked, on_error="return") if asked else {}
-    for worker, code in told.items():
+    fingerprints = client.run(fingerprint, workers=asked, on_error="return") if asked else {}
+    for worker, code in fingerprints.items():
         if isinstance(code, OSError):
             continue  # gone again
         if isinstance(code, Exception):
             refused[worker] = f"can't import chainsim ({type(code).__name__}: {code})"
         elif code != fingerprint():
             refused[worker] = "has another version of chainsim: seeds would be other runs there"
-    good = (worker for worker, code in told.items() if code == fingerprint())
+    good = (worker for worker, code in fingerprints.items() if code == fingerprint())
     return frozenset(good), refused
 
 

@@ -17,7 +17,7 @@ from scenarios.rng import PPM, Stream
 CHANCE: Final = 40_000
 """The chance (ppm) that a run has such a committee."""
 JOINS: Final = "add-validator"
-_APART: Final = (2, 8)
+_INTERVAL: Final = (2, 8)
 """How many time-outs lie between two departures. An epoch takes about two to end, so some come too
 early."""
 
@@ -49,7 +49,7 @@ def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
         if not may_change(draw, kind):
             break
         members = len(sitting(draw)) + len(draw.changes_of(JOINS))
-        at_us += draw.cast.timeout_us * stream.between(*_APART)
+        at_us += draw.cast.timeout_us * stream.between(*_INTERVAL)
         faults.append(FAULTS[kind](**leave(draw, kind, victim, at_us)))
         if members <= FEWEST:
             break

@@ -36,7 +36,7 @@ _OCTAVES: Final = 8
 hundredth of a time-out, about one message trip."""
 
 
-def voices(protocol: Declaration) -> tuple[str, ...]:
+def message_types(protocol: Declaration) -> tuple[str, ...]:
     """Types of messages that a hostile validator may keep to itself, and lines may mangle."""
     return (*protocol.agreement, Checkpoint.TYPE, *protocol.moves, Status.TYPE)
 
@@ -177,7 +177,7 @@ def _mangle(draw: Draw) -> dict[str, Any]:
     stream = draw.stream
     fields = draw.ends() if stream.chance(500_000) else {}
     protocol = draw.cast.protocol
-    kind = stream.pick((*voices(protocol), *protocol.agreement))
+    kind = stream.pick((*message_types(protocol), *protocol.agreement))
     if stream.chance(800_000):
         fields["type"] = kind
     fields["probability"] = stream.pick((200_000, 600_000, PPM, PPM))

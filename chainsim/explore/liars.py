@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.drawing import Draw, voices
+from chainsim.explore.drawing import Draw, message_types
 from chainsim.explore.model import (
     BYZANTINE,
     LATER,
@@ -37,14 +37,14 @@ from scenarios.schema import Scenario
 LIES: Final = {"equivocate": 2, "bogus-new-view": 2, "random-mutation": 2}
 """How often a behaviour is drawn compared with others (1)."""
 
-SELDOM: Final = 50_000
+RARE_CHANCE: Final = 50_000
 """The chance (ppm) that one of ``RARE`` replaces the drawn behaviour."""
-OFTEN: Final = 200_000
+LATER_CHANCE: Final = 200_000
 """The same for ``LATER``, which has more behaviours."""
 COALITIONS: Final = 100_000
 """The chance (ppm) that the hostile validators form a coalition."""
 
-APART: Final = 500_000
+SINGLE_CHANGE: Final = 500_000
 """The chance (ppm) that an equivocator or a replayer changes one thing alone."""
 SINGLE: Final = 400_000
 """The chance (ppm) that a hostile validator also sends messages with one wrong field."""
@@ -53,7 +53,7 @@ USURPS: Final = 150_000
 ONE_IN: Final = 16
 """How many of all single changes it makes, each in a copy of its own: more to long messages, which
 are rare, than to votes."""
-UNHEARD: Final = tuple(
+IGNORED_TYPES: Final = tuple(
     f"{kind.TYPE}."
     for kind in (
         Request,
@@ -100,15 +100,15 @@ def _byzantine(draw: Draw) -> Fault:
         fields["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
     if behaviour in ("withhold", "silent") and stream.chance(600_000):
         fields["types"] = tuple(
-            sorted(stream.sample(voices(draw.cast.protocol), 1 + stream.below(3)))
+            sorted(stream.sample(message_types(draw.cast.protocol), 1 + stream.below(3)))
         )
     if behaviour in ("stale-replay", "random-mutation", "bogus-view-change"):
         fields["chance"] = stream.pick((20_000, 100_000, 400_000, PPM))
     if behaviour == "bogus-state":  # a transfer has few pieces
         fields["chance"] = PPM
-    if rare and draw.rare.chance(SELDOM):
+    if rare and draw.rare.chance(RARE_CHANCE):
         fields = {"node": id_, "behaviour": draw.rare.pick(rare)}
-    if later and draw.later is not None and draw.later.chance(OFTEN):
+    if later and draw.later is not None and draw.later.chance(LATER_CHANCE):
         fields = {"node": id_, **_later(draw, draw.later, later)}
     return FAULTS[BYZANTINE](**fields)
 
@@ -151,7 +151,7 @@ def with_single_lies(faults: list[Fault], scenario: Scenario, model: FaultModel)
     This has a stream of its own, and makes no further validator hostile.
     """
     stream = Stream(scenario.seed, "explore/single-lies")
-    told = [
+    result = [
         _alone(fault, stream) if isinstance(fault, ByzantineFault) else fault for fault in faults
     ]
     liars = dict.fromkeys(f.node for f in faults if isinstance(f, ByzantineFault) and f.node)
@@ -164,15 +164,15 @@ def with_single_lies(faults: list[Fault], scenario: Scenario, model: FaultModel)
                 others = [id_ for id_ in ids if id_ != node]
                 some = stream.sample(others, 1 + stream.below(len(others)))
                 lies["receivers"] = tuple(id_ for id_ in others if id_ in some)
-            told.append(ByzantineFault(node=node, behaviour="wrong-field", **lies))
+            result.append(ByzantineFault(node=node, behaviour="wrong-field", **lies))
         if "usurp-view" in known and stream.chance(USURPS):
-            told.append(ByzantineFault(node=node, behaviour="usurp-view"))
-    return told
+            result.append(ByzantineFault(node=node, behaviour="usurp-view"))
+    return result
 
 
 def _alone(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
     """Half of the time the fault with one change alone, if its behaviour has a choice."""
-    if fault.behaviour not in ("equivocate", "stale-replay") or not stream.chance(APART):
+    if fault.behaviour not in ("equivocate", "stale-replay") or not stream.chance(SINGLE_CHANGE):
         return fault
     change = stream.pick(BEHAVIOURS[fault.behaviour].CHANGES)
     return msgspec.structs.replace(fault, changes=(change,))
@@ -188,5 +188,5 @@ def single_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
 @cache
 def _changes(protocol: str) -> tuple[str, ...]:
     return tuple(
-        name for name in changes_in(declaration_of(protocol)) if not name.startswith(UNHEARD)
+        name for name in changes_in(declaration_of(protocol)) if not name.startswith(IGNORED_TYPES)
     )

@@ -25,7 +25,12 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Violation
 from scenarios.schema import Scenario
 
-TOLD: Final = ("view-change-started", "new-view-entered", "checkpoint-stable", "epoch-entered")
+MILESTONES: Final = (
+    "view-change-started",
+    "new-view-entered",
+    "checkpoint-stable",
+    "epoch-entered",
+)
 """Milestones that are reported, besides faults and processes that start or end."""
 EVENTS: Final = 12
 """How many are told, at most."""
@@ -105,18 +110,18 @@ def likelihood(
     violated one), at ``points`` equally distant moments, and half as many more where it rises most.
     Raises ``NothingFails``."""
     with planted(mutant):
-        story = _Story(scenario, check)
-    task = Task(scenario=scenario, failure=story.failure, tries=tries, mutant=mutant)
-    coarse = [story.failed_us * k // (points - 1) for k in range(points)]
+        original = _OriginalRun(scenario, check)
+    task = Task(scenario=scenario, failure=original.failure, tries=tries, mutant=mutant)
+    coarse = [original.failed_us * k // (points - 1) for k in range(points)]
     more = max(1, points // 2)
     found: dict[int, Point] = {}
     interrupted = False
 
     def curve() -> Likelihood:
         return Likelihood(
-            check=story.failure.check,
-            detail=story.failure.detail,
-            failed_us=story.failed_us,
+            check=original.failure.check,
+            detail=original.failure.detail,
+            failed_us=original.failed_us,
             points=tuple(found[at_us] for at_us in sorted(found)),
             events=(),
             interrupted=interrupted,
@@ -137,7 +142,7 @@ def likelihood(
     if not done.rises:
         return done
     first, last = done.rise
-    return msgspec.structs.replace(done, events=story.between(first.at_us, last.at_us))
+    return msgspec.structs.replace(done, events=original.between(first.at_us, last.at_us))
 
 
 def _between(first: Point, last: Point, count: int) -> list[int]:
@@ -178,11 +183,11 @@ def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Ou
     return run_scenario(scenario, begin=begin, further=judges_of(scenario, check))
 
 
-class _Story:
+class _OriginalRun:
     """The original run: when it failed, and what happened in it."""
 
     def __init__(self, scenario: Scenario, check: str) -> None:
-        self._told: list[tuple[int, bool, str]] = []
+        self._events: list[tuple[int, bool, str]] = []
         """(when, whether it is important, what happened)."""
         self._first_us: dict[str, int] = {}
         self._last_us = 0
@@ -200,27 +205,27 @@ class _Story:
     def _violated(self, record: Violation) -> None:
         self._first_us.setdefault(record.check, record.at_us)
 
-    def _tell(self, record: Record, words: str, *, rare: bool = True) -> None:
-        self._told.append((record.at_us, rare, words))
+    def _note(self, record: Record, words: str, *, rare: bool = True) -> None:
+        self._events.append((record.at_us, rare, words))
         self._last_us = max(self._last_us, record.at_us)
 
     def _reached(self, record: Reached) -> None:
-        rare = record.event in TOLD
+        rare = record.event in MILESTONES
         place = f"view {record.view}" + (f", {record.sequence}" if record.sequence else "")
-        self._tell(record, f"{record.node} {record.event} ({place})", rare=rare)
+        self._note(record, f"{record.node} {record.event} ({place})", rare=rare)
 
     def _fault(self, record: FaultChanged) -> None:
         hit = f" of {', '.join(record.nodes)}" if record.nodes else ""
-        self._tell(record, f"{record.kind}{hit} {'begins' if record.active else 'ends'}")
+        self._note(record, f"{record.kind}{hit} {'begins' if record.active else 'ends'}")
 
     def _node(self, record: NodeChanged) -> None:
-        self._tell(record, f"{record.node} {record.state}")
+        self._note(record, f"{record.node} {record.state}")
 
     def between(self, first_us: int, last_us: int) -> tuple[str, ...]:
         """What happened from ``first_us`` to ``last_us``, in order. Votes are included only if
         there is nothing else."""
-        within = [each for each in self._told if first_us < each[0] <= last_us]
+        within = [each for each in self._events if first_us < each[0] <= last_us]
         rare = [each for each in within if each[1]]
-        told = [f"{at_us / 1e6:.3f} s  {words}" for at_us, _, words in rare or within]
-        more = len(told) - EVENTS
-        return (*told[:EVENTS], *((f"… and {more} more",) if more > 0 else ()))
+        lines = [f"{at_us / 1e6:.3f} s  {words}" for at_us, _, words in rare or within]
+        more = len(lines) - EVENTS
+        return (*lines[:EVENTS], *((f"… and {more} more",) if more > 0 else ()))

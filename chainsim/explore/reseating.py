@@ -39,9 +39,9 @@ def may_change(draw: Draw, kind: str) -> bool:
         case "add-validator":
             return not draw.changes_of(kind)
         case "remove-validator":
-            return bool(removable(draw)) and draw.budget >= _dearer(draw)
+            return bool(removable(draw)) and draw.budget >= _budget_cost(draw)
         case "revoke-licence":
-            return bool(_licensed(draw)) and draw.budget >= _dearer(draw)
+            return bool(_licensed(draw)) and draw.budget >= _budget_cost(draw)
         case "rotate-key":
             return bool(sitting(draw)) and not draw.changes_of("proactive-recovery")
         case "proactive-recovery":
@@ -67,7 +67,7 @@ def revoke(draw: Draw) -> dict[str, Any]:
 
 def leave(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
     """A validator loses its seat, which may reduce the budget of hostile validators."""
-    draw.budget -= _dearer(draw)
+    draw.budget -= _budget_cost(draw)
     draw.changes.append((kind, victim))
     fields: dict[str, Any] = {"node": victim, "at": at_us}
     if kind == "revoke-licence":
@@ -147,7 +147,7 @@ def _licensed(draw: Draw) -> list[str]:
     return [id_ for id_ in removable(draw) if id_ in draw.cast.firms]
 
 
-def _dearer(draw: Draw) -> int:
+def _budget_cost(draw: Draw) -> int:
     """By how much the budget of hostile validators shrinks if one more validator leaves."""
     n, left = len(draw.cast.ids), len(sitting(draw))
     return tolerated(n, n - left) - tolerated(n, n - left + 1)

@@ -150,8 +150,8 @@ class _Run:
         self._start_ns = wall_clock.now_ns()
         self._limit_ns = None if limit_s is None else int(limit_s * 1e9)
         self._sweep = Sweep()
-        self._flying: dict[Future[Chunk], tuple[int, int, int]] = {}
-        self._landed: dict[int, Chunk] = {}
+        self._pending: dict[Future[Chunk], tuple[int, int, int]] = {}
+        self._finished: dict[int, Chunk] = {}
         self._number = 0
         self._next = 0
         self._stopped = False
@@ -167,18 +167,18 @@ class _Run:
 
     def _go_through(self) -> None:
         try:
-            while self._hand_out() or self._flying:
+            while self._hand_out() or self._pending:
                 self._collect()
-                self._told()
+                self._report_progress()
         except Interrupted:
             self._sweep.interrupted = True
             self._cancel_queued()
-            while self._flying:
+            while self._pending:
                 self._collect()
 
     def _hand_out(self) -> bool:
         """Submits as many chunks as there is room for; False when there is nothing more."""
-        while len(self._flying) < self._room:
+        while len(self._pending) < self._room:
             if self._stopped or self._out_of_time():
                 return False
             span = self._due
@@ -191,9 +191,9 @@ class _Run:
             known = self._journal.done(*span) if self._journal is not None else None
             if known is not None:
                 self._sweep.resumed += known.runs
-                self._land(number, known)
+                self._merge(number, known)
             else:
-                self._flying[self._submitted(*span)] = (number, *span)
+                self._pending[self._submitted(*span)] = (number, *span)
         return True
 
     def _submitted(self, first: int, count: int) -> Future[Chunk]:
@@ -210,13 +210,13 @@ class _Run:
         return wall_clock.now_ns() - self._start_ns >= self._limit_ns
 
     def _collect(self) -> None:
-        done, _ = wait(self._flying, timeout=LOOK_S, return_when=FIRST_COMPLETED)
+        done, _ = wait(self._pending, timeout=LOOK_S, return_when=FIRST_COMPLETED)
         for future in done:
-            number, _, count = self._flying.pop(future)
+            number, _, count = self._pending.pop(future)
             chunk = self._result(future)
             if self._journal is not None:
                 self._journal.add(chunk, count)
-            self._land(number, chunk)
+            self._merge(number, chunk)
 
     def _result(self, future: Future[Chunk]) -> Chunk:
         """The result of a chunk. Exceptions of a scenario are part of it, so an exception here
@@ -226,10 +226,10 @@ class _Run:
         except (BrokenExecutor, CancelledError, OSError) as error:
             raise _Lost(_words(error)) from None
 
-    def _land(self, number: int, chunk: Chunk) -> None:
-        self._landed[number] = chunk
-        while self._next in self._landed and not self._stopped:
-            due = self._landed.pop(self._next)
+    def _merge(self, number: int, chunk: Chunk) -> None:
+        self._finished[number] = chunk
+        while self._next in self._finished and not self._stopped:
+            due = self._finished.pop(self._next)
             self._next += 1
             self._sweep.merge(due)
             if self._corpus is not None:
@@ -250,11 +250,11 @@ class _Run:
 
     def _cancel_queued(self) -> None:
         """Takes back the chunks that haven't begun."""
-        self._flying = {
-            future: span for future, span in self._flying.items() if not future.cancel()
+        self._pending = {
+            future: span for future, span in self._pending.items() if not future.cancel()
         }
 
-    def _told(self) -> None:
+    def _report_progress(self) -> None:
         if self._tell is not None:
             self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
             self._tell(self._sweep)
@@ -295,7 +295,7 @@ class Workers(ProcessPoolExecutor):
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Processes start when they are needed, and ignore Ctrl-C from the start."""
-        with _deaf():
+        with _sigint_ignored():
             return super().submit(fn, *args, **kwargs)
 
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
@@ -322,7 +322,7 @@ def executor_for(jobs: int) -> Executor:
 
 
 @contextmanager
-def _deaf() -> Iterator[None]:
+def _sigint_ignored() -> Iterator[None]:
     """Ignore Ctrl-C in the worker processes. A terminal sends it to all processes, but only the
     first one decides what it means. Processes that start meanwhile inherit this."""
     try:

@@ -128,7 +128,7 @@ class _Work:
             self._take(spelt_out(self.scenario), "single transactions")
             while True:
                 better = [self._pass(name) for name in PASSES]
-                if not any(better) and not self._with_other_luck():
+                if not any(better) and not self._with_other_seeds():
                     return True
         except _OutOfTime:
             return False
@@ -140,7 +140,7 @@ class _Work:
             better = True
         return better
 
-    def _with_other_luck(self) -> bool:
+    def _with_other_seeds(self) -> bool:
         """Try candidates that didn't fail under some other seeds. True if one of them fails.
 
         Under one seed a race may need a helper, for instance a fault that only delays a message or

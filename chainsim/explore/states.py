@@ -17,9 +17,9 @@ import msgspec
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged, Reached, TimerExpired
 
-VIEWS_TOLD: Final = 2
+MAX_VIEW_LAG: Final = 2
 """Larger distances from the highest view count as this one."""
-BLOCKS_TOLD: Final = 2
+MAX_BLOCK_LAG: Final = 2
 """Larger distances from the furthest block count as this one."""
 TIMERS: Final = ("request", "new-view")
 """Timers whose expiry is an event; the others expire regularly."""
@@ -106,9 +106,9 @@ class ProtocolStates:
 
 def _stand(validator: _Validator, view: int, height: int) -> Stand:
     return (
-        min(VIEWS_TOLD, view - validator.view),
+        min(MAX_VIEW_LAG, view - validator.view),
         validator.changing,
-        min(BLOCKS_TOLD, height - validator.executed),
+        min(MAX_BLOCK_LAG, height - validator.executed),
         validator.up,
     )
 

@@ -13,10 +13,10 @@ HEAD: Final = "   seq view phase         prepares commits prepared-cert. decided
 
 def inside(core: Core, most: int) -> Iterator[tuple[str, str]]:
     """(label, words) of each line, in about ``most`` lines."""
-    told = [*_state(core)]
-    yield from told
+    lines = [*_state(core)]
+    yield from lines
     yield HEAD, ""
-    room = max(1, (most - len(told)) * 2 // 3)
+    room = max(1, (most - len(lines)) * 2 // 3)
     slots = list(core.slots.items())[-room:]
     for sequence, slot in slots:
         yield "", _slot(core, sequence, slot)

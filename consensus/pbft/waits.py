@@ -123,8 +123,8 @@ def _pending_view(core: Core) -> str:
 
 def _elsewhere(core: Core, lacking: list[NodeId]) -> str:
     """Where those are whose VIEW-CHANGE is missing, as their last STATUS says."""
-    told = core.catch_up._previous
-    known = [told[id_] for id_ in lacking if id_ in told]
+    statuses = core.catch_up._previous
+    known = [statuses[id_] for id_ in lacking if id_ in statuses]
     left = [status.sender for status in known if not status.active and status.view >= core.view]
     stay = [status.sender for status in known if status.active and status.view < core.view]
     if left:
@@ -207,12 +207,12 @@ def _block(core: Core) -> str:
 
 def _behind(core: Core, least: int) -> str:
     """The next block, if at least so many others say that they executed it."""
-    told = core.catch_up._previous
+    statuses = core.catch_up._previous
     members = core.configurations.newest.ids
-    ahead = [id_ for id_ in members if id_ in told and told[id_].executed > core.executed]
+    ahead = [id_ for id_ in members if id_ in statuses and statuses[id_].executed > core.executed]
     if len(ahead) < least:
         return ""
-    epoch = max(told[id_].epoch for id_ in ahead)
+    epoch = max(statuses[id_].epoch for id_ in ahead)
     later = f" in epoch {epoch}, as here it is {core.committee.epoch}"
     done = f"which {_names(ahead)} executed{later if epoch > core.committee.epoch else ''}"
     return f"the certified batch {core.executed + 1}, {done}: not sent, or refused (rule 17)"

@@ -10,7 +10,7 @@ from consensus.effects import TimerKey
 from consensus.events import Executed
 from consensus.messages import Batch
 from consensus.qbft.core import Core
-from consensus.qbft.early import EarlyMessages, Spoken
+from consensus.qbft.early import EarlyMessages, HeightMessage
 from consensus.qbft.height import Height, Passed, Prepared
 from consensus.qbft.justification import is_justified
 from consensus.qbft.messages import Commit, Prepare, Proposal, Seals
@@ -43,7 +43,7 @@ class Agreement:
         """Whether the height may be decided, and isn't yet."""
         return self.core.is_open and self._decided is None
 
-    def is_due(self, message: Spoken) -> bool:
+    def is_due(self, message: HeightMessage) -> bool:
         """Whether ``message`` is about the height that is being decided. One that comes too early
         is kept (rule 14)."""
         if message.sequence < self.core.height:

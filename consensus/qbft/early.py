@@ -8,7 +8,7 @@ from consensus.common.future import FutureMessages
 from consensus.qbft.core import Core
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 
-Spoken = Proposal | Prepare | Commit | RoundChange
+HeightMessage = Proposal | Prepare | Commit | RoundChange
 
 HEIGHTS_AHEAD: Final = 4
 """Messages for so many heights after this one are kept; who is further behind gets the blocks."""
@@ -23,16 +23,16 @@ class EarlyMessages:
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
-        self.kept: Final = FutureMessages[Spoken](EARLY_PER_SENDER)
+        self.kept: Final = FutureMessages[HeightMessage](EARLY_PER_SENDER)
 
-    def is_early(self, message: Spoken) -> bool:
+    def is_early(self, message: HeightMessage) -> bool:
         """Whether a message that isn't about a past height has to wait."""
         core = self.core
         if message.sequence != core.height or not core.is_open:
             return message.sequence >= core.height
         return isinstance(message, Prepare | Commit) and message.view > core.view
 
-    def keep(self, message: Spoken) -> None:
+    def keep(self, message: HeightMessage) -> None:
         """Keep an authentic message, within the limit of its sender."""
         core, known = self.core, self.kept.known(message)
         if known is not None:
@@ -53,6 +53,6 @@ class EarlyMessages:
                     self.core.route(message)
 
 
-def _statement(message: Spoken) -> Spoken:
+def _statement(message: HeightMessage) -> HeightMessage:
     """What is signed of it."""
     return message if isinstance(message, Prepare | Commit) else message.header

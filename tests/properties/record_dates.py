@@ -17,7 +17,7 @@ from tests.properties import two_markets
 from tests.properties.naive_ledger import next_day, pays_on
 from tests.properties.two_ledgers import Act
 from tests.properties.two_markets import TwoMarkets
-from tests.unit.checks.ledger_story import Told
+from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import money
 
 UNIT = 10_000_000
@@ -72,7 +72,7 @@ class RecordDates(TwoMarkets):
     """Both markets over a dozen business days."""
 
     def __init__(self) -> None:
-        self.told = Told(START)
+        self.told = TracedDesk(START)
         super().__init__(START, self.told)
 
     def series(self, stream: Stream, days: int = 1) -> str:

@@ -19,7 +19,7 @@ from tests.unit.checks.story import CHAIN, Story, executed, judge
 from tests.unit.ledger.support import GENESIS, VOTES, Desk
 
 
-class Told(Desk):
+class TracedDesk(Desk):
     """A desk whose blocks are also a trace, as validator v0 would write it."""
 
     def __init__(self, genesis: Genesis = GENESIS) -> None:

@@ -22,7 +22,9 @@ def read(*events: int | str) -> list[int | str]:
         elif event == "withheld":
             order.withheld()
         else:
-            due = [arrival.at_us for arrival in (order.told if event == "told" else order.ended)()]
+            due = [
+                arrival.at_us for arrival in (order.published if event == "told" else order.ended)()
+            ]
             seen += [event, *due] if event == "told" else [*due, event]
     return seen
 

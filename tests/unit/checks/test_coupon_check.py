@@ -10,16 +10,16 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult
 from nodes.ledger.market_records import Upcoming
 from nodes.ledger.receipts import Posting, Receipt
-from tests.unit.checks.ledger_story import Told, with_postings
+from tests.unit.checks.ledger_story import TracedDesk, with_postings
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, RECORD_DAY, money
 
 STARTS_LATE = replace(GENESIS, first_business_day=RECORD_DAY)
 COUPON = {"series": "pib-51-3y", "number": 2}
 
 
-def told() -> Told:
+def told() -> TracedDesk:
     """Sales on both sides of the record date's close, and the coupon in two pages."""
-    desk = Told(STARTS_LATE)
+    desk = TracedDesk(STARTS_LATE)
     desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(100 * MILLION))
     sale = {"source": "exchange-a/main", "target": "exchange-b/main"}
     desk.open_day(RECORD_DAY)

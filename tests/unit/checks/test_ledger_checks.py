@@ -15,7 +15,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import Posting
 from nodes.ledger.records import Licence
 from nodes.ledger.transactions import body_of
-from tests.unit.checks.ledger_story import Told, changed, with_postings
+from tests.unit.checks.ledger_story import TracedDesk, changed, with_postings
 from tests.unit.ledger.samples import (
     ALL,
     Sample,
@@ -34,8 +34,8 @@ WITH_A_JUMP = ("COUPON_DECLARE", "COUPON_PAY", "REDEEM")
 """Their samples put the business date where no block has put it."""
 
 
-def told(make: Callable[[Desk], Sample], genesis: Genesis = GENESIS) -> Told:
-    desk = Told(genesis)
+def told(make: Callable[[Desk], Sample], genesis: Genesis = GENESIS) -> TracedDesk:
+    desk = TracedDesk(genesis)
     sender, body, cosigners = make(desk)
     type_name = str(type(body).__struct_config__.tag)
     receipt = desk.send(sender, body, *cosigners, **envelope(type_name, body, cosigners))
@@ -116,7 +116,7 @@ class TestAuthority:
         assert bool(check.findings) != bool(works)
 
     def test_a_seizure_during_a_pause(self) -> None:
-        desk = Told(with_policies(forced_transfer_exceeds=("pause",)))
+        desk = TracedDesk(with_policies(forced_transfer_exceeds=("pause",)))
         desk.ok("mof", "PAUSE", "sbp")
         seize = {"source": "ali/main", "target": "sara/main", "order": "court 7"}
         desk.ok("pvara", "FORCED_TRANSFER", "sbp", **seize, amount=money(5))
@@ -158,8 +158,8 @@ class TestAuthority:
 class TestRemovals:
     """What the ledger does to a committee by itself: only to firms whose licence is gone."""
 
-    def _revoked(self) -> Told:
-        desk = Told(SIX)
+    def _revoked(self) -> TracedDesk:
+        desk = TracedDesk(SIX)
         desk.ok("pvara", "LICENCE_SET", party="exchange-a", state="SUSPENDED")
         desk.ok("pvara", "LICENCE_SET", party="exchange-a", state="REVOKED")
         assert desk.system_receipts[-1].type == "VALIDATOR_REMOVAL"
@@ -228,7 +228,7 @@ class TestProgrammeCap:
 
     def test_redemption_makes_room(self) -> None:
         """The check's own book follows holdings: what is redeemed has given its share back."""
-        desk = Told(BILLS)
+        desk = TracedDesk(BILLS)
         desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(50 * MILLION))
         sale = {"source": "exchange-a/main", "target": "dealer-1/main"}
         desk.ok("exchange-a", "TRANSFER", **sale, amount=money(15 * MILLION, "mtb-364"))
@@ -258,7 +258,7 @@ class TestRestraints:
 
     @pytest.mark.parametrize("what", [{"account": "ali/main"}, {"party": "ali"}])
     def test_what_leaves_a_frozen_account(self, what: dict[str, str]) -> None:
-        desk = Told()
+        desk = TracedDesk()
         pay = {"source": "ali/main", "target": "sara/main", "amount": money(5)}
         for order in ("court 7", "court 8"):
             desk.ok("pvara", "FREEZE", **what, order=order)
@@ -272,7 +272,7 @@ class TestRestraints:
 
     @pytest.mark.parametrize(("source", "target"), [("ali", "sara"), ("sara", "ali")])
     def test_who_is_barred_takes_part(self, source: str, target: str) -> None:
-        desk = Told()
+        desk = TracedDesk()
         desk.ok("pvara", "PARTY_BAR", party="vault", order="decision 2")
         desk.ok("pvara", "PARTY_BAR", party="ali", order="decision 3")
         desk.ok("pvara", "PARTY_READMIT", party="vault", order="decision 4")
@@ -285,14 +285,14 @@ class TestRestraints:
         assert "whose owner is barred" in desk.verdict("restraints").detail
 
     def test_an_order_lifted_by_somebody_else(self) -> None:
-        desk = Told()
+        desk = TracedDesk()
         desk.ok("pvara", "FREEZE", party="ali", order="court 7")
         desk.ok("pvara", "UNFREEZE", party="ali", order="court 7")
         desk.falsify("UNFREEZE", lambda receipt: changed(receipt, client="sbp"))
         assert "lifts an order that nobody gave" in desk.verdict("restraints").detail
 
     def test_an_inflow_to_a_client_of_a_suspended_firm(self) -> None:
-        desk = Told()
+        desk = TracedDesk()
         where = {"source": "exchange-b/main", "target": "ali/main"}
         desk.ok("exchange-b", "TRANSFER", **where, amount=money(5))
         parties = tuple(
@@ -301,12 +301,12 @@ class TestRestraints:
         fallen = replace(GENESIS, parties=parties)
         assert "which is SUSPENDED" in desk.verdict("restraints", fallen).detail
         out = {"source": "ali/main", "target": "exchange-b/main"}
-        outward = Told()
+        outward = TracedDesk()
         outward.ok("ali", "TRANSFER", **out, amount=money(5))
         assert outward.verdict("restraints", fallen).ok, "what flows out is no inflow"
 
     def test_a_licence_set_on_the_way_is_followed(self) -> None:
-        desk = Told()
+        desk = TracedDesk()
         desk.ok("pvara", "LICENCE_SET", party="exchange-a", state="SUSPENDED")
         assert desk.do("ali", "DVP_CANCEL", id="none").code == "E_STATE"
         desk.ok("sbp", "CASH_MINT", account="sara/main", amount=money(5))
@@ -321,8 +321,8 @@ class TestOrdersOnTrades:
     CHECK = "delivery-versus-payment"
 
     @pytest.fixture
-    def desk(self) -> Told:
-        desk = Told()
+    def desk(self) -> TracedDesk:
+        desk = TracedDesk()
         for id_, deadline_us in (("a", 10**10), ("b", 10**11)):
             desk.send("exchange-a", dvp_body(id=id_, deadline_us=deadline_us))
             desk.ok("exchange-b", "DVP_ACCEPT", id=id_)
@@ -330,21 +330,21 @@ class TestOrdersOnTrades:
         desk.ok("pvara", "FREEZE", **order, amount=money(90 * MILLION, "pib-51-3y"))
         return desk
 
-    def test_the_truth_passes(self, desk: Told) -> None:
+    def test_the_truth_passes(self, desk: TracedDesk) -> None:
         where = {"source": "exchange-b/main", "target": "sbp/main", "order": "court 8"}
         desk.ok("pvara", "FORCED_TRANSFER", "sbp", **where, amount=money(20_000 * MILLION))
         result = desk.verdict(self.CHECK)
         assert result.ok, result.detail
         assert "2 released, 0 reserved" in result.detail
 
-    def test_the_buyers_cash_stays_reserved(self, desk: Told) -> None:
+    def test_the_buyers_cash_stays_reserved(self, desk: TracedDesk) -> None:
         kept = with_postings(lambda ps: [p for p in ps if p.account != "exchange-b/main"])
         desk.falsify("FREEZE", kept)
         assert "didn't release what the instructions held" in desk.verdict(self.CHECK).detail
 
     def test_deadlines_that_a_pause_stops(self) -> None:
         """Past a deadline that the pause has put off; then past that."""
-        desk = Told(with_policies(deadlines_while_paused="stop"))
+        desk = TracedDesk(with_policies(deadlines_while_paused="stop"))
         desk.send("exchange-a", dvp_body(deadline_us=50_000))
         desk.ok("exchange-b", "DVP_ACCEPT", id="d")
         desk.ok("mof", "PAUSE", "sbp")
@@ -354,7 +354,7 @@ class TestOrdersOnTrades:
         assert desk.verdict(self.CHECK).detail == "0 settled, 1 released, 0 reserved"
         assert not desk.verdict(self.CHECK, GENESIS).ok, "as if deadlines ran on"
 
-    def test_half_a_trade_is_taken(self, desk: Told) -> None:
+    def test_half_a_trade_is_taken(self, desk: TracedDesk) -> None:
         half = with_postings(
             lambda ps: [
                 replace(p, delta=p.delta // 2) if p.partition == "reserved" else p for p in ps
@@ -365,7 +365,7 @@ class TestOrdersOnTrades:
 
 
 def test_numbers_count_by_the_key_that_others_replaced() -> None:
-    desk = Told()
+    desk = TracedDesk()
     pay = {"source": "ali/main", "target": "sara/main", "amount": money(5)}
     first = desk.request("ali", body_of("TRANSFER", pay))
     desk.block(first)
@@ -388,8 +388,8 @@ class TestRedeemedTrades:
 
     CHECK = "delivery-versus-payment"
 
-    def _redeemed(self) -> Told:
-        desk = Told(BILLS)
+    def _redeemed(self) -> TracedDesk:
+        desk = TracedDesk(BILLS)
         desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(50 * MILLION))
         first_day_of(desk, BILL.maturity_date)
         ends = {"source": "exchange-a/main", "target": "exchange-b/main"}

@@ -23,4 +23,4 @@ def test_numbers_without_a_gap_take_no_room() -> None:
     for number in (2, 4, 3, 1, *range(5, 1_000)):
         numbers.add(number)
     assert len(numbers) == 999
-    assert not numbers._apart
+    assert not numbers._beyond_gap

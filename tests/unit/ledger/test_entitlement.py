@@ -19,7 +19,7 @@ from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.kinds import entry_of
 from nodes.ledger.records import Account, FederalAsset, FxFix, Series
 from nodes.ledger.state import DAY
-from tests.unit.checks.ledger_story import Told
+from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, money
 
@@ -56,7 +56,7 @@ WORLD = replace(
 Balances = dict[tuple[str, str, str], int]
 
 
-class Story(Told):
+class Story(TracedDesk):
     """A desk on the eve of the record date, whose trace is judged whenever balances are asked."""
 
     def __init__(self) -> None:

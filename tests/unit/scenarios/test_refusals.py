@@ -11,7 +11,7 @@ from chainsim.results.settlement import settlement
 from chainsim.runs.build import build
 from chainsim.terminal.auction import auction_table
 from scenarios.loader import load_text
-from tests.unit.checks.ledger_story import Told
+from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import MILLION, SETTLEMENT_DAY, money
 
@@ -130,7 +130,7 @@ def test_an_auction_is_settled_only_if_the_ledger_settled_it(
 
 def test_each_bid_has_its_outcome() -> None:
     """Dealer 2 has spent its money by the settlement day; Sara, its rival's client, has not."""
-    desk = Told()
+    desk = TracedDesk()
     desk.open_day()
     desk.ok("sbp", "AUCTION_OPEN", id="a", series="pib-51-3y", target=500 * MILLION)
     sara = {"cash_account": "sara/main", "securities_account": "sara/main"}

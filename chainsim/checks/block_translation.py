@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Set
 from typing import Any, Final
 
-from chainsim.checks.messages_told import votes_of
+from chainsim.checks.message_translation import votes_of
 from chainsim.specification import Block, Facts, Request
 from chainsim.trace.records import Executed
 from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
@@ -13,7 +13,7 @@ from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
 VALIDATOR_UPDATE: Final = "VALIDATOR_UPDATE"
 
 
-def told(record: Executed, block: Any, facts: Facts, parties: Set[str]) -> Block:
+def block_of(record: Executed, block: Any, facts: Facts, parties: Set[str]) -> Block:
     """What was executed; what follows from it only the first time: later ``facts`` know it.
     ``parties`` are those whose clients are honest."""
     header = block.header

@@ -12,12 +12,12 @@ class Translation:
     """Translates each VIEW-CHANGE and NEW-VIEW once, to however many it is sent."""
 
     def __init__(self) -> None:
-        self._told: Final[dict[bytes, ViewChange | NewView]] = {}
+        self._known: Final[dict[bytes, ViewChange | NewView]] = {}
         """By the message's digest."""
 
     def view_change(self, message: Any) -> ViewChange:
         """What a VIEW-CHANGE says."""
-        found = self._told.get(message.digest_bytes)
+        found = self._known.get(message.digest_bytes)
         if not isinstance(found, ViewChange):
             found = ViewChange(
                 message.sender,
@@ -28,12 +28,12 @@ class Translation:
                 tuple((vote.sender, vote.sequence, vote.digest) for vote in message.checkpoints),
                 tuple(_certificate(entry) for entry in message.prepared),
             )
-            self._told[message.digest_bytes] = found
+            self._known[message.digest_bytes] = found
         return found
 
     def new_view(self, message: Any) -> NewView:
         """What a NEW-VIEW says."""
-        found = self._told.get(message.digest_bytes)
+        found = self._known.get(message.digest_bytes)
         if not isinstance(found, NewView):
             found = NewView(
                 message.sender,
@@ -43,7 +43,7 @@ class Translation:
                 message.view_changes,
                 tuple((p.sender, p.view, p.sequence, p.digest) for p in message.pre_prepares),
             )
-            self._told[message.digest_bytes] = found
+            self._known[message.digest_bytes] = found
         return found
 
 
