@@ -17,7 +17,7 @@ BLOCKS = 400
 
 
 def ran() -> tuple[Simulation, list[str]]:
-    simulation = build(steady(4, BLOCKS))
+    simulation = build(steady(4, BLOCKS), memoise=True)
     return simulation, [f"{check.name}: {check.detail}" for check in simulation.run().checks]
 
 
@@ -41,13 +41,13 @@ def test_verdicts_are_those_of_checks_that_remember_everything(
 def test_one_that_stands_still_keeps_its_heights_remembered() -> None:
     forgotten: list[int] = []
     behind = LeftBehind(("a", "b"), Parameters(window=4), [forgotten.append], every=10)
-    told = Executed(0, "a", 1, b"", b"", b"", b"", 0, False)
+    executed = Executed(0, "a", 1, b"", b"", b"", b"", 0, False)
     for height in range(1, 401):
-        behind.on_record(msgspec.structs.replace(told, sequence=height))
+        behind.on_record(msgspec.structs.replace(executed, sequence=height))
     assert forgotten == [], "b may still execute the first block"
-    behind.on_record(msgspec.structs.replace(told, node="b", sequence=300))
-    behind.on_record(msgspec.structs.replace(told, node="c", sequence=1))
-    behind.on_record(msgspec.structs.replace(told, sequence=410))
+    behind.on_record(msgspec.structs.replace(executed, node="b", sequence=300))
+    behind.on_record(msgspec.structs.replace(executed, node="c", sequence=1))
+    behind.on_record(msgspec.structs.replace(executed, sequence=410))
     assert forgotten == [300 - 2 * left_behind.BLOCKS_KEPT]
 
 

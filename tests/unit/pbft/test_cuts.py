@@ -62,8 +62,10 @@ class Cutting(Bench):
         """Watches that nobody signs two things under one key."""
         if message.TYPE in self.guarded and message.sender == source:
             key = (message.TYPE, message.sender, *message.slot())
-            said = statement(message)
-            assert self.signed.setdefault(key, said) == said, f"{source} contradicts itself: {key}"
+            digest = statement(message)
+            assert self.signed.setdefault(key, digest) == digest, (
+                f"{source} contradicts itself: {key}"
+            )
         super().post(source, to, message)
 
 
@@ -85,11 +87,14 @@ def play(victim: str, after: int, n: int, kind: type[Cutting] = Cutting) -> Cutt
     bench.rule = lambda _from, _to, _m: True
     for number in range(1, 7):
         bench.submit(number, to="all")
-    for _ in range(4):  # the cut may come as late as in here
+    for _ in range(16):  # the cut may come as late as in here
         if not bench[victim].up:
             bench[victim].start()
-        bench.run_for(8 * SECOND)
-        if all(host.up and len(requests_of(host)) == 6 for host in hosts(bench)):
+        bench.run_for(2 * SECOND)
+        level = len({host.replica.status() for host in hosts(bench)}) == 1
+        done = all(host.up and len(requests_of(host)) == 6 for host in hosts(bench))
+        # One that left its view alone is never level: it gets a few more rounds of STATUS.
+        if done and (level or bench.now_us > 12 * SECOND):
             break  # from here on they only exchange STATUS
     return bench
 

@@ -40,7 +40,7 @@ def test_rule_32_a_hostile_new_view_of_a_far_view_blocks_no_honest_one() -> None
     bench.settle()
     bench.crash("r0")
     bench.submit(1, to="all")
-    bench.run_for(600 * SECOND)
+    bench.run_for(10 * SECOND)
     assert all(len(bench[x].blocks) == 1 for x in ("r1", "r2", "r3", "r4", "r5"))
 
 

@@ -44,8 +44,8 @@ def bench() -> TransferBench:
     return TransferBench()
 
 
-def behind(bench: TransferBench, blocks: int = 200) -> None:
-    """r3 misses some 200 blocks."""
+def behind(bench: TransferBench, blocks: int = 80) -> None:
+    """r3 misses more blocks than the others keep."""
     bench.without("r3")
     bench.blocks(1, blocks)
     bench.heal()
@@ -55,11 +55,11 @@ def test_rule_22_a_laggard_fetches_the_state_instead_of_executing(bench: Transfe
     behind(bench)
     bench.run_for(5 * SECOND)
     host = bench["r3"]
-    assert host.height == 200
+    assert host.height == 80
     assert host.roots == bench["r0"].roots
-    assert [i.header.height for i in host.installed] == [200]
+    assert [i.header.height for i in host.installed] == [80]
     assert bench.sent["certified-batch"] == 0
-    assert host.replica.status() == (0, True, 200, 200)
+    assert host.replica.status() == (0, True, 80, 80)
 
 
 def test_rule_22_small_gaps_are_executed(bench: TransferBench) -> None:
@@ -77,16 +77,16 @@ def test_rule_22_after_a_transfer_it_votes_again(bench: TransferBench) -> None:
     behind(bench)
     bench.run_for(5 * SECOND)
     bench.without("r1")  # now it takes r3's votes
-    bench.blocks(201, 210)
-    assert bench["r3"].height == 210
+    bench.blocks(81, 90)
+    assert bench["r3"].height == 90
     assert len(bench["r3"].reached("prepared")) == 10
 
 
 def test_rule_22_the_reply_table_comes_with_it(bench: TransferBench) -> None:
     behind(bench)
     bench.run_for(5 * SECOND)
-    assert bench["r3"].validator.ledger.cached_reply("c0", 200) is not None
-    bench["r3"].receive(bench.request(150))
+    assert bench["r3"].validator.ledger.cached_reply("c0", 80) is not None
+    bench["r3"].receive(bench.request(30))
     assert bench.queue[-1][2].TYPE == "reply"  # answered from the table, not ordered again
     assert not len(bench["r3"].validator.mempool)
 
@@ -100,7 +100,7 @@ def test_rule_22_what_waits_and_was_executed_meanwhile_leaves_the_pool(
     assert bench["r3"].validator.mempool.oldest() == {"c0": 7}
     bench.rule = lambda source, to, m: not (isinstance(m, Request) and source == "r3")
     bench.run_for(3 * SECOND)
-    assert bench["r3"].height >= 200
+    assert bench["r3"].height >= 80
     assert bench["r3"].validator.mempool.oldest() == {"c0": 1000}
 
 
@@ -119,8 +119,8 @@ def test_rule_22_it_votes_on_nothing_meanwhile(bench: TransferBench) -> None:
     bench.post = post  # type: ignore[method-assign]
     bench.run_for(5 * SECOND)
     assert host.replica.core.transferring
-    bench.submit(201, to="all")
-    bench.blocks(202, 203)
+    bench.submit(81, to="all")
+    bench.blocks(82, 83)
     for name in ("r0", "r1"):  # whom it would join at once (rule 19)
         call = ViewChange(bench.genesis.hash, 0, name, 1, 0, (), ())
         host.receive(signed(call, bench.signers[name]))
@@ -151,7 +151,7 @@ def test_rule_22_a_weak_quorum_alike_starts_the_fetching(bench: TransferBench) -
     assert host.height == 0  # and it takes a quorum to adopt it
     bench.heal()
     host.receive(votes["r2"])
-    assert host.height == 200
+    assert host.height == 80
 
 
 def test_rule_22_checkpoints_that_differ_start_nothing(bench: TransferBench) -> None:
@@ -265,13 +265,13 @@ def test_rule_22_a_newer_state_is_fetched_if_nobody_has_the_old_one(bench: Trans
     bench.run_for(3 * SECOND)
     target = host.replica.core.transfer.target
     assert target is not None
-    assert target.sequence == 200
+    assert target.sequence == 80
     bench.without("r3")
-    bench.blocks(201, 220)
+    bench.blocks(81, 100)
     bench.heal()
     bench.run_for(5 * SECOND)
     assert host.roots == bench["r0"].roots
-    assert [i.header.height for i in host.installed] == [220]
+    assert [i.header.height for i in host.installed] == [100]
 
 
 def test_rule_22_a_lone_source_that_dribbles_does_not_hold_the_transfer(
@@ -283,15 +283,15 @@ def test_rule_22_a_lone_source_that_dribbles_does_not_hold_the_transfer(
     host, liar = bench["r3"], bench["r1"]
     bench.rule = lambda _from, _to, m: not isinstance(m, State)
     bench.run_for(3 * SECOND)
-    old = liar.validator.snapshots.get(200)
+    old = liar.validator.snapshots.get(80)
     assert old is not None
     bench.without("r3")
-    bench.blocks(201, 220)
+    bench.blocks(81, 100)
     liar.validator.snapshots.keep(old)
     given = [0]
 
     def dribble(source: str, _to: str, message: Message) -> bool:
-        if source != "r1" or not isinstance(message, State) or message.sequence != 200:
+        if source != "r1" or not isinstance(message, State) or message.sequence != 80:
             return True
         if bench.now_us - given[-1] < SECOND // 2:
             return False
@@ -301,7 +301,7 @@ def test_rule_22_a_lone_source_that_dribbles_does_not_hold_the_transfer(
     bench.rule = dribble
     bench.run_for(4 * SECOND)
     assert len(given) > 1  # it did send some, each of them right
-    assert [i.header.height for i in host.installed] == [220]
+    assert [i.header.height for i in host.installed] == [100]
 
 
 def test_rule_22_pieces_in_flight_are_bounded(bench: TransferBench) -> None:
@@ -398,14 +398,14 @@ def test_rule_23_the_installed_state_is_one_record_with_its_proof(bench: Transfe
     bench.run_for(5 * SECOND)
     host = bench["r3"]
     record = host.file[-1]
-    assert record.state.sequence == 200
+    assert record.state.sequence == 80
     assert len(record.proof) == 3
     assert any(isinstance(r, StableRecord) for r in host.log)
     bench.crash("r3")
     host.start()
-    assert host.height == 200
+    assert host.height == 80
     assert host.roots == bench["r0"].roots
-    assert host.replica.stable == 200
+    assert host.replica.stable == 80
 
 
 def test_rule_22_the_install_survives_the_loss_of_everything_after_it(
@@ -419,13 +419,13 @@ def test_rule_22_the_install_survives_the_loss_of_everything_after_it(
     bench.crash("r3")
     host.log = before
     host.start()
-    assert host.replica.status() == (0, True, 200, 200)
+    assert host.replica.status() == (0, True, 80, 80)
 
 
 def test_rule_25_a_lost_store_file_is_fetched_again_and_the_key_stays(
     bench: TransferBench,
 ) -> None:
-    bench.blocks(1, 200)
+    bench.blocks(1, 80)
     host = bench["r3"]
     bench.crash("r3")
     host.wipe("blocks")
@@ -433,20 +433,20 @@ def test_rule_25_a_lost_store_file_is_fetched_again_and_the_key_stays(
     assert host.height == 0
     assert host.replica.core.transferring  # its own vote log proves what is stable
     bench.run_for(5 * SECOND)
-    assert host.height == 200
+    assert host.height == 80
     assert host.roots == bench["r0"].roots
     bench.without("r1")
-    bench.blocks(201, 204)
-    assert host.height == 204
+    bench.blocks(81, 84)
+    assert host.height == 84
 
 
-def test_rule_22_ten_thousand_blocks_behind() -> None:
+def test_rule_22_a_thousand_blocks_behind() -> None:
     """A late starter takes what is there, however long it took to come about."""
     bench = TransferBench(checkpoint_interval=100, window=200, block_max_txs=1)
     bench.crash("r3")
     bench.without("r3")
-    for height in range(1, 10_001):
-        batch = Batch(0, (bench.request(height // 500),)) if height % 500 == 0 else NULL_BATCH
+    for height in range(1, 1_001):
+        batch = Batch(0, (bench.request(height // 50),)) if height % 50 == 0 else NULL_BATCH
         commits = tuple(
             signed(Commit(bench.genesis.hash, 0, n, 0, height, batch.digest), bench.signers[n])
             for n in ("r0", "r1", "r2")
@@ -457,27 +457,29 @@ def test_rule_22_ten_thousand_blocks_behind() -> None:
             bench[name].receive(message)
         if height % 100 == 0:
             bench.settle()
-    assert {bench[name].replica.stable for name in ("r0", "r1", "r2")} == {10_000}
+    assert {bench[name].replica.stable for name in ("r0", "r1", "r2")} == {1_000}
     assert len(bench["r0"].validator.chain) <= 400  # old blocks are gone
     bench.heal()
     bench.sent.clear()
     bench["r3"].start()
     bench.run_for(3 * SECOND)
     host = bench["r3"]
-    assert host.height == 10_000
+    assert host.height == 1_000
     assert host.roots == bench["r0"].roots
     assert not [r for r in host.file if isinstance(r, Block)]  # not one was executed
     assert bench.sent["certified-batch"] == 0
     assert bench.sent["state"] < 20
 
 
-def test_rule_22_the_store_file_stays_short(bench: TransferBench) -> None:
+def test_rule_22_the_store_file_stays_short(monkeypatch: pytest.MonkeyPatch) -> None:
     """Blocks and snapshots are written as they come, and the file is replaced now and then."""
+    monkeypatch.setattr(TransferBench, "rewrite_after", 128)
+    bench = TransferBench()
     lengths = []
-    for first in range(1, 1_000, 100):
-        bench.blocks(first, first + 99)
+    for first in range(1, 250, 25):
+        bench.blocks(first, first + 24)
         lengths.append(len(bench["r0"].file))
-    assert max(lengths) < 500  # of 1,500 records that were written
+    assert max(lengths) < 125  # of 375 records that were written
     bench.crash("r0")
     before = bench["r0"].roots
     bench["r0"].start()

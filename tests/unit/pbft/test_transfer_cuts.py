@@ -54,8 +54,10 @@ class Cutting(TransferBench):
         """Watches that nobody signs two things under one key."""
         if message.TYPE in GUARDED and message.sender == source:
             key = (message.TYPE, message.sender, *message.slot())
-            said = statement(message)
-            assert self.signed.setdefault(key, said) == said, f"{source} contradicts itself: {key}"
+            digest = statement(message)
+            assert self.signed.setdefault(key, digest) == digest, (
+                f"{source} contradicts itself: {key}"
+            )
         super().post(source, to, message)
 
 

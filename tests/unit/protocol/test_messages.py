@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from itertools import combinations
+
 import msgspec
 import pytest
-from hypothesis import assume, example, given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from consensus.crypto import Ed25519Scheme, FastScheme
@@ -41,11 +43,11 @@ def test_a_prepare_never_verifies_as_a_commit(scheme: Ed25519Scheme | FastScheme
         kind(b"c" * 32, 0, "v0", 1, 2, D) for kind in (PrePrepare, Prepare, Commit)
     ]
     votes.append(Checkpoint(b"c" * 32, 0, "v0", 2, D))
-    for said in votes:
-        signature = signer.sign(said.signing_bytes)
+    for original in votes:
+        signature = signer.sign(original.signing_bytes)
         for claimed in votes:
             valid = verifier.verify(signer.public_key, claimed.signing_bytes, signature)
-            assert valid == (claimed is said)
+            assert valid == (claimed is original)
 
 
 def statement(message: Message) -> tuple[object, ...]:
@@ -53,15 +55,16 @@ def statement(message: Message) -> tuple[object, ...]:
     return (type(message), message.chain, message.epoch, message.sender, message.body())
 
 
-@settings(max_examples=400)
-@given(MESSAGES, MESSAGES)
-@example(Prepare(b"", 0, "", 0, 1, D), Commit(b"", 0, "", 0, 1, D))
-@example(Prepare(b"", 0, "", 0, 1, D), Prepare(b"", 0, "", 1, 0, D))
-@example(Prepare(b"", 0, "", 0, 1, D), Prepare(b"", 1, "", 0, 0, D))
-def test_equal_bytes_are_signed_only_for_equal_statements(one: Message, other: Message) -> None:
-    equal = statement(one) == statement(other)
-    assert (one.signing_bytes == other.signing_bytes) == equal
-    assert (one.digest_bytes == other.digest_bytes) == equal
+@settings(max_examples=40)
+@given(st.lists(MESSAGES, min_size=6, max_size=6))
+@example([Prepare(b"", 0, "", 0, 1, D), Commit(b"", 0, "", 0, 1, D)])
+@example([Prepare(b"", 0, "", 0, 1, D), Prepare(b"", 0, "", 1, 0, D)])
+@example([Prepare(b"", 0, "", 0, 1, D), Prepare(b"", 1, "", 0, 0, D)])
+def test_equal_bytes_are_signed_only_for_equal_statements(messages: list[Message]) -> None:
+    for one, other in combinations(messages, 2):
+        equal = statement(one) == statement(other)
+        assert (one.signing_bytes == other.signing_bytes) == equal
+        assert (one.digest_bytes == other.digest_bytes) == equal
 
 
 @given(st.sampled_from(MESSAGE_TYPES), st.data())
@@ -107,21 +110,20 @@ def test_random_bytes_raise_nothing_but_decode_errors(data: bytes) -> None:
         decode(data)
 
 
-@settings(max_examples=400)
-@given(MESSAGES, st.integers(0, 10_000), st.integers(1, 255), st.integers(0, 3))
+@given(MESSAGES, st.integers(1, 255), st.integers(0, 3))
 def test_a_damaged_message_is_another_one_or_a_decode_error(
-    message: Message, at: int, flip: int, cut: int
+    message: Message, flip: int, cut: int
 ) -> None:
-    data = bytearray(encode(message))
-    data[at % len(data)] ^= flip
-    damaged = bytes(data[: len(data) - cut])
-    assume(damaged)
-    try:
-        read = decode(damaged)
-    except msgspec.MsgspecError:
-        return
-    assert isinstance(read, MESSAGE_TYPES)
-    assert isinstance(read.signing_bytes, bytes)
+    whole = encode(message)
+    for at in range(len(whole)):
+        data = bytearray(whole)
+        data[at] ^= flip
+        try:
+            read = decode(bytes(data[: len(data) - cut]))
+        except msgspec.MsgspecError:
+            continue
+        assert isinstance(read, MESSAGE_TYPES)
+        assert isinstance(read.signing_bytes, bytes)
 
 
 def test_broken_text_in_a_tag_and_deep_nesting_are_decode_errors_too() -> None:

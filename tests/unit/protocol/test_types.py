@@ -11,21 +11,21 @@ from consensus.types import Committee, Member, max_faulty, quorum_size, weak_quo
 SIZES = range(1, 201)
 
 
-@pytest.mark.parametrize("n", SIZES)
-def test_rule_01_any_two_quorums_share_more_than_f(n: int) -> None:
+def test_rule_01_any_two_quorums_share_more_than_f() -> None:
     """|A and B| >= 2Q - n, and at least one more than the hostile: an honest one."""
-    f, quorum = max_faulty(n), quorum_size(n)
-    assert 2 * quorum - n >= f + 1
-    assert 2 * (quorum - 1) - n < f + 1, "and no smaller quorum does"
+    for n in SIZES:
+        f, quorum = max_faulty(n), quorum_size(n)
+        assert 2 * quorum - n >= f + 1
+        assert 2 * (quorum - 1) - n < f + 1, "and no smaller quorum does"
 
 
-@pytest.mark.parametrize("n", SIZES)
-def test_the_honest_alone_make_a_quorum(n: int) -> None:
-    f, quorum, weak = max_faulty(n), quorum_size(n), weak_quorum_size(n)
-    assert 3 * f + 1 <= n < 3 * (f + 1) + 1
-    assert n - f >= quorum, "f silent ones don't stop the rest"
-    assert weak == f + 1 <= quorum, "a weak quorum holds one honest validator"
-    assert quorum - f >= weak, "a quorum's honest members convince anybody"
+def test_the_honest_alone_make_a_quorum() -> None:
+    for n in SIZES:
+        f, quorum, weak = max_faulty(n), quorum_size(n), weak_quorum_size(n)
+        assert 3 * f + 1 <= n < 3 * (f + 1) + 1
+        assert n - f >= quorum, "f silent ones don't stop the rest"
+        assert weak == f + 1 <= quorum, "a weak quorum holds one honest validator"
+        assert quorum - f >= weak, "a quorum's honest members convince anybody"
 
 
 def test_two_f_plus_one_is_no_quorum_of_six() -> None:

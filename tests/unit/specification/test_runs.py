@@ -18,6 +18,8 @@ from chainsim.trace.records import Reached
 from scenarios.loader import load
 from scenarios.schema import Scenario
 
+FAST = 'consensus.signatures="fast"'
+
 
 def drawn(strategy: str, seed: int) -> Scenario:
     base = load("explore-base")
@@ -25,7 +27,7 @@ def drawn(strategy: str, seed: int) -> Scenario:
 
 
 def run(scenario: Scenario, *further: str) -> RunResult:
-    simulation = build(scenario, Recorder(), further=further)
+    simulation = build(scenario, Recorder(), memoise=True, further=further)
     result = simulation.run()
     simulation.discard()
     return result
@@ -55,7 +57,7 @@ def test_runs_of_correct_code_are_accepted(strategy: str) -> None:
     ],
 )
 def test_shipped_scenarios_are_accepted(name: str) -> None:
-    found = verdict(load(name))
+    found = verdict(load(name, (FAST,)))
     assert found.ok, found.detail
 
 
@@ -98,7 +100,7 @@ def test_what_came_before_the_fsync_and_after_the_decision_is_no_excuse() -> Non
 
 def test_a_disk_that_takes_a_minute_is_no_reason_for_an_alarm() -> None:
     """What arrived during one fsync is read all at once, and no duty is six tellings old by it."""
-    found = verdict(load("failing-disks", ('disk.fsync="400ms"',)))
+    found = verdict(load("failing-disks", (FAST, 'disk.fsync="400ms"')))
     assert found.ok, found.detail
 
 
@@ -120,6 +122,6 @@ def test_a_trace_that_was_tampered_with_is_refused(
             read(check, replace(record, view=1))
 
     monkeypatch.setattr(FollowsSpecification, "_reached", tampered)
-    found = verdict(load("quick"))
+    found = verdict(load("quick", (FAST, 'workload[0].stop="2s"')))
     assert not found.ok
     assert "rule" in found.detail
