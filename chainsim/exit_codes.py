@@ -28,6 +28,10 @@ class ExitCode(IntEnum):
     """Ctrl-C; what was done so far is kept."""
 
 
+class Refused(Exception):
+    """The caller's mistake, in one or more lines. A command prints it and exits with ``USAGE``."""
+
+
 _PRECEDENCE: Final = (
     ExitCode.INTERNAL,
     ExitCode.INTERRUPTED,

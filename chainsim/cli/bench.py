@@ -8,6 +8,7 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.exit_codes import ExitCode
+from scenarios.errors import did_you_mean
 
 
 @click.command("bench")
@@ -24,16 +25,14 @@ from chainsim.exit_codes import ExitCode
     help="Compare with saved readings.",
 )
 @options.as_json
-@click.pass_context
 def command(
-    context: click.Context,
     rows: tuple[str, ...],
     everything: bool,
     listing: bool,
     save: Path | None,
     compare: Path | None,
     as_json: bool,
-) -> None:
+) -> int:
     """Measure how much CPU time a decision, a run or a transaction takes on this machine.
 
     ROWS are names from --list. Without any, all short rows are measured. The lines below the table
@@ -42,12 +41,11 @@ def command(
     from chainsim.selftest.bench import goals, runner, table
     from chainsim.selftest.bench.catalogue import ENTRIES
     from chainsim.selftest.bench.measure import BenchmarkFailed
-    from scenarios.errors import did_you_mean
 
     if listing:
         for name, entry in ENTRIES.items():
             output.write(f"{name:<24}{entry.about}{' (long)' if entry.long else ''}\n")
-        return
+        return ExitCode.OK
     for name in rows:
         if name not in ENTRIES:
             raise click.UsageError(f'no row "{name}"{did_you_mean(name, ENTRIES)}; see --list')
@@ -64,7 +62,7 @@ def command(
             row = runner.measured(name)
         except BenchmarkFailed as problem:
             output.note(str(problem))
-            context.exit(ExitCode.EXPECTATION)
+            return ExitCode.EXPECTATION
         found.append(row)
         if not as_json:
             output.write(table.line(row, before.get(name)) + "\n")
@@ -72,6 +70,10 @@ def command(
             save.write_bytes(runner.encoded(tuple(found)))
     if as_json:
         output.write(runner.encoded(tuple(found)).decode())
-        return
-    for text in (*(table.differences(tuple(found), before) if before else ()), *goals.told(found)):
+        return ExitCode.OK
+    for text in (
+        *(table.differences(tuple(found), before) if before else ()),
+        *goals.report(found),
+    ):
         output.write(text + "\n")
+    return ExitCode.OK

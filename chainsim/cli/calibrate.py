@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import msgspec
 import rich_click as click
 from click.exceptions import Exit
 
-from chainsim.cli import options, output, real_run
+from chainsim.cli import options, output
 from chainsim.cli.deployment import refusing
-from chainsim.cli.scenario_argument import Refused, complete, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import complete, load
+from chainsim.exit_codes import ExitCode, Refused
 
 TABLES = """\
 [cpu]
@@ -46,8 +47,8 @@ def command(
     with the costs that run --real has here, where all validators share the cores. Run it while the
     machine is idle.
     """
-    import msgspec
 
+    from chainsim.cli import real_run
     from chainsim.processes.calibration import calibrated, measure
     from chainsim.processes.local.child import ProcessFailed
     from scenarios.loader import resolved_toml
@@ -65,7 +66,7 @@ def command(
         except ProcessFailed as error:
             output.note(f"Error: {error}")
             raise Exit(ExitCode.INTERNAL) from None
+    elif as_json:
+        output.write_json(costs)
     else:
-        output.write(
-            msgspec.json.encode(costs).decode() + "\n" if as_json else TABLES.format(costs)
-        )
+        output.write(TABLES.format(costs))

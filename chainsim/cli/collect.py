@@ -6,10 +6,10 @@ import shutil
 from pathlib import Path
 
 import rich_click as click
-from click.exceptions import Exit
 
 from chainsim.cli import options, output
-from chainsim.cli.deployment import FOLDER, duration, refusing
+from chainsim.cli.deployment import duration, refusing
+from chainsim.cli.options import FOLDER
 from chainsim.cli.run import show
 from chainsim.results.run_folder import GENESIS
 
@@ -26,7 +26,7 @@ from chainsim.results.run_folder import GENESIS
     help="How far the clocks of any two machines may be apart.  [default: 100ms]",
 )
 @options.as_json
-def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) -> None:
+def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) -> int:
     """Merge the traces of a deployed network into a run folder, and check them.
 
     FOLDER is that of a node, or holds several. Keys and data/ aren't needed.
@@ -46,4 +46,4 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
             f"Not judged: the chain has requests of {', '.join(found.unknown)} that are in no "
             "trace. If the copies are complete, somebody else has used the key."
         )
-    raise Exit(summary.exit_code)
+    return summary.exit_code

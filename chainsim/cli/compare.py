@@ -5,12 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+import msgspec
 import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.report import needs_extra
-from chainsim.cli.scenario_argument import Refused
-from chainsim.exit_codes import ExitCode
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
@@ -38,15 +38,13 @@ DIGITS: Final = 16
 )
 @options.written_file("Also write an HTML file with charts and every value.")
 @options.as_json
-@click.pass_context
 def command(
-    context: click.Context,
     runs: tuple[str, ...],
     everything: bool,
     labels: tuple[str, ...],
     target: Path | None,
     as_json: bool,
-) -> None:
+) -> int:
     """Show what differs between recorded runs. Exits with 0 if nothing does, else with 1.
 
     Each RUN is a path, a unique prefix of a name in runs/, or @last. If @last is one of them, a
@@ -63,25 +61,21 @@ def command(
         needs_extra("HTML")
         needs_extra("HTML", "Matplotlib")
     from chainsim.report.differences import compare
-    from chainsim.report.observed import NoSummary
 
-    try:
-        last = [run_folder.find(run) for run in runs if run == run_folder.LAST]
-        folders = [run_folder.find(run, beside=last) for run in runs]
-        compared = compare(folders, labels)
-    except (run_folder.RunNotFound, NoSummary) as error:
-        raise Refused(str(error)) from None
+    last = [run_folder.find(run) for run in runs if run == run_folder.LAST]
+    folders = [run_folder.find(run, taken=last) for run in runs]
+    compared = compare(folders, labels)
     if len(set(folders)) < len(folders):
         output.note(f"Some of these are one run: {', '.join(map(str, folders))}")
     if target is not None:
         _write(compared, folders, target)
     if as_json:
-        output.write(_json(compared))
+        output.write_json(_fields(compared))
     else:
         _show(compared, everything=everything)
     if target is not None and not as_json:
         output.write(f"{target}\n")
-    context.exit(ExitCode.OK if compared.equal else ExitCode.EXPECTATION)
+    return ExitCode.OK if compared.equal else ExitCode.EXPECTATION
 
 
 def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
@@ -98,23 +92,19 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
         drawn = [(chart.sentence, svg(chart.figure)) for chart in charts(runs)]
     except NoSummary as error:
         missing = str(error)
-    try:
+    with output.writing(target):
         target.write_text(comparison(compared, drawn, missing), encoding="utf-8")
-    except OSError as error:
-        raise Refused(f"can't write {target}: {error.strerror}") from None
 
 
-def _json(compared: Comparison) -> str:
-    import msgspec
+def _fields(compared: Comparison) -> dict[str, object]:
 
     rows = [{**msgspec.to_builtins(row), "equal": row.equal} for row in compared.rows]
-    value = {
+    return {
         "equal": compared.equal,
         "runs": compared.runs,
         "rows": rows,
         "partings": compared.partings,
     }
-    return msgspec.json.encode(value).decode() + "\n"
 
 
 def _show(compared: Comparison, *, everything: bool) -> None:

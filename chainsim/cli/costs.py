@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
+from chainsim.cli.scenario_argument import load
+from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
 from chainsim.text.quantities import byte_count, percent, seconds
 
@@ -41,9 +42,7 @@ def command(scenario: str, trades: str | None, overrides: tuple[str, ...], as_js
 
     costs = measure(loaded)
     if as_json:
-        import msgspec
-
-        output.write(msgspec.json.encode(costs).decode() + "\n")
+        output.write_json(costs)
     else:
         _show(costs, loaded)
 
@@ -70,7 +69,7 @@ def _scenario(argument: str, trades: str | None, overrides: tuple[str, ...]) -> 
 
 
 def _show(costs: Costs, scenario: Scenario) -> None:
-    from rich.table import Table
+    from chainsim.terminal.layout import grid
 
     console = output.console()
     console.print(
@@ -78,18 +77,13 @@ def _show(costs: Costs, scenario: Scenario) -> None:
         f"transactions in {costs.blocks:,} blocks. "
         f"A day like that has {costs.per_day(costs.final):,}.\n"
     )
-    lines = Table(box=None, header_style="dim", pad_edge=False)
-    for name, right in (("between cities", False), ("a day", True), ("a transaction", True)):
-        lines.add_column(name, justify="right" if right else "left")
-    for line, count in list(costs.lines.items())[:MOST_LINES]:
+    lines = grid("between cities", ">a day", ">a transaction")
+    busiest = list(costs.lines.items())[:MOST_LINES]
+    for line, count in (*busiest, ("all", sum(costs.lines.values()))):
         each = count // max(1, costs.final)
         lines.add_row(line, byte_count(costs.per_day(count)), byte_count(each))
-    total = sum(costs.lines.values())
-    lines.add_row("all", byte_count(costs.per_day(total)), byte_count(total // max(1, costs.final)))
     console.print(lines)
-    work = Table(box=None, header_style="dim", pad_edge=False)
-    for name in ("validator", "signs a day", "verifies a day", "CPU busy"):
-        work.add_column(name, justify="left" if name == "validator" else "right")
+    work = grid("validator", ">signs a day", ">verifies a day", ">CPU busy")
     for id_, done in costs.work.items():
         work.add_row(
             id_,

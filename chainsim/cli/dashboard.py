@@ -8,14 +8,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from chainsim.cli import output
-from chainsim.cli.scenario_argument import Refused
+from chainsim.exit_codes import Refused
+from scenarios.units import UnitError, parse_duration
 
 if TYPE_CHECKING:
     from chainsim.dashboard.app import App
     from chainsim.dashboard.real_run import Network
     from chainsim.runs.build import Simulation
     from chainsim.runs.recorded import Player
-    from chainsim.simulation.standing import Progress
     from scenarios.schema import Scenario
 
 
@@ -35,7 +35,6 @@ def speed_of(text: str | None, *, live: bool) -> int | None:
 
 def time_of(text: str | None, *, live: bool) -> int | None:
     """``--at`` in microseconds; bare numbers are seconds. Raises ``Refused``."""
-    from scenarios.units import UnitError, parse_duration
 
     if text is None:
         return None
@@ -96,21 +95,6 @@ def _watch(app: App) -> None:
     if app.gone:
         output.discard(sys.stdout)
         output.discard(sys.stderr)
-
-
-def plain_player(progress: Callable[[Progress], None]) -> Player:
-    """Runs a scenario through, with ``print_events``."""
-    from chainsim.runs.build import build
-    from chainsim.runs.recorded import Played, play
-    from chainsim.trace.recorder import Recorder
-
-    def run(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
-        simulation = build(scenario, new_recorder())
-        print_events(simulation)
-        result, wall_s = play(simulation, progress)
-        return Played(scenario, simulation, result, wall_s)
-
-    return run
 
 
 def print_events(simulation: Simulation) -> None:

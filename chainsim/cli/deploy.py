@@ -8,7 +8,8 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.deployment import FOLDER, refusing
+from chainsim.cli.deployment import refusing
+from chainsim.cli.options import FOLDER
 from chainsim.cli.scenario_argument import complete, load
 
 

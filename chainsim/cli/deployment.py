@@ -4,29 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
-from typing import Final
 
 import rich_click as click
 
 from chainsim.cli import own_protocol
 from chainsim.cli.entry import no_room
-from chainsim.cli.scenario_argument import Refused
-
-FOLDER: Final = click.Path(file_okay=False, path_type=Path)
+from chainsim.exit_codes import Refused
+from scenarios.units import UnitError, parse_duration
 
 
 @contextmanager
 def refusing() -> Iterator[None]:
     """What an operator has to mend becomes ``Refused``."""
-    from chainsim.processes.deployed.folder import Unusable
-    from chainsim.results.run_folder import Unwritable
 
     own_protocol.find_here()
     try:
         yield
-    except (Unusable, Unwritable) as error:
-        raise Refused(str(error)) from None
     except OSError as error:
         if no_room(error) or error.filename is None:
             raise
@@ -35,7 +28,6 @@ def refusing() -> Iterator[None]:
 
 def duration(_context: click.Context, _option: click.Parameter, text: str) -> int:
     """As the callback of an option: microseconds."""
-    from scenarios.units import UnitError, parse_duration
 
     try:
         return parse_duration(text)

@@ -5,14 +5,17 @@ from __future__ import annotations
 import errno
 import os
 import sys
+import tempfile
+import traceback
 from collections.abc import Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from chainsim.cli import house, output, own_protocol
 from chainsim.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from pathlib import Path
+    from click import ClickException
 
 COMPLETE: Final = "_CHAINSIM_COMPLETE"
 """Set by a shell that wants completions (click's convention)."""
@@ -73,15 +76,12 @@ def _run(arguments: list[str]) -> int:
 
         return shell_complete(cli, {}, "chainsim", COMPLETE, completing)
     with cli.make_context("chainsim", arguments) as context:
-        result = cli.invoke(context)
-    return int(result or 0)
+        cli.invoke(context)
+    return ExitCode.OK
 
 
-def worded(error: Exception) -> str:
+def worded(error: ClickException) -> str:
     """A caller's mistake in words, with the command's usage line where click knows it."""
-    import rich_click as click
-
-    assert isinstance(error, click.ClickException)
     lines = []
     context = getattr(error, "ctx", None)
     if context is not None:
@@ -100,18 +100,15 @@ def no_room(error: Exception) -> str:
     number, name = getattr(cause, "errno", None), getattr(cause, "sqlite_errorname", None)
     if number not in (errno.ENOSPC, errno.EDQUOT) and name != "SQLITE_FULL":
         return ""
-    folder = getattr(error, "folder", None)  # of recorded_run.RunFailed
+    folder = getattr(error, "folder", None)  # of RunFailed
     kept = f" What was written before is in {folder}." if folder is not None else ""
     return f"Error: no space is left on the disk.{kept} Free some, or write to another place."
 
 
 def internal_error(error: Exception) -> str:
     """A bug, ours or of a protocol of the caller's: a short message, the traceback in a file."""
-    import tempfile
-    import traceback
-    from pathlib import Path
 
-    folder: Path | None = getattr(error, "folder", None)  # of recorded_run.RunFailed
+    folder: Path | None = getattr(error, "folder", None)  # of RunFailed
     if folder is not None and isinstance(error.__cause__, Exception):
         error = error.__cause__
     if folder is None:

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import load
+from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
     from chainsim.exhaust import Bound, Told
@@ -51,9 +51,7 @@ UNITS: Final = {"MB": 10**6, "GB": 10**9}
 @click.option("--memory", default="4GB", show_default=True, help="Stop at this much memory.")
 @options.as_json
 @options.out("Where the steps to a violation are written.")
-@click.pass_context
 def command(
-    context: click.Context,
     file: str,
     views: int,
     timeouts: int,
@@ -65,7 +63,7 @@ def command(
     memory: str,
     as_json: bool,
     out: Path,
-) -> None:
+) -> int:
     """Run the real replicas of a scenario through every order of events, up to a bound.
 
     FILE is a scenario: its validators, its consensus settings, and who equivocates. Or it is a file
@@ -74,7 +72,7 @@ def command(
     nothing any more.
     """
     if file.endswith(".json"):
-        context.exit(_play_again(Path(file)))
+        return _play_again(Path(file))
     from chainsim.cli.explore import seconds
     from chainsim.exhaust import NotExplorable, Search, Stop, bound_of
     from chainsim.exhaust.bound import setting_of
@@ -99,14 +97,12 @@ def command(
     schedule, where = None, ""
     if told.found is not None:
         schedule = schedule_of(search, scenario, told.found)
-        try:
+        with output.writing(f"to {out}"):
             where = write(out, scenario.name, schedule).as_posix()
-        except OSError as error:
-            raise Refused(f"can't write to {out}: {error.strerror}") from None
     code = ExitCode.OK if schedule is None else _code(schedule)
     code = ExitCode.INTERRUPTED if told.stop is Stop.INTERRUPTED else code
     _show(bound, told, schedule, where, code, as_json=as_json)
-    context.exit(code)
+    return code
 
 
 def _code(schedule: Schedule) -> ExitCode:
@@ -124,19 +120,14 @@ def memory_bytes(text: str) -> int:
 @contextmanager
 def _watching() -> Iterator[Callable[[Told], None]]:
     """On a terminal a line that redraws itself, elsewhere one every few seconds."""
+    from chainsim.cli.progress import plain_lines
+
     if output.animated():
         with output.console(stderr=True).status("exploring") as status:
             yield lambda told: status.update(_words(told))
         return
-    due_ns = LINE_NS
-
-    def tell(told: Told) -> None:
-        nonlocal due_ns
-        if told.wall_ns >= due_ns:
-            due_ns = told.wall_ns + LINE_NS
-            output.note(_words(told))
-
-    yield tell
+    show = plain_lines(LINE_NS)
+    yield lambda told: show(told.explored, _words(told))
 
 
 def _words(told: Told) -> str:
@@ -159,8 +150,6 @@ def _show(
 
     complete = told.stop is Stop.COMPLETE
     if as_json:
-        import msgspec
-
         result = {
             "bound": bound.words(),
             "plain": bound.plain,
@@ -178,7 +167,7 @@ def _show(
             "schedule": where,
             "exit_code": int(code),
         }
-        output.write(msgspec.json.encode(result).decode() + "\n")
+        output.write_json(result)
         return
     lines = [f"Bound: {bound.words()}"]
     how = "every single delivery" if bound.plain else "deliveries where a threshold changes"
@@ -203,18 +192,15 @@ def _show(
 
 
 def _play_again(path: Path) -> ExitCode:
-    from chainsim.exhaust.schedule import BadSchedule, play, read
+    from chainsim.exhaust.schedule import play, read
 
-    try:
-        schedule = read(path)
-        output.write(f"Bound: {schedule.bound.words()}\n")
-        for step, fault in play(schedule):
-            output.write(f"  {step.to}  <-  {' · '.join(step.events)}\n")
-            if fault:
-                output.write(f"VIOLATED: {fault}\n")
-                return _code(schedule)
-    except BadSchedule as error:
-        raise Refused(str(error)) from None
+    schedule = read(path)
+    output.write(f"Bound: {schedule.bound.words()}\n")
+    for step, fault in play(schedule):
+        output.write(f"  {step.to}  <-  {' · '.join(step.events)}\n")
+        if fault:
+            output.write(f"VIOLATED: {fault}\n")
+            return _code(schedule)
     output.write(
         f"No property is violated any more; {schedule.check} was when the file was written.\n"
     )

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from itertools import product
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
+import msgspec
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode, decisive
-from chainsim.results import run_folder
+from chainsim.cli.scenario_argument import load
+from chainsim.exit_codes import ExitCode, Refused, decisive
+from scenarios.units import UnitError, parse_duration
 
 if TYPE_CHECKING:
     from concurrent.futures import Executor
@@ -32,16 +33,6 @@ SHRINK_S: Final = 60.0
 """What shrinking one find may take."""
 MOST_SEED: Final = 2**63 - 1
 MOST_VALIDATORS: Final = 512
-
-
-class ModelOptions(NamedTuple):
-    """What the command line says of the fault model."""
-
-    sizes: str
-    kinds: str
-    behaviours: str
-    fixed_size: bool
-    """The number of validators is varied, so that it can't be drawn too."""
 
 
 @click.command("explore")
@@ -96,9 +87,7 @@ class ModelOptions(NamedTuple):
 )
 @options.as_json
 @options.out("Where failing runs and the journal go.")
-@click.pass_context
 def command(
-    context: click.Context,
     scenario: str,
     seeds: str,
     jobs: int,
@@ -118,7 +107,7 @@ def command(
     save_regressions: bool,
     as_json: bool,
     out: Path,
-) -> None:
+) -> int:
     """Run many seeds, each with faults drawn by a strategy, with all checks on.
 
     Failures are grouped, and the first of each group is saved as a run, for replay and shrink. Seed
@@ -133,15 +122,14 @@ def command(
     first, last = seed_range(seeds)
     rows = combinations(vary)
     limit_s = None if limit is None else seconds(limit)
-    bases = [load(scenario, (*overrides, *settings(row))) for row in rows]
+    bases = [load(scenario, (*overrides, *map("=".join, row.items()))) for row in rows]
 
-    fixed_size = any(path == "validators" for row in rows for path in row)
-    options = ModelOptions(sizes or "", kinds or "", behaviours or "", fixed_size)
+    fixed_size = "validators" in rows[0]
     plans = [
         Job(
             base=base,
             strategy=strategy,
-            model=restricted(model_of(base), options),
+            model=restricted(model_of(base), sizes, kinds, behaviours, fixed_size=fixed_size),
             stop_on_failure=stop_on_failure,
             origin=first if strategy == COVERAGE else 0,
             digests=twice,
@@ -161,11 +149,9 @@ def command(
             if done.interrupted or (done.failures and stop_on_failure):
                 break
     for job, done in zip(plans, reports, strict=False):
-        save(job, done, out, shrink=shrink and not done.interrupted)
-        if save_regressions:
-            keep_regressions(job, done)
+        save(job, done, out, shrink=shrink and not done.interrupted, regressions=save_regressions)
     _show(reports, as_json=as_json)
-    context.exit(decisive(ExitCode(done.exit_code) for done in reports))
+    return decisive(ExitCode(done.exit_code) for done in reports)
 
 
 @contextmanager
@@ -195,7 +181,6 @@ def specified(base: Scenario) -> tuple[str, ...]:
 
 def refuse_if_nothing_to_draw(job: Job, seed: int) -> None:
     """Raises ``Refused`` if the strategy can't do anything with some size of the base."""
-    import msgspec
 
     from chainsim.explore.ground import CantDraw
     from chainsim.explore.strategies import STRATEGIES
@@ -221,49 +206,41 @@ def _sweep(
     out: Path,
 ) -> SweepReport:
     from chainsim.cli.sweeping import watching_sweep
-    from chainsim.explore.journal import Journal, WrongJournal, folder_of
+    from chainsim.explore.journal import Journal, folder_of
     from chainsim.explore.report import report
     from chainsim.explore.runner import sweep
 
     title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
-    try:
-        journal = Journal(folder_of(out, job), job, resume=resume)
-    except WrongJournal as error:
-        raise Refused(str(error)) from None
-    try:
-        with watching_sweep(title, last - first) as tell:
-            found = sweep(
-                job,
-                first,
-                last,
-                executor,
-                jobs=jobs,
-                journal=journal,
-                limit_s=limit_s,
-                tell=tell,
-            )
-    finally:
-        journal.close()
+    journal = Journal(folder_of(out, job), job, resume=resume)
+    with closing(journal), watching_sweep(title, last - first) as tell:
+        found = sweep(
+            job, first, last, executor, jobs=jobs, journal=journal, limit_s=limit_s, tell=tell
+        )
     return report(job, first, row, found)
 
 
-def save(job: Job, done: SweepReport, out: Path, *, shrink: bool) -> None:
-    """Runs the first failure of each group again, recorded; shrinks the first of each class."""
-    from chainsim.cli.sweeping import shrinking
+def save(job: Job, done: SweepReport, out: Path, *, shrink: bool, regressions: bool) -> None:
+    """Runs the first failure of each group again, recorded. The first of each class is shrunk and
+    kept as a regression, if that is asked for."""
+    from chainsim.cli.sweeping import keep_regression, shrinking
     from chainsim.runs.recorded import RunFailed, run_recorded
 
-    shrunk: set[tuple[str, str]] = set()
+    classes: set[tuple[str, str]] = set()
     for group in done.groups[:SAVED]:
         drawn = drawn_of(job, group)
         try:
             group.run_dir = run_recorded(drawn, out, "milestones", further=job.further).run_dir
         except RunFailed as failed:
             group.run_dir = str(failed.folder)
-        except run_folder.Unwritable as error:
-            raise Refused(str(error)) from None
-        if shrink and (group.check, group.category) not in shrunk:
-            shrunk.add((group.check, group.category))
+        if (group.check, group.category) in classes:
+            continue
+        classes.add((group.check, group.category))
+        if shrink:
             group.shrunk = shrinking(drawn, group.check, Path(group.run_dir), SHRINK_S)
+        if regressions:
+            small = load(group.shrunk) if group.shrunk else drawn
+            origin = f"explore {job.base.name} --strategy {job.strategy}, seed {group.seed}"
+            keep_regression(small, group.check, f"{origin}: {group.detail}")
 
 
 def drawn_of(job: Job, group: Group) -> Scenario:
@@ -273,29 +250,9 @@ def drawn_of(job: Job, group: Group) -> Scenario:
     return scenario_of_find(job.base, job.strategy, job.model, group.seed, group.scenario)
 
 
-def keep_regressions(job: Job, done: SweepReport) -> None:
-    """The first find of each class of failure, as small as it got; tells where."""
-    from chainsim.runs import regressions
-
-    kept: set[tuple[str, str]] = set()
-    for group in done.groups[:SAVED]:
-        if (group.check, group.category) in kept:
-            continue
-        kept.add((group.check, group.category))
-        small = load(group.shrunk) if group.shrunk else drawn_of(job, group)
-        origin = f"explore {job.base.name} --strategy {job.strategy}, seed {group.seed}"
-        try:
-            path = regressions.keep(small, group.check, f"{origin}: {group.detail}")
-        except OSError as error:
-            raise Refused(f"can't write to {regressions.FOLDER}: {error.strerror}") from None
-        output.note(f"kept: {path.as_posix()}")
-
-
 def _show(reports: list[SweepReport], *, as_json: bool) -> None:
     if as_json:
-        import msgspec
-
-        output.write(msgspec.json.encode({"sweeps": reports}).decode() + "\n")
+        output.write_json({"sweeps": reports})
         return
     from chainsim.explore.report import render
 
@@ -318,7 +275,6 @@ def seed_range(text: str) -> tuple[int, int]:
 
 def seconds(text: str) -> float:
     """A duration with its unit, in seconds."""
-    from scenarios.units import UnitError, parse_duration
 
     try:
         return parse_duration(text) / 1e6
@@ -331,8 +287,8 @@ def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
     choices: dict[str, list[str]] = {}
     for option in vary:
         path, equals, values = option.partition("=")
-        listed = [value.strip() for value in split_values(values)]
-        if not equals or not path.strip() or not all(listed):
+        listed = [value.strip() for value in options.split_values(values)]
+        if not equals or not path.strip() or not listed or not all(listed):
             raise Refused(f'--vary: wanted PATH=A,B,C, like network.loss=0,0.1, got "{option}"')
         if path.strip() in choices:
             raise Refused(f'--vary: "{path.strip()}" is varied twice')
@@ -340,33 +296,32 @@ def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
     return [dict(zip(choices, values, strict=True)) for values in product(*choices.values())]
 
 
-def split_values(text: str) -> list[str]:
-    """At commas outside brackets, braces and quotes."""
-    return re.findall(r"""(?:[^,\[{"']|\[[^\]]*\]|\{[^}]*\}|"[^"]*"|'[^']*')+""", text) or [""]
+def restricted(
+    model: FaultModel,
+    sizes: str | None,
+    kinds: str | None,
+    behaviours: str | None,
+    *,
+    fixed_size: bool,
+) -> FaultModel:
+    """The model with what the options say. Raises ``Refused``.
 
-
-def settings(row: dict[str, str]) -> list[str]:
-    """What ``--set`` would be given."""
-    return [f"{path}={value}" for path, value in row.items()]
-
-
-def restricted(model: FaultModel, options: ModelOptions) -> FaultModel:
-    """The model with what the options say. Raises ``Refused``."""
-    import msgspec
+    ``fixed_size``: the number of validators is varied, so that it can't be drawn too.
+    """
 
     from chainsim.explore.drawing import drawn_kinds
     from chainsim.explore.model import behaviours_of
     from chainsim.explore.rare_faults import RARE
 
     changes: dict[str, object] = {}
-    if options.fixed_size:
+    if fixed_size:
         changes["sizes"] = ()
-    if options.sizes:
-        changes["sizes"] = tuple(map(_size, options.sizes.split(",")))
-    if options.kinds:
-        changes["kinds"] = _names("--kinds", options.kinds, (*drawn_kinds(model), *RARE))
-    if options.behaviours:
-        changes["behaviours"] = _names("--behaviours", options.behaviours, behaviours_of(model))
+    if sizes:
+        changes["sizes"] = tuple(map(_size, sizes.split(",")))
+    if kinds:
+        changes["kinds"] = options.names("--kinds", kinds, (*drawn_kinds(model), *RARE))
+    if behaviours:
+        changes["behaviours"] = options.names("--behaviours", behaviours, behaviours_of(model))
     return msgspec.structs.replace(model, **changes)
 
 
@@ -374,13 +329,3 @@ def _size(text: str) -> int:
     if not text.strip().isdecimal() or not 1 <= int(text) <= MOST_VALIDATORS:
         raise Refused(f'--sizes: wanted numbers of validators, like 4,5,7, got "{text}"')
     return int(text)
-
-
-def _names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:
-    from scenarios.errors import did_you_mean
-
-    names = tuple(name.strip() for name in text.split(","))
-    for name in names:
-        if name not in known:
-            raise Refused(f'{option}: there is no "{name}"{did_you_mean(name, known)}')
-    return names

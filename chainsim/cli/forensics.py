@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import load_recorded
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
@@ -27,8 +27,7 @@ PARTED: Final = (
 @click.command("forensics")
 @options.recorded_run
 @options.as_json
-@click.pass_context
-def command(context: click.Context, run: str, as_json: bool) -> None:
+def command(run: str, as_json: bool) -> int:
     """Find who is provably guilty of a fork, and write the proofs into the run's evidence/.
 
     RUN is a path, a unique prefix of a name in runs/, or @last. The run is executed again, and the
@@ -36,37 +35,34 @@ def command(context: click.Context, run: str, as_json: bool) -> None:
     differs from its recording, its logs prove nothing, and the recorded milestones and proofs are
     read instead. If there are none, the exit code is 5.
     """
-    try:
-        folder = run_folder.find(run)
-    except run_folder.RunNotFound as error:
-        raise Refused(str(error)) from None
-    scenario = load((folder / run_folder.SCENARIO).absolute().as_posix())
+    from chainsim.cli.progress import watching
+    from chainsim.runs.evidence import write_found
+    from chainsim.runs.forensics import NotTheRun, investigate_run
     from consensus.protocol import declaration_of
+
+    folder = run_folder.find(run)
+    scenario = load_recorded(folder)
 
     protocol = declaration_of(scenario.consensus.protocol)
     if protocol.forensics is None:
         name = scenario.consensus.protocol
         raise Refused(f'the logs of "{name}" can\'t be read: it declares no forensics')
-    from chainsim.cli.progress import watching
-    from chainsim.runs.evidence import write_found
-    from chainsim.runs.forensics import NotTheRun, investigate_run
 
     try:
         with watching(scenario) as progress:
             found = investigate_run(scenario, folder, progress)
     except NotTheRun as error:
         output.note(f"{folder}: {error}")
-        context.exit(_tell_recorded(folder, scenario, as_json=as_json))
+        return _tell_recorded(folder, scenario, as_json=as_json)
     if found.interrupted:
         output.note("Interrupted before the end of the run: there is no result.")
-        context.exit(ExitCode.INTERRUPTED)
-    try:
+        return ExitCode.INTERRUPTED
+    with output.writing(f"to {folder}"):
         files = write_found(folder, found.findings.proofs, found.origin)
-    except OSError as error:
-        raise Refused(f"can't write to {folder}: {error.strerror}") from None
     if found.parted:
         output.note(f"{folder}: {found.parted}\n{PARTED}")
     _tell(folder, found, files, protocol, as_json=as_json)
+    return ExitCode.OK
 
 
 def _tell_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
@@ -89,15 +85,13 @@ def _tell_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
         return ExitCode.DIVERGED
     culprits = sorted({proof["node"] for proof in proofs})
     if as_json:
-        import msgspec
-
         result = {
             "run": folder.as_posix(),
             "forks": None,
             "culprits": culprits,
             "proofs": proofs,
         }
-        output.write(msgspec.json.encode(result).decode() + "\n")
+        output.write_json(result)
         return ExitCode.OK
     lines = [
         "The validators' logs aren't recorded: where the chain forked can't be told any more.",
@@ -126,8 +120,6 @@ def _tell(
     ]
     culprits = list(dict.fromkeys(culprit for culprit, _, _ in proofs))
     if as_json:
-        import msgspec
-
         result = {
             "run": folder.as_posix(),
             "forks": [
@@ -144,7 +136,7 @@ def _tell(
             ],
             "complete": not found.parted,
         }
-        output.write(msgspec.json.encode(result).decode() + "\n")
+        output.write_json(result)
         return
     read = ", ".join(found.honest)
     if not forks:

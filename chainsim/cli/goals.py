@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused
-from chainsim.exit_codes import ExitCode
+from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
     from chainsim.selftest.goals import Line, Readings
@@ -32,32 +31,20 @@ STYLES: Final = {
 @click.option(
     "--journals",
     metavar="DIR",
-    type=click.Path(file_okay=False, path_type=Path),
+    type=options.FOLDER,
     help="Where `make acceptance` keeps its results.  [default: .acceptance]",
 )
-@click.option(
-    "--bugs",
-    metavar="FILE",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="The table of `mutants --save`.  [default: docs/mutants.json]",
-)
-@click.option(
-    "--save",
-    metavar="FILE",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Save the readings with the code.  [read from: docs/goals.json]",
-)
+@options.file("--bugs", "The table of `mutants --save`.  [default: docs/mutants.json]")
+@options.file("--save", "Save the readings with the code.  [read from: docs/goals.json]")
 @options.as_json
-@click.pass_context
 def command(
-    context: click.Context,
     measure: str | None,
     jobs: int,
     journals: Path | None,
     bugs: Path | None,
     save: Path | None,
     as_json: bool,
-) -> None:
+) -> int:
     """Compare the goals of the harness with what was measured, and say what falls short.
 
     Readings come from the journals of `make acceptance` and from a saved table of `mutants`. Where
@@ -67,7 +54,7 @@ def command(
     from chainsim.selftest.goals import lines_of, read
     from chainsim.selftest.goals.measure import ROOT
     from chainsim.selftest.goals.readings import BUGS, JOURNALS
-    from chainsim.selftest.goals.saved import SAVED, NotSaved, filled, load
+    from chainsim.selftest.goals.saved import SAVED, filled, load
 
     table = bugs or ROOT / BUGS
     if bugs is not None and not bugs.exists():
@@ -77,15 +64,12 @@ def command(
     found = _sample(jobs, table) if measure else read(journals or ROOT / JOURNALS, table)
     lines = lines_of(found)
     if journals is None and not measure:
-        try:
-            lines = filled(lines, load(ROOT / SAVED))
-        except NotSaved as error:
-            raise Refused(str(error)) from None
+        lines = filled(lines, load(ROOT / SAVED))
     if save is not None:
         _save(lines, save)
     _show(lines, as_json=as_json)
     reached = all(line.state == "reached" for line in lines)
-    context.exit(ExitCode.OK if reached else ExitCode.EXPECTATION)
+    return ExitCode.OK if reached else ExitCode.EXPECTATION
 
 
 def _sample(jobs: int, bugs: Path) -> Readings:
@@ -117,16 +101,13 @@ def _save(lines: tuple[Line, ...], path: Path) -> None:
 
 def _show(lines: tuple[Line, ...], *, as_json: bool) -> None:
     if as_json:
-        import msgspec
-
-        output.write(msgspec.json.encode({"goals": lines}).decode() + "\n")
+        output.write_json({"goals": lines})
         return
-    from rich.table import Table
     from rich.text import Text
 
-    table = Table(box=None, header_style="dim", pad_edge=False)
-    for column in ("", "goal", "", "reading"):
-        table.add_column(column)
+    from chainsim.terminal.layout import grid
+
+    table = grid("", "goal", "", "reading")
     area = ""
     for line in lines:
         shown = line.area if line.area != area else ""

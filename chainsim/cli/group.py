@@ -7,6 +7,9 @@ from typing import Any, Final
 
 import rich_click as click
 
+from chainsim import __version__
+from chainsim.exit_codes import Refused
+
 COMMANDS: Final[dict[str, str]] = {
     "list": "chainsim.cli.list",
     "show": "chainsim.cli.show",
@@ -62,24 +65,19 @@ class LazyGroup(click.RichGroup):
             ctx.fail(f'no command "{args[0]}"{did_you_mean(args[0], COMMANDS)}')
         return super().resolve_command(ctx, args)
 
-
-def _print_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
-    if not wanted or ctx.resilient_parsing:
-        return
-    from chainsim import __version__
-
-    click.echo(f"chainsim {__version__}")
-    ctx.exit()
+    def invoke(self, ctx: click.Context) -> None:
+        """Runs the command, and exits with the code that it returns, if any."""
+        try:
+            code = super().invoke(ctx)
+        except Refused as error:
+            raise click.UsageError(str(error)) from None
+        if code:
+            ctx.exit(code)
 
 
 @click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
-@click.option(
-    "--version",
-    is_flag=True,
-    is_eager=True,
-    expose_value=False,
-    callback=_print_version,
-    help="Print the version and exit.",
+@click.version_option(
+    __version__, message="chainsim %(version)s", help="Print the version and exit."
 )
 def cli() -> None:
     """Simulate a permissioned blockchain of tokenised sovereign assets, ordered by PBFT.

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import rich_click as click
 
 from chainsim.cli import output
-from chainsim.cli.scenario_argument import Refused
+from chainsim.exit_codes import Refused
+from scenarios.errors import did_you_mean
 
 if TYPE_CHECKING:
     from scenarios.schema import Scenario
@@ -25,10 +26,8 @@ def _for_a_newcomer(scenario: Scenario) -> tuple[int, str]:
 @click.option("--json", "as_json", is_flag=True, help="One JSON array on standard output.")
 def command(tag: str | None, as_json: bool) -> None:
     """List the shipped scenarios."""
-    import msgspec
 
     from scenarios import loader
-    from scenarios.errors import did_you_mean
 
     scenarios = sorted(map(loader.load, loader.shipped()), key=_for_a_newcomer)
     tags = {tag for scenario in scenarios for tag in scenario.tags}
@@ -37,13 +36,12 @@ def command(tag: str | None, as_json: bool) -> None:
     chosen = [scenario for scenario in scenarios if tag is None or tag in scenario.tags]
     if as_json:
         rows = [{"name": s.name, "title": s.title, "tags": s.tags} for s in chosen]
-        output.write(msgspec.json.encode(rows).decode() + "\n")
+        output.write_json(rows)
         return
-    from rich.table import Table
+    from chainsim.terminal.layout import grid
 
-    table = Table(box=None, header_style="dim", pad_edge=False)
-    for column in ("name", "title", "tags"):
-        table.add_column(column, style="bold" if column == "name" else "")
+    table = grid("name", "title", "tags")
+    table.columns[0].style = "bold"
     for scenario in chosen:
         table.add_row(scenario.name, scenario.title, ", ".join(scenario.tags))
     output.console().print(table)

@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+import msgspec
 import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.explore import STRATEGIES, seed_range
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import load
+from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
     from chainsim.explore.bug_table import BugTable
     from chainsim.explore.hunt import Hunt
     from chainsim.explore.hunting import HuntJournal, Plan
     from chainsim.explore.planting import Mutant
-    from chainsim.explore.runner import Tell
 
 BEST: Final = "swarm"
 """The strategy of the quick pass: that found most, soonest, in the last full table."""
@@ -65,17 +65,10 @@ FULL: Final = (10_000, 5)
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
     help="Print a saved table, and run nothing.",
 )
-@click.option(
-    "--save",
-    metavar="FILE",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Save the table as JSON.",
-)
+@options.file("--save", "Save the table as JSON.")
 @options.as_json
 @options.out("Where the journal of --full goes.")
-@click.pass_context
 def command(
-    context: click.Context,
     full: bool,
     seeds: str | None,
     sweeps: int | None,
@@ -91,7 +84,7 @@ def command(
     save: Path | None,
     as_json: bool,
     out: Path,
-) -> None:
+) -> int:
     """Plant known bugs one at a time, in memory, and explore until each is found.
 
     Bugs of consensus are looked for in one base scenario, and bugs of the ledger in another one
@@ -99,88 +92,49 @@ def command(
     needs. --full keeps its results, and the same command continues. Exits with 1 if a bug isn't
     found.
     """
-    off = _checks(without)
-    if source is not None:
-        _finish(context, _saved(source).without(off), as_json=as_json, texts=bool(shrink))
-    plan = _plan(
-        seeds,
-        sweeps,
-        strategies,
-        module,
-        overrides,
-        jobs,
-        full=full,
-        shrink=full if shrink is None else shrink,
-    )
-    chosen = _chosen(plan.module, only)
-    journal = _journal(plan, out, kept=full, fresh=fresh)
-    interrupted = _hunt(plan, chosen, journal)
-    if plan.shrink and not interrupted:
-        _shrink(plan, chosen, journal)
-    from chainsim.explore.hunting import table_of
-
-    table = table_of(plan, chosen, journal)
-    if save is not None:
-        _save(table, save)
-    if interrupted:
-        _show(table.without(off), as_json=as_json, texts=bool(shrink))
-        context.exit(ExitCode.INTERRUPTED)
-    _finish(context, table.without(off), as_json=as_json, texts=bool(shrink))
-
-
-# -- what is asked ---------------------------------------------------------------------
-
-
-def _plan(
-    seeds: str | None,
-    sweeps: int | None,
-    strategies: tuple[str, ...],
-    module: str,
-    overrides: tuple[str, ...],
-    jobs: int,
-    *,
-    full: bool,
-    shrink: bool,
-) -> Plan:
-    from chainsim.explore.hunting import Base, Plan
+    from chainsim.explore import planting
+    from chainsim.explore.bug_table import encoded
+    from chainsim.explore.hunting import NAME, Base, HuntJournal, Plan, folder_of, table_of
     from chainsim.explore.model import model_of
-    from chainsim.explore.planting import MODULE
     from chainsim.selftest.commit import commit
 
-    module = module or MODULE
-    bases = {name: load(name, overrides) for name in _bases(module)}
+    off = _checks(without)
+    if source is not None:
+        return _show(_saved(source).without(off), as_json=as_json, texts=bool(shrink))
+    module = module or planting.MODULE
+    mutants = planting.load(module)
+    # Those of the whole module, whatever is chosen of it.
+    bases = {name: load(name, overrides) for name in sorted({m.base for m in mutants.values()})}
     default_seeds, default_sweeps = FULL if full else QUICK
     first, last = (0, default_seeds) if seeds is None else seed_range(seeds)
-    return Plan(
+    plan = Plan(
         bases={name: Base(base, model_of(base)) for name, base in bases.items()},
         module=module,
         strategies=tuple(dict.fromkeys(strategies or (STRATEGIES if full else (BEST,)))),
         first=first,
         seeds=last - first,
         sweeps=sweeps or default_sweeps,
-        shrink=shrink,
+        shrink=full if shrink is None else shrink,
         jobs=jobs,
         commit=commit(),
     )
+    chosen = _chosen(mutants, only)
+    journal = HuntJournal(folder_of(out, plan) / NAME if full else None, fresh=fresh)
+    interrupted = _hunt(plan, chosen, journal)
+    if plan.shrink and not interrupted:
+        _shrink(plan, chosen, journal)
+    table = table_of(plan, chosen, journal)
+    if save is not None:
+        with output.writing(save):
+            save.write_bytes(encoded(table))
+    code = _show(table.without(off), as_json=as_json, texts=bool(shrink))
+    return ExitCode.INTERRUPTED if interrupted else code
 
 
-def _mutants(module: str) -> dict[int, Mutant]:
-    from chainsim.explore.planting import NoMutants
-    from chainsim.explore.planting import load as load_mutants
-
-    try:
-        return load_mutants(module)
-    except NoMutants as error:
-        raise Refused(str(error)) from None
+# -- what is asked ---------------------------------------------------------------------
 
 
-def _bases(module: str) -> list[str]:
-    """Scenarios from which exploring starts; all of a module, whatever was chosen of it."""
-    return sorted({mutant.base for mutant in _mutants(module).values()})
-
-
-def _chosen(module: str, only: str | None) -> list[Mutant]:
-    mutants = _mutants(module)
+def _chosen(mutants: dict[int, Mutant], only: str | None) -> list[Mutant]:
     if only is None:
         return list(mutants.values())
     chosen: dict[int, Mutant] = {}
@@ -198,24 +152,8 @@ def _checks(text: str | None) -> frozenset[str]:
         return frozenset()
     from chainsim.checks import CHECKS, ON_REQUEST
     from chainsim.explore.outcome import BROKEN
-    from scenarios.errors import did_you_mean
 
-    names = frozenset(name.strip() for name in text.split(","))
-    known = (*CHECKS, *ON_REQUEST, BROKEN)
-    for name in sorted(names):
-        if name not in known:
-            raise Refused(f'--without: there is no "{name}"{did_you_mean(name, known)}')
-    return names
-
-
-def _journal(plan: Plan, out: Path, *, kept: bool, fresh: bool) -> HuntJournal:
-    from chainsim.explore.hunting import NAME, HuntJournal, folder_of
-    from chainsim.explore.journal import WrongJournal
-
-    try:
-        return HuntJournal(folder_of(out, plan) / NAME if kept else None, fresh=fresh)
-    except WrongJournal as error:
-        raise Refused(str(error)) from None
+    return frozenset(options.names("--without", text, (*CHECKS, *ON_REQUEST, BROKEN)))
 
 
 # -- what is done ----------------------------------------------------------------------
@@ -223,21 +161,17 @@ def _journal(plan: Plan, out: Path, *, kept: bool, fresh: bool) -> HuntJournal:
 
 def _hunt(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> bool:
     """Hunts what isn't done yet; True if somebody interrupted it."""
+    from chainsim.cli.sweeping import watching_sweep
     from chainsim.explore.hunting import hunt_all
     from chainsim.explore.runner import executor_for
 
+    watch = partial(watching_sweep, finds=False)
     with executor_for(plan.jobs) as executor:
-        for mutant, found in hunt_all(plan, chosen, journal, executor, _watch):
+        for mutant, found in hunt_all(plan, chosen, journal, executor, watch):
             output.note(f"{mutant.number:>2} {mutant.name}: {_line(found)}")
             if found.interrupted:
                 return True
     return False
-
-
-def _watch(title: str, seeds: int) -> AbstractContextManager[Tell]:
-    from chainsim.cli.sweeping import watching_sweep
-
-    return watching_sweep(title, seeds, finds=False)
 
 
 def _line(found: Hunt) -> str:
@@ -258,7 +192,6 @@ def _shrink(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> None:
 
 
 def _saved(source: Path) -> BugTable:
-    import msgspec
 
     from chainsim.explore.bug_table import BugTable
 
@@ -268,30 +201,15 @@ def _saved(source: Path) -> BugTable:
         raise Refused(f"{source} isn't a table of planted bugs: {error}") from None
 
 
-def _save(table: BugTable, target: Path) -> None:
-    from chainsim.explore.bug_table import encoded
-
-    try:
-        target.write_bytes(encoded(table))
-    except OSError as error:
-        raise Refused(f"can't write {target}: {error.strerror}") from None
-
-
-def _show(table: BugTable, *, as_json: bool, texts: bool) -> None:
-    if as_json:
-        import msgspec
-
-        output.write(msgspec.json.encode(table).decode() + "\n")
-        return
+def _show(table: BugTable, *, as_json: bool, texts: bool) -> ExitCode:
+    """Prints the table; the exit code says whether every bug was found."""
     from chainsim.explore.bug_report import render, size_of
 
-    output.console().print(render(table))
-    for row in table.mutants if texts else ():
-        if row.shrunk:
-            output.write(f"\n# {row.number} {row.name}, size {size_of(row)}\n{row.shrunk}")
-
-
-def _finish(context: click.Context, table: BugTable, *, as_json: bool, texts: bool) -> None:
-    _show(table, as_json=as_json, texts=texts)
-    missed = [row for row in table.applicable if not row.found]
-    context.exit(ExitCode.EXPECTATION if missed else ExitCode.OK)
+    if as_json:
+        output.write_json(table)
+    else:
+        output.console().print(render(table))
+        for row in table.mutants if texts else ():
+            if row.shrunk:
+                output.write(f"\n# {row.number} {row.name}, size {size_of(row)}\n{row.shrunk}")
+    return ExitCode.OK if all(row.found for row in table.applicable) else ExitCode.EXPECTATION

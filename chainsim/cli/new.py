@@ -7,7 +7,8 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli import output
-from chainsim.cli.scenario_argument import Refused, listed
+from chainsim.cli.scenario_argument import as_argument, listed
+from chainsim.exit_codes import Refused
 
 TEMPLATE = """\
 # A scenario: who is on the network, what they do, and what goes wrong.
@@ -86,7 +87,7 @@ def command(name: str) -> None:
     from scenarios import loader
 
     target = Path(name if name.endswith(".toml") else f"{name}.toml")
-    shown = str(target) if "/" in str(target) else f"./{target}"
+    shown = as_argument(target)
     text = TEMPLATE.format(name=target.stem, file=shown)
     try:
         loader.load_text(text, str(target))

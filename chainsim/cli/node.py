@@ -9,7 +9,8 @@ import rich_click as click
 from click.exceptions import Exit
 
 from chainsim.cli import output
-from chainsim.cli.deployment import FOLDER, refusing
+from chainsim.cli.deployment import refusing
+from chainsim.cli.options import FOLDER
 from chainsim.exit_codes import ExitCode
 
 

@@ -9,13 +9,19 @@ from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
 
-from chainsim.cli.scenario_argument import Refused, offered
+from chainsim.cli import output
+from chainsim.cli.scenario_argument import offered
+from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
+from scenarios.errors import did_you_mean
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
+
+FILE: Final = click.Path(dir_okay=False, path_type=Path)
+FOLDER: Final = click.Path(file_okay=False, path_type=Path)
 
 
 def complete_run(_: click.Context, __: click.Parameter, typed: str) -> list[CompletionItem]:
@@ -29,6 +35,9 @@ def complete_run(_: click.Context, __: click.Parameter, typed: str) -> list[Comp
 recorded_run: Final[Decorator] = click.argument("run", metavar="RUN", shell_complete=complete_run)
 as_json: Final[Decorator] = click.option(
     "--json", "as_json", is_flag=True, help="One JSON object on standard output."
+)
+speed: Final[Decorator] = click.option(
+    "--speed", metavar="X", help="With --live: virtual seconds per second, or max.  [default: 1]"
 )
 jobs: Final[Decorator] = click.option(
     "--jobs", type=click.IntRange(1, 1024), default=1, help="Processes.  [default: 1]"
@@ -45,7 +54,7 @@ def out(what: str) -> Decorator:
     return click.option(
         "--out",
         metavar="DIR",
-        type=click.Path(file_okay=False, path_type=Path),
+        type=FOLDER,
         default=run_folder.RUNS,
         help=f"{what}  [default: runs]",
     )
@@ -53,8 +62,21 @@ def out(what: str) -> Decorator:
 
 def written_file(what: str) -> Decorator:
     """``-o FILE``: where to write to, as ``target``."""
-    path = click.Path(dir_okay=False, path_type=Path)
-    return click.option("-o", "target", metavar="FILE", type=path, help=what)
+    return click.option("-o", "target", metavar="FILE", type=FILE, help=what)
+
+
+def file(name: str, what: str) -> Decorator:
+    """An option whose value is the path of a file."""
+    return click.option(name, metavar="FILE", type=FILE, help=what)
+
+
+def names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:
+    """The names of a list like ``A,B``. Raises ``Refused`` for one that isn't known."""
+    listed = tuple(name.strip() for name in text.split(","))
+    for name in listed:
+        if name not in known:
+            raise Refused(f'{option}: there is no "{name}"{did_you_mean(name, known)}')
+    return listed
 
 
 def refuse_unwritable(target: Path) -> None:
@@ -62,10 +84,26 @@ def refuse_unwritable(target: Path) -> None:
     new = not target.exists()
     if not new and not target.is_file():
         return  # a pipe's reader would take the trial for the end
-    try:
+    with output.writing(target):
         with target.open("ab"):
             pass
         if new:
             target.unlink()
-    except OSError as error:
-        raise Refused(f"can't write {target}: {error.strerror}") from None
+
+
+def split_values(text: str) -> list[str]:
+    """Splits at commas that are in no quotes or brackets."""
+    found, depth, quote, start = [], 0, "", 0
+    for place, letter in enumerate(text):
+        if quote:
+            quote = "" if letter == quote else quote
+        elif letter in "\"'":
+            quote = letter
+        elif letter in "[{":
+            depth += 1
+        elif letter in "]}":
+            depth -= 1
+        elif letter == "," and not depth:
+            found.append(text[start:place])
+            start = place + 1
+    return [value for value in (*found, text[start:]) if value]

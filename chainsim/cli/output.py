@@ -7,13 +7,15 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING, TextIO
 
+from chainsim.exit_codes import Refused
 from chainsim.text.foreign import harmless
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
     from rich.console import Console, ConsoleOptions, RenderableType
     from rich.segment import Segment
@@ -78,6 +80,22 @@ def write(text: str) -> None:
         sys.stdout.flush()
     except BrokenPipeError:
         discard(sys.stdout)
+
+
+def write_json(value: object) -> None:
+    """One line of JSON to standard output."""
+    import msgspec
+
+    write(msgspec.json.encode(value).decode() + "\n")
+
+
+@contextmanager
+def writing(target: object) -> Iterator[None]:
+    """Turns an ``OSError`` into ``Refused``: "can't write ``target``", and why."""
+    try:
+        yield
+    except OSError as error:
+        raise Refused(f"can't write {target}: {error.strerror}") from None
 
 
 def note(text: str) -> None:

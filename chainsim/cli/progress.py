@@ -11,37 +11,47 @@ import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from types import FrameType
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from chainsim import wall_clock
 from chainsim.cli import output
 from chainsim.runs.recorded import Interrupted
-
-if TYPE_CHECKING:
-    from chainsim.simulation.standing import Progress
-    from scenarios.schema import Scenario
+from chainsim.simulation.standing import Progress
+from consensus.protocol import known
+from scenarios.schema import Scenario
 
 REDRAW_NS: Final = 100_000_000
 LINE_NS: Final = 2_000_000_000
 
-Show = Callable[["Progress"], None]
+Show = Callable[[int, str], None]
+"""Takes how much is done, and words for it."""
 
 
 @contextmanager
-def watching(scenario: Scenario) -> Iterator[Show]:
+def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
     """What to call with each ``Progress``; it raises ``Interrupted`` after a Ctrl-C.
 
     A second Ctrl-C is a ``KeyboardInterrupt`` at once, and so is one before the first
     ``Progress``: a plan is made then, which may take minutes, and there is nothing to keep.
     """
-    with interrupts() as interrupted, _display(scenario) as display:
+    say = known(scenario.consensus.protocol).say
+    interval_ns = REDRAW_NS if output.animated() else LINE_NS
+    shown_ns, messages = wall_clock.now_ns(), 0
+    if output.animated():
+        shown_ns -= REDRAW_NS  # a bar is drawn at once
+    with interrupts() as interrupted, display(scenario.duration) as (show, _):
 
-        def show(progress: Progress) -> None:
+        def watch(progress: Progress) -> None:
+            nonlocal shown_ns, messages
             if interrupted():
                 raise Interrupted
-            display(progress)
+            passed_ns = wall_clock.now_ns() - shown_ns
+            if passed_ns >= interval_ns:
+                rate = (progress.messages - messages) * 10**9 // passed_ns
+                shown_ns, messages = shown_ns + passed_ns, progress.messages
+                show(progress.now_us, say(_words(progress, rate)))
 
-        yield show
+        yield watch
 
 
 @contextmanager
@@ -59,7 +69,10 @@ def interrupts(finishing: str = "") -> Iterator[Callable[[], bool]]:
             raise KeyboardInterrupt
         wanted = True
         if finishing:
-            _say(finishing)
+            with suppress(
+                OSError
+            ):  # not by sys.stderr: the signal may have come amid a write to it
+                os.write(2, f"\n{finishing}\n".encode())
 
     def interrupted() -> bool:
         nonlocal asked
@@ -77,67 +90,42 @@ def interrupts(finishing: str = "") -> Iterator[Callable[[], bool]]:
         signal.signal(signal.SIGINT, before)
 
 
-def _say(words: str) -> None:
-    """From a signal's handler, which may have come amid a write to ``sys.stderr``."""
-    with suppress(OSError):
-        os.write(2, f"\n{words}\n".encode())
-
-
 @contextmanager
-def _display(scenario: Scenario) -> Iterator[Show]:
-    from consensus.protocol import known
+def display(
+    total: int, line_ns: int = 0, *, estimate: bool = False
+) -> Iterator[tuple[Show, Callable[[str], None]]]:
+    """A bar, and what prints a line above it; without a terminal a line every ``line_ns``.
 
-    say = known(scenario.consensus.protocol).say
-    if output.animated():
-        with _bar(scenario.duration, say) as show:
-            yield show
-    else:
-        yield _rarely(LINE_NS, _Pace(), lambda words, _: output.note(say(words)), first=False)
-
-
-@contextmanager
-def _bar(duration_us: int, say: Callable[[str], str]) -> Iterator[Show]:
-    from rich.progress import BarColumn, SpinnerColumn, TextColumn
+    ``estimate``: the bar shows the time that is left.
+    """
+    if not output.animated():
+        yield plain_lines(line_ns), output.note
+        return
+    from rich.progress import BarColumn, SpinnerColumn, TextColumn, TimeRemainingColumn
     from rich.progress import Progress as Bar
 
-    columns = (SpinnerColumn(), BarColumn(bar_width=24), TextColumn("{task.description}"))
+    columns = [SpinnerColumn(), BarColumn(bar_width=24), TextColumn("{task.description}")]
+    if estimate:
+        columns.append(TimeRemainingColumn())
     console = output.console(stderr=True)
-    with Bar(*columns, console=console, transient=True, refresh_per_second=10) as bar:
-        task = bar.add_task("starting", total=duration_us)
-        yield _rarely(
-            REDRAW_NS,
-            _Pace(),
-            lambda words, now_us: bar.update(task, completed=now_us, description=say(words)),
-            first=True,
-        )
+    with Bar(*columns, console=console, transient=True) as bar:
+        task = bar.add_task("starting", total=total)
+
+        def show(done: int, words: str) -> None:
+            bar.update(task, completed=done, description=words)
+
+        yield show, lambda words: console.print(words, soft_wrap=True)
 
 
-class _Pace:
-    """Messages per second of wall time since the last look."""
+def plain_lines(interval_ns: int) -> Show:
+    """Prints at most one line an interval, the first one after an interval."""
+    due_ns = wall_clock.now_ns() + interval_ns
 
-    def __init__(self) -> None:
-        self._at_ns = wall_clock.now_ns()
-        self._messages = 0
-
-    def __call__(self, messages: int) -> int:
-        now_ns = wall_clock.now_ns()
-        rate = (messages - self._messages) * 10**9 // max(1, now_ns - self._at_ns)
-        self._at_ns, self._messages = now_ns, messages
-        return rate
-
-
-def _rarely(
-    interval_ns: int, pace: _Pace, tell: Callable[[str, int], None], *, first: bool
-) -> Show:
-    """Tells at most once an interval; the first call counts only if ``first``."""
-    due_ns = wall_clock.now_ns() + (0 if first else interval_ns)
-
-    def show(progress: Progress) -> None:
+    def show(_done: int, words: str) -> None:
         nonlocal due_ns
-        if wall_clock.now_ns() < due_ns:
-            return
-        due_ns = wall_clock.now_ns() + interval_ns
-        tell(_words(progress, pace(progress.messages)), progress.now_us)
+        if wall_clock.now_ns() >= due_ns:
+            due_ns = wall_clock.now_ns() + interval_ns
+            output.note(words)
 
     return show
 

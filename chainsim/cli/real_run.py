@@ -4,30 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from click.exceptions import Exit
 
 from chainsim import wall_clock
 from chainsim.cli import dashboard, output
-from chainsim.cli.scenario_argument import Refused
+from chainsim.cli.entry import keep_traceback
+from chainsim.cli.progress import watching
 from chainsim.exit_codes import ExitCode
+from chainsim.processes.local.child import ProcessFailed
+from chainsim.processes.local.possible import possible as playable
+from chainsim.processes.local.possible import simulated_only
+from chainsim.processes.local.run import started
+from chainsim.results.summary import RunSummary
+from chainsim.runs.recorded import Played, RunFailed, run_recorded
 from chainsim.text.quantities import seconds
-
-if TYPE_CHECKING:
-    from chainsim.results.summary import RunSummary
-    from chainsim.trace.recorder import Level, Recorder
-    from scenarios.schema import Scenario
+from chainsim.trace.recorder import Level, Recorder
+from scenarios.schema import Scenario
 
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """The scenario as real processes run it. Raises ``Refused``."""
-    from chainsim.processes.local.possible import Impossible, possible, simulated_only
-
-    try:
-        real = possible(scenario, skip_faults=skip_faults)
-    except Impossible as error:
-        raise Refused(str(error)) from None
+    real = playable(scenario, skip_faults=skip_faults)
     if left_out := simulated_only(scenario):
         output.note(f"Left out: {'; '.join(left_out)}; and what the scenario expects of faults.")
     return real
@@ -37,11 +35,6 @@ def recorded(
     scenario: Scenario, out: Path, level: Level, *, live: bool, as_json: bool
 ) -> RunSummary:
     """Runs it, and leaves its folder."""
-    from chainsim.cli.entry import keep_traceback
-    from chainsim.cli.progress import watching
-    from chainsim.processes.local.child import ProcessFailed
-    from chainsim.processes.local.run import started
-    from chainsim.runs.recorded import Played, RunFailed, run_recorded
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         start_ns = wall_clock.now_ns()

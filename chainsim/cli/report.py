@@ -8,10 +8,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import rich_click as click
+from click.exceptions import Exit
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import load
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
@@ -43,8 +44,7 @@ def needs_extra(purpose: str, library: str = "Bokeh") -> None:
     help="A page that opens offline, a trace for ui.perfetto.dev, or charts for slides.  "
     "[default: html]",
 )
-@click.pass_context
-def command(context: click.Context, run: str, target: Path | None, format_: str) -> None:
+def command(run: str, target: Path | None, format_: str) -> None:
     """Draw a recorded run: an HTML file that opens offline, a trace for Perfetto, or charts.
 
     RUN is a path, a unique prefix of a name in runs/, or @last. The run is executed again to trace
@@ -57,21 +57,16 @@ def command(context: click.Context, run: str, target: Path | None, format_: str)
         needs_extra("A chart", "Matplotlib")
     if format_ != "perfetto":
         needs_extra("A report")
-    try:
-        folder = run_folder.find(run)
-    except run_folder.RunNotFound as error:
-        raise Refused(str(error)) from None
+    folder = run_folder.find(run)
     target = target or folder / FORMATS[format_]
     options.refuse_unwritable(target)
     if format_ in SLIDES:
         _slides(folder, target, format_)
         return
-    observed = _observed(context, folder, slices=format_ == "perfetto")
+    observed = _observed(folder, slices=format_ == "perfetto")
     text = _drawn(observed, format_)
-    try:
+    with output.writing(target):
         target.write_text(text, encoding="utf-8")
-    except OSError as error:
-        raise Refused(f"can't write {target}: {error.strerror}") from None
     recording = observed.recording
     if recording is None:
         output.note(str(observed.messages.thinning))
@@ -81,39 +76,32 @@ def command(context: click.Context, run: str, target: Path | None, format_: str)
 
 
 def _slides(folder: Path, target: Path, format_: str) -> None:
-    from chainsim.report.observed import NoSummary
     from chainsim.report.service import service
     from chainsim.report.slides import write
 
     if target.suffix.lower() != f".{format_}":
         raise Refused(f"-o {target}: wanted a name that ends in .{format_}")
-    try:
+    with output.writing(target):
         found = write([service(folder, folder.name)], target)
-    except NoSummary as error:
-        raise Refused(str(error)) from None
-    except OSError as error:
-        raise Refused(f"can't write {target}: {error.strerror}") from None
     output.write("".join(f"{path}\n" for path in found))
 
 
-def _observed(context: click.Context, folder: Path, *, slices: bool) -> Observed:
+def _observed(folder: Path, *, slices: bool) -> Observed:
     scenario = load(str(folder / run_folder.SCENARIO))
     from chainsim.cli.progress import watching
-    from chainsim.report.observed import Diverged, NoSummary, Stopped, observe
+    from chainsim.report.observed import Diverged, Stopped, observe
 
     try:
         with watching(scenario) as progress:
             return observe(scenario, folder, progress, slices=slices)
-    except NoSummary as error:
-        raise Refused(str(error)) from None
     except Stopped:
         output.note("Interrupted: nothing is drawn.")
-        context.exit(ExitCode.INTERRUPTED)
+        raise Exit(ExitCode.INTERRUPTED) from None
     except Diverged as error:
         output.note(
             f"{folder}: {error}\nNothing is drawn: the files in the folder are not of one run."
         )
-        context.exit(ExitCode.DIVERGED)
+        raise Exit(ExitCode.DIVERGED) from None
 
 
 def _drawn(observed: Observed, format_: str) -> str:

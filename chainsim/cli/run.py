@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import shlex
 from pathlib import Path
-from typing import TYPE_CHECKING, get_args
+from typing import TYPE_CHECKING
 
 import rich_click as click
 
-from chainsim.cli import dashboard, options, output, real_run
+from chainsim.cli import dashboard, options, output
 from chainsim.cli.explore import specified
-from chainsim.cli.scenario_argument import Refused, complete, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import complete, load
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
+    from chainsim.trace.recorder import Level
 
 LEVELS = ("off", "milestones", "messages")
 
@@ -45,12 +46,7 @@ LEVELS = ("off", "milestones", "messages")
 @click.option(
     "--live", is_flag=True, help="Watch it in a full-screen dashboard, and inject faults."
 )
-@click.option(
-    "--speed",
-    metavar="X",
-    default=None,
-    help="With --live: virtual seconds per second, or max.  [default: 1]",
-)
+@options.speed
 @click.option(
     "--vary",
     metavar="PATH=A,B,C",
@@ -71,21 +67,14 @@ LEVELS = ("off", "milestones", "messages")
     help="With --vary: seeds for each value.  [default: 1]",
 )
 @click.option("--csv", "as_csv", is_flag=True, help="With --vary: a line of CSV for each run.")
-@click.option(
-    "--chart",
-    metavar="FILE",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="With --vary: also draw the table, as .svg, .png or .pdf.",
-)
-@click.pass_context
+@options.file("--chart", "With --vary: also draw the table, as .svg, .png or .pdf.")
 def command(
-    context: click.Context,
     scenario: str,
     seed: int | None,
     overrides: tuple[str, ...],
     out: Path,
     as_json: bool,
-    level: str,
+    level: Level,
     spec: bool,
     real: bool,
     skip_faults: bool,
@@ -96,7 +85,7 @@ def command(
     seeds: int,
     as_csv: bool,
     chart: Path | None,
-) -> None:
+) -> int:
     """Run a scenario once: progress, then a summary with each check and expectation.
 
     NAME is a shipped scenario; an argument with a / or ending in .toml is a file.
@@ -116,7 +105,7 @@ def command(
             as_csv=as_csv,
             chart=chart,
         )
-        context.exit(varying.command(request))
+        return varying.command(request)
     if limit is not None or seeds != 1 or as_csv or chart is not None:
         raise Refused("--limit, --seeds, --csv and --chart go with --vary")
     if skip_faults and not real:
@@ -124,34 +113,27 @@ def command(
     if real and (spec or level == "messages" or speed is not None):
         raise Refused("--spec, --speed and --trace messages need a simulation: leave out --real")
     loaded = load(scenario, overrides, seed)
-    if real:
-        loaded = real_run.possible(loaded, skip_faults=skip_faults)
     from chainsim.cli.progress import watching
     from chainsim.runs.recorded import run_recorded
-    from chainsim.trace.recorder import Level
 
-    (chosen,) = (known for known in get_args(Level) if known == level)
     if spec and live:
         raise Refused("--spec doesn't work with --live")
     further = specified(loaded) if spec else ()
     pace = dashboard.speed_of(speed, live=live)
-    try:
-        if real:
-            summary = real_run.recorded(loaded, out, chosen, live=live, as_json=as_json)
-        elif live and dashboard.possible(as_json=as_json):
-            summary = run_recorded(loaded, out, chosen, player=dashboard.player(pace))
-        elif live:
-            with watching(loaded) as progress:
-                told = dashboard.plain_player(progress)
-                summary = run_recorded(loaded, out, chosen, player=told)
-        else:
-            with watching(loaded) as progress:
-                summary = run_recorded(loaded, out, chosen, progress, further=further)
-    except run_folder.Unwritable as error:
-        raise Refused(str(error)) from None
+    if real:
+        from chainsim.cli import real_run
+
+        loaded = real_run.possible(loaded, skip_faults=skip_faults)
+        summary = real_run.recorded(loaded, out, level, live=live, as_json=as_json)
+    elif live and dashboard.possible(as_json=as_json):
+        summary = run_recorded(loaded, out, level, player=dashboard.player(pace))
+    else:
+        listen = dashboard.print_events if live else None
+        with watching(loaded) as progress:
+            summary = run_recorded(loaded, out, level, progress, further=further, listen=listen)
     _keep_inputs(summary, scenario, overrides)
     show(summary, as_json=as_json)
-    context.exit(summary.exit_code)
+    return summary.exit_code
 
 
 def _keep_inputs(summary: RunSummary, scenario: str, overrides: tuple[str, ...]) -> None:
@@ -167,9 +149,7 @@ def _keep_inputs(summary: RunSummary, scenario: str, overrides: tuple[str, ...])
 def show(summary: RunSummary, *, as_json: bool) -> None:
     """To standard output: the summary as one JSON object, or for people."""
     if as_json:
-        from chainsim.results.summary import to_json
-
-        output.write(to_json(summary))
+        output.write_json(summary)
         return
     from chainsim.terminal.summary import print_summary
 

@@ -3,24 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import rich_click as click
 
 from chainsim.cli import own_protocol
-from chainsim.exit_codes import ExitCode
+from chainsim.exit_codes import Refused
+from chainsim.results import run_folder
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
     from scenarios.errors import ScenarioErrors
     from scenarios.schema import Scenario
-
-
-class Refused(click.ClickException):
-    """The caller's mistake, in one or more lines; exit 2."""
-
-    exit_code = ExitCode.USAGE
 
 
 def load(argument: str, overrides: Iterable[str] = (), seed: int | None = None) -> Scenario:
@@ -34,6 +30,22 @@ def load(argument: str, overrides: Iterable[str] = (), seed: int | None = None) 
         raise Refused(listed(errors)) from None
     own_protocol.RUNS.set(scenario.consensus.protocol)
     return scenario
+
+
+def load_recorded(folder: Path) -> Scenario:
+    """The scenario of the run in ``folder``."""
+    return load((folder / run_folder.SCENARIO).absolute().as_posix())
+
+
+def load_run_or_file(run: str) -> tuple[Path, Scenario]:
+    """The scenario file that is named, or that of a run; and what it holds."""
+    source = Path(run) if run.endswith(".toml") else run_folder.find(run) / run_folder.SCENARIO
+    return source, load(as_argument(source))
+
+
+def as_argument(file: Path) -> str:
+    """``file`` with a slash in it, so that nobody takes it for a shipped name."""
+    return file.as_posix() if "/" in file.as_posix() else f"./{file}"
 
 
 def complete(_: click.Context, __: click.Parameter, typed: str) -> list[CompletionItem]:

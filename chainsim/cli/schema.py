@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import msgspec
 import rich_click as click
 
 from chainsim.cli import output
@@ -10,7 +11,6 @@ from chainsim.cli import output
 @click.command("schema")
 def command() -> None:
     """Print the JSON Schema of scenario files."""
-    import msgspec
 
     from scenarios.json_schema import json_schema
 

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import rich_click as click
 from msgspec.structs import replace
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, complete, load
+from chainsim.cli.scenario_argument import complete, load
+from chainsim.exit_codes import Refused
 from scenarios.errors import did_you_mean
-from scenarios.schema import Validator, seats
-from scenarios.table import ROLES
+
+if TYPE_CHECKING:
+    from scenarios.schema import Validator
 
 
 @click.command("seats")
@@ -29,21 +33,25 @@ def command(
 
     With --add, --remove or --move the changed committee stands beside today's. Nothing is run.
     """
-    loaded = load(scenario, overrides)
-    today = list(seats(loaded))
+    from chainsim.terminal.seats import committee_view
+    from scenarios.schema import seats
+
+    today = list(seats(load(scenario, overrides)))
     then = _changed(today, add, remove, move)
-    from chainsim.terminal.seats import beside, committee_view
 
     if then == today:
         output.console().print(committee_view(today))
     else:
-        output.console().print(*beside(today, then), sep="\n")
+        output.console().print(committee_view(today, "today"), "", committee_view(then, "then"))
 
 
 def _changed(
     today: list[Validator], add: tuple[str, ...], remove: tuple[str, ...], move: tuple[str, ...]
 ) -> list[Validator]:
     """The committee after all changes. Raises ``Refused`` for a name that nobody has."""
+    from scenarios.schema import Validator
+    from scenarios.table import ROLES
+
     members = {validator.id: validator for validator in today}
     for text in move:
         id_, _, city = text.partition(":")

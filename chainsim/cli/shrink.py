@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.results import run_folder
+from chainsim.cli.scenario_argument import as_argument, load_run_or_file
+from chainsim.exit_codes import Refused
 
 if TYPE_CHECKING:
     from chainsim.explore.shrink import Shrunk
@@ -34,13 +34,12 @@ def command(
     file that needs no strategy.
     """
     from chainsim.cli.explore import seconds
-    from chainsim.cli.sweeping import SMALLEST, watching_shrink
+    from chainsim.cli.sweeping import SMALLEST, keep_regression, watching_shrink
     from chainsim.explore.outcome import NothingFails
     from chainsim.explore.shrink import shrink
     from scenarios.loader import resolved_toml
 
-    source = scenario_of(run)
-    scenario = load(source.as_posix() if "/" in source.as_posix() else f"./{source}")
+    source, scenario = load_run_or_file(run)
     limit_s = seconds(limit)
     target = target or source.parent / SMALLEST
     options.refuse_unwritable(target)
@@ -49,43 +48,21 @@ def command(
             small = shrink(scenario, check, limit_s=limit_s, tell=tell)
     except NothingFails as error:
         raise Refused(f"{source} can't be shrunk: {error}") from None
-    try:
+    with output.writing(target):
         target.write_text(resolved_toml(small.scenario), encoding="utf-8")
-    except OSError as error:
-        raise Refused(f"can't write {target}: {error.strerror}") from None
     if save_regressions:
-        _keep(small, source)
+        origin = f"shrink {source.as_posix()}: {_detail(small)}"
+        keep_regression(small.scenario, small.check, origin)
     _tell(small, target, before=(len(scenario.faults), len(scenario.validators)), as_json=as_json)
 
 
-def _keep(small: Shrunk, source: Path) -> None:
-    from chainsim.runs import regressions
-
-    detail = next(f.detail for f in small.outcome.found if f.check == small.check)
-    try:
-        path = regressions.keep(
-            small.scenario, small.check, f"shrink {source.as_posix()}: {detail}"
-        )
-    except OSError as error:
-        raise Refused(f"can't write to {regressions.FOLDER}: {error.strerror}") from None
-    output.note(f"kept: {path.as_posix()}")
-
-
-def scenario_of(run: str) -> Path:
-    """The scenario file that is meant."""
-    if run.endswith(".toml"):
-        return Path(run)
-    try:
-        return run_folder.find(run) / run_folder.SCENARIO
-    except run_folder.RunNotFound as error:
-        raise Refused(str(error)) from None
+def _detail(small: Shrunk) -> str:
+    return next(found.detail for found in small.outcome.found if found.check == small.check)
 
 
 def _tell(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool) -> None:
     faults, validators = len(small.scenario.faults), len(small.scenario.validators)
     if as_json:
-        import msgspec
-
         result = {
             "file": target.as_posix(),
             "check": small.check,
@@ -99,17 +76,16 @@ def _tell(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
             "digest": small.outcome.digest,
             "category": small.category,
         }
-        output.write(msgspec.json.encode(result).decode() + "\n")
+        output.write_json(result)
         return
     from chainsim.checks import SPECIFICATION
 
-    detail = next(f.detail for f in small.outcome.found if f.check == small.check)
     ended = "" if small.complete else "; the time was up; a longer --limit may find a smaller one"
-    shown = target.as_posix() if "/" in target.as_posix() else f"./{target}"
+    shown = as_argument(target)
     if small.check == SPECIFICATION:
         shown += " --spec"
     output.write(
-        f"{small.check} stays violated: {detail}\n"
+        f"{small.check} stays violated: {_detail(small)}\n"
         f"faults {before[0]} -> {faults}, validators {before[1]} -> {validators}, "
         f"size {small.size_before} -> {small.size_after} "
         f"({small.runs} runs in {small.wall_s:.1f} s{ended})\n"

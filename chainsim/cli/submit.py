@@ -5,13 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import msgspec
 import rich_click as click
-from click.exceptions import Exit
 
 from chainsim.cli import options, output
-from chainsim.cli.deployment import FOLDER, duration, refusing
-from chainsim.cli.scenario_argument import Refused
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.deployment import duration, refusing
+from chainsim.cli.options import FOLDER
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.text.quantities import seconds
 
 if TYPE_CHECKING:
@@ -50,13 +50,12 @@ def command(
     timeout_us: int,
     abandon: bool,
     as_json: bool,
-) -> None:
+) -> int:
     """Send a transaction in the name of a folder's party, and wait for f+1 equal replies.
 
     Exits with 1 if the ledger refuses it, and with 4 if no result comes in time. Without TYPE, it
     shows the result of the last request, and waits for it if that is open.
     """
-    import msgspec
 
     from chainsim.processes.deployed.folder import Folder
     from chainsim.processes.deployed.submit import Desk, client_of, operation_of, submit
@@ -79,7 +78,7 @@ def command(
         if result.code is None:
             again = f"{output.invocation()} submit {sender.quoted}"
             output.note(f"The request may take effect. Mend the disk, then ask: {again}")
-            raise Exit(ExitCode.INTERNAL)
+            return ExitCode.INTERNAL
     if result.code is not None:
         code = ExitCode.OK if result.code == "OK" else ExitCode.EXPECTATION
     elif abandon or (result.number is None and operation is None):
@@ -88,12 +87,12 @@ def command(
         code = ExitCode.INTERRUPTED if desk.interrupted else ExitCode.LIVENESS
     if as_json:
         fields = {"party": sender.id, **msgspec.structs.asdict(result), "exit_code": int(code)}
-        output.write(msgspec.json.encode(fields).decode() + "\n")
+        output.write_json(fields)
     elif result.number is None and operation is None:
         output.write(f"{sender.quoted} has no record of a request.\n")
     else:
         output.write(_words(desk, result) + "\n")
-    raise Exit(code)
+    return code
 
 
 def _words(desk: Desk, result: Result) -> str:

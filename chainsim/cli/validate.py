@@ -5,14 +5,13 @@ from __future__ import annotations
 import rich_click as click
 
 from chainsim.cli import output
-from chainsim.cli.scenario_argument import Refused, complete, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import complete, load
+from chainsim.exit_codes import ExitCode, Refused
 
 
 @click.command("validate")
 @click.argument("files", metavar="FILE...", nargs=-1, required=True, shell_complete=complete)
-@click.pass_context
-def command(context: click.Context, files: tuple[str, ...]) -> None:
+def command(files: tuple[str, ...]) -> int:
     """Check scenario files (or shipped names), and list all errors with their places."""
     wrong = 0
     for file in files:
@@ -20,8 +19,7 @@ def command(context: click.Context, files: tuple[str, ...]) -> None:
             scenario = load(file)
         except Refused as refused:
             wrong += 1
-            output.note(refused.format_message())
+            output.note(str(refused))
         else:
             output.write(f"{file}: {scenario.name} is a valid scenario\n")
-    if wrong:
-        context.exit(ExitCode.USAGE)
+    return ExitCode.USAGE if wrong else ExitCode.OK

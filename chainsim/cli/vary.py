@@ -6,28 +6,29 @@ import csv
 import io
 import os
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Executor
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode
-
-if TYPE_CHECKING:
-    from chainsim.runs.variation import Limit, Point, Row
+from chainsim.cli.report import needs_extra
+from chainsim.cli.scenario_argument import load
+from chainsim.cli.variation_table import NOTE, tables
+from chainsim.exit_codes import ExitCode, Refused
+from chainsim.explore.runner import executor_for
+from chainsim.runs.variation import Limit, Point, Row, Search, grid, measure, parse_limit
 
 RANGE: Final = ".."
-TOTALS: Final = (
-    "agreement_messages",
-    "agreement_bytes",
-    "signatures",
-    "verifications",
+FIGURES: Final = (
+    *("seed", "offered_per_hour", "sent_per_hour", "final_per_hour"),
+    *("finality_p50", "finality_p99", "view_changes", "availability_ppm"),
+    *("bytes_sent", "exit_code", "finality_max", "height"),
+    *("agreement_messages", "agreement_bytes", "signatures", "verifications", "verdict"),
 )
-"""Columns of ``--csv`` by their names in ``Row``."""
+"""Columns of ``--csv``: fields of ``Row``, or its metrics."""
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
@@ -45,13 +46,10 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
 
 def command(request: Request) -> ExitCode:
     """Runs all settings and prints what came of them. Raises ``Refused``."""
-    from chainsim.explore.runner import executor_for
-
     if request.chart is not None:
         _check_chart(request.chart)
     varied = [_split(text) for text in request.vary]
     ranges = [(path, values) for path, values in varied if RANGE in values]
-    rows: list[Row] = []
     answer = ""
     with executor_for(os.cpu_count() or 1) as executor:
         if ranges or request.limit is not None:
@@ -60,10 +58,10 @@ def command(request: Request) -> ExitCode:
                     'a search wants one range and a limit, like --vary "network.loss=0..0.5" '
                     '--limit "finality_p99 <= 1s"'
                 )
-            answer, found = _search(request, executor, *ranges[0])
-            rows += found
+            answer, rows = _search(request, executor, *ranges[0])
         else:
-            rows += _grid(request, executor, varied)
+            points = grid([(path, _values(values)) for path, values in varied])
+            rows = _run(request, executor, points)
     if request.as_csv:
         output.write(_csv(rows))
     else:
@@ -78,8 +76,6 @@ def command(request: Request) -> ExitCode:
 
 
 def _check_chart(target: Path) -> None:
-    from chainsim.cli.report import needs_extra
-
     if target.suffix.lower() not in (".svg", ".png", ".pdf"):
         raise Refused(f"--chart {target}: wanted a name that ends in .svg, .png or .pdf")
     needs_extra("a chart", "Matplotlib")
@@ -94,34 +90,11 @@ def _split(text: str) -> tuple[str, str]:
 
 
 def _values(text: str) -> list[str]:
-    """Splits at commas that are in no quotes or brackets."""
-    found, depth, quote, start = [], 0, "", 0
-    for place, letter in enumerate(text):
-        if quote:
-            quote = "" if letter == quote else quote
-        elif letter in "\"'":
-            quote = letter
-        elif letter in "[{":
-            depth += 1
-        elif letter in "]}":
-            depth -= 1
-        elif letter == "," and not depth:
-            found.append(text[start:place].strip())
-            start = place + 1
-    return [value for value in (*found, text[start:].strip()) if value]
-
-
-def _grid(request: Request, executor: Executor, varied: Sequence[tuple[str, str]]) -> Iterable[Row]:
-    from chainsim.runs.variation import grid
-
-    points = grid([(path, _values(values)) for path, values in varied])
-    return _run(request, executor, points)
+    return [value.strip() for value in options.split_values(text) if value.strip()]
 
 
 def _run(request: Request, executor: Executor, points: Sequence[Point]) -> list[Row]:
     """All seeds of all points, in order; a wrong value is refused before anything runs."""
-    from chainsim.runs.variation import measure
-
     tasks = []
     for point in points:
         first = load(request.scenario, (*request.overrides, *point), request.seed)
@@ -138,8 +111,6 @@ def _run(request: Request, executor: Executor, points: Sequence[Point]) -> list[
 
 def _search(request: Request, executor: Executor, path: str, values: str) -> tuple[str, list[Row]]:
     """The answer in words, and all runs by value."""
-    from chainsim.runs.variation import Search, parse_limit
-
     low, _, high = (part.strip() for part in values.partition(RANGE))
     try:
         limit, search = parse_limit(request.limit or ""), Search(low, high)
@@ -164,34 +135,28 @@ def _holds(limit: Limit, rows: Iterable[Row]) -> bool:
     return all(limit.holds(row) for row in rows)
 
 
-def _csv(rows: Iterable[Row]) -> str:
+def _csv(rows: Sequence[Row]) -> str:
     """A line for each run; times in microseconds, rates per hour, as in JSON."""
     written = io.StringIO()
     writer = csv.writer(written, lineterminator="\n")
-    rows = tuple(rows)
-    paths = [setting.partition("=")[0] for setting in rows[0].point]
-    metrics = ("finality_p50", "finality_p99", "view_changes", "availability_ppm")
-    names = ("offered_per_hour", "sent_per_hour", "final_per_hour")
-    more = ("finality_max", "height")
-    last = ("verdict", "rising", "did_nothing")
-    others = [place for place, path in enumerate(paths) if path != "seed"]  # which all rows have
-    paths = [paths[place] for place in others]
-    heading = (*paths, "seed", *names, *metrics, "bytes_sent", "exit_code", *more, *TOTALS, *last)
-    writer.writerow(heading)
-    for row in rows:
-        values = [row.point[place].partition("=")[2] for place in others]
-        rates = [getattr(row, name) for name in names]
-        figures = [row.metrics.get(name) for name in metrics]
-        totals = [*map(row.metrics.get, more), *(getattr(row, name) for name in TOTALS)]
-        known = (*values, row.seed, *rates, *figures, row.bytes_sent, row.exit_code)
-        words = (row.verdict, " ".join(sorted(row.rising)), "; ".join(row.idle))
-        writer.writerow((*known, *totals, *words))
+    writer.writerow(name for name, _ in _cells(rows[0]))
+    writer.writerows([value for _, value in _cells(row)] for row in rows)
     return written.getvalue()
 
 
-def _show(rows: Sequence[Row], answer: str) -> None:
-    from chainsim.cli.variation_table import NOTE, tables
+def _cells(row: Row) -> Iterator[tuple[str, object]]:
+    """Heading and value of each column."""
+    for setting in row.point:
+        path, _, value = setting.partition("=")
+        if path != "seed":  # which all rows have
+            yield path, value
+    for name in FIGURES:
+        yield name, getattr(row, name, row.metrics.get(name))
+    yield "rising", " ".join(sorted(row.rising))
+    yield "did_nothing", "; ".join(row.idle)
 
+
+def _show(rows: Sequence[Row], answer: str) -> None:
     console = output.console()
     for number, table in enumerate(tables(rows, console.width)):
         if number:

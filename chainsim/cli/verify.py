@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import load_recorded
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
@@ -34,24 +34,20 @@ MAX_ROTATIONS: Final = 64
     help="Compare chain and keys with this run.  [default: the one whose folder the file is in]",
 )
 @options.as_json
-@click.pass_context
-def command(context: click.Context, evidence: Path, run: str | None, as_json: bool) -> None:
+def command(evidence: Path, run: str | None, as_json: bool) -> int:
     """Check a file of evidence: who did what, and why the signed messages prove it.
 
     EVIDENCE is a file in a run's evidence/ folder, or a copy of one. Exits with 0 if it is proof,
     with 1 if it is not, with 2 if the file is damaged, incomplete or can't be checked.
     """
-    from chainsim.runs.evidence import Malformed, read_evidence
+    from chainsim.runs.evidence import read_evidence
 
     scenario = _scenario(evidence, run)
     protocol = [scenario.consensus.protocol] if scenario is not None else []
-    try:
-        content = read_evidence(evidence, *protocol)
-    except Malformed as error:
-        raise Refused(str(error)) from None
+    content = read_evidence(evidence, *protocol)
     verdict, whose = judged(content, scenario)
     _tell(evidence, content, verdict, whose, as_json=as_json)
-    context.exit(ExitCode.OK if verdict.holds else ExitCode.EXPECTATION)
+    return ExitCode.OK if verdict.holds else ExitCode.EXPECTATION
 
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
@@ -67,14 +63,10 @@ def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, s
 def _scenario(evidence: Path, run: str | None) -> Scenario | None:
     """Of the run that the file belongs to, if that is known."""
     if run is not None:
-        try:
-            folder = run_folder.find(run)
-        except run_folder.RunNotFound as error:
-            raise Refused(str(error)) from None
-        return source_of_keys(folder)
-    beside = evidence.absolute().parent.parent / run_folder.SCENARIO
-    if evidence.absolute().parent.name == run_folder.EVIDENCE and beside.is_file():
-        return source_of_keys(beside.parent)
+        return source_of_keys(run_folder.find(run))
+    place = evidence.absolute().parent
+    if place.name == run_folder.EVIDENCE and (place.parent / run_folder.SCENARIO).is_file():
+        return source_of_keys(place.parent)
     return None
 
 
@@ -82,7 +74,7 @@ def source_of_keys(folder: Path) -> Scenario | None:
     """The scenario from whose seed the keys of a run derive; None for a deployed network."""
     if (folder / run_folder.GENESIS).exists():
         return None
-    return load((folder / run_folder.SCENARIO).absolute().as_posix())
+    return load_recorded(folder)
 
 
 def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
@@ -96,9 +88,8 @@ def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, s
                 f"this file can't be checked alone. {content.who_can_check}\n"
                 "To check it with its run: --run RUN"
             )
-        return SCHEMES[
-            content.signatures
-        ](), "those in the file; compare them with the ones that you know"
+        whose = "those in the file; compare them with the ones that you know"
+        return SCHEMES[content.signatures](), whose
     keys = Keys(scenario.seed, content.signatures)
     for member in (*content.committee, *content.committee_before):
         _is_of_the_run(member, keys)  # makes them, and so lets "fast" ones be checked
@@ -139,8 +130,6 @@ def _tell(
     path: Path, content: EvidenceFile, verdict: Verdict, whose: str, *, as_json: bool
 ) -> None:
     if as_json:
-        import msgspec
-
         result = {
             "evidence": path.as_posix(),
             "proven": verdict.holds,
@@ -150,7 +139,7 @@ def _tell(
             "signatures": content.signatures,
             "exit_code": int(ExitCode.OK if verdict.holds else ExitCode.EXPECTATION),
         }
-        output.write(msgspec.json.encode(result).decode() + "\n")
+        output.write_json(result)
         return
     if not verdict.holds:
         output.write(f"No proof: {verdict.why}.\n")

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import Refused, load
-from chainsim.exit_codes import ExitCode
+from chainsim.cli.scenario_argument import load_run_or_file
+from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
@@ -37,16 +37,14 @@ WIDTH: Final = 30
 )
 @options.jobs
 @options.as_json
-@click.pass_context
 def command(
-    context: click.Context,
     run: str,
     check: str,
     points: int,
     tries: int,
     jobs: int,
     as_json: bool,
-) -> None:
+) -> int:
     """Show at which moment of a run its failure became likely.
 
     RUN is a path (a run's folder or a scenario file), a unique prefix of a name in runs/, or @last.
@@ -54,27 +52,23 @@ def command(
     draws for network, disks and hostile nodes. The share of these runs that fail rises where
     something decisive happened.
     """
-    from chainsim.cli.shrink import scenario_of
     from chainsim.cli.sweeping import watching
     from chainsim.explore.likelihood import likelihood
     from chainsim.explore.outcome import NothingFails
     from chainsim.explore.runner import executor_for
 
-    source = scenario_of(run)
-    scenario = load(source.as_posix() if "/" in source.as_posix() else f"./{source}")
+    source, scenario = load_run_or_file(run)
     try:
         with watching("moments") as tell, executor_for(jobs) as executor:
             found = likelihood(scenario, check, executor, points=points, tries=tries, tell=tell)
     except NothingFails as error:
         raise Refused(f"{source} doesn't fail: {error}") from None
     _show(found, source, as_json=as_json)
-    context.exit(ExitCode.INTERRUPTED if found.interrupted else ExitCode.OK)
+    return ExitCode.INTERRUPTED if found.interrupted else ExitCode.OK
 
 
 def _show(found: Likelihood, source: Path, *, as_json: bool) -> None:
     if as_json:
-        import msgspec
-
         result = {
             "run": source.as_posix(),
             "check": found.check,
@@ -94,7 +88,7 @@ def _show(found: Likelihood, source: Path, *, as_json: bool) -> None:
             "events": list(found.events),
             "interrupted": found.interrupted,
         }
-        output.write(msgspec.json.encode(result).decode() + "\n")
+        output.write_json(result)
         return
     output.console().print(render(found))
 

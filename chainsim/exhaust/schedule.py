@@ -16,6 +16,7 @@ from chainsim.exhaust.bound import Bound, Setting, lies_of, setting_of
 from chainsim.exhaust.host import DEADLINES, Host, clash
 from chainsim.exhaust.labels import Labels, told
 from chainsim.exhaust.search import Found, Search, is_dead
+from chainsim.exit_codes import Refused
 from consensus.messages import Message
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text, resolved_toml
@@ -24,7 +25,7 @@ from scenarios.schema import Scenario
 TIMER: Final = "timer "
 
 
-class BadSchedule(Exception):
+class BadSchedule(Refused):
     """The file is no schedule, or holds a step that can't be taken; the message says which."""
 
 

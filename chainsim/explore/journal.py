@@ -14,6 +14,7 @@ from typing import Final, TypeVar
 import msgspec
 
 from chainsim import __version__
+from chainsim.exit_codes import Refused
 from chainsim.explore.chunks import CHUNK, Chunk, Job
 from chainsim.explore.guided import COVERAGE
 from scenarios.loader import resolved_toml
@@ -23,7 +24,7 @@ T = TypeVar("T")
 NAME: Final = "journal.jsonl"
 
 
-class WrongJournal(Exception):
+class WrongJournal(Refused):
     """The journal belongs to another sweep, or can't be read or written."""
 
 

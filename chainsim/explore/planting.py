@@ -14,13 +14,15 @@ from typing import Final
 
 import msgspec
 
+from chainsim.exit_codes import Refused
+
 MODULE: Final = "tests.mutants"
 TABLE: Final = "MUTANTS"
 BASE: Final = "explore-base"
 """The scenario in which a bug is looked for unless its row names another."""
 
 
-class NoMutants(Exception):
+class NoMutants(Refused):
     """The module can't be loaded or holds no mutants; the message says which and why."""
 
 

@@ -10,8 +10,10 @@ from typing import Any
 
 import msgspec
 
+from chainsim.exit_codes import Refused
 
-class Unreadable(Exception):
+
+class Unreadable(Refused):
     """The file is missing or no chain; the message says so."""
 
 

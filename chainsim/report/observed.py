@@ -13,6 +13,7 @@ from pathlib import Path
 
 import msgspec
 
+from chainsim.exit_codes import Refused
 from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
@@ -29,7 +30,7 @@ from consensus.protocol import known
 from scenarios.schema import Scenario
 
 
-class NoSummary(Exception):
+class NoSummary(Refused):
     """The run left no summary that this version can read; the message says why."""
 
 

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
+from chainsim.exit_codes import Refused
 
 RUNS: Final = Path("runs")
 """Below the working directory."""
@@ -39,15 +40,11 @@ FORMAT: Final = 1
 """Of all files of a folder together, as ``summary.json`` names it; the first ones name none."""
 
 
-class RunNotFound(Exception):
+class RunNotFound(Refused):
     """No run, or more than one, answers to what was asked for; the message says which."""
 
 
-class Newer(RunNotFound):
-    """A later release wrote the run, in a format that this one doesn't know."""
-
-
-class Unwritable(Exception):
+class Unwritable(Refused):
     """The folder for runs can't be made or written; the message says why."""
 
 
@@ -102,14 +99,14 @@ def keep_inputs(folder: Path, files: Iterable[Path]) -> None:
         )
 
 
-def find(argument: str, runs: Path = RUNS, beside: Collection[Path] = ()) -> Path:
+def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path:
     """The folder of a run: a path, a unique prefix of a name in ``runs``, or ``@last``. A prefix
-    means another run than those ``beside`` it, if there is one.
+    means another run than those that are ``taken``, if there is one.
 
     Raises ``RunNotFound``, also where nobody may look, and for a format that isn't known.
     """
     try:
-        folder = _found(argument, runs, beside)
+        folder = _found(argument, runs, taken)
     except OSError as error:
         raise RunNotFound(f"can't read {error.filename}: {error.strerror}") from error
     _refuse_newer(folder)
@@ -124,13 +121,13 @@ def _refuse_newer(folder: Path) -> None:
         return
     found = summary.get("format", FORMAT) if isinstance(summary, dict) else FORMAT
     if isinstance(found, int) and found > FORMAT:
-        raise Newer(
+        raise RunNotFound(
             f"{folder} has format {found}, which takes a later chainsim: "
             f"this is {__version__}, which reads formats up to {FORMAT}"
         )
 
 
-def _found(argument: str, runs: Path, beside: Collection[Path]) -> Path:
+def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
     if argument == LAST:
         return _last(runs)
     as_path = Path(argument)
@@ -143,7 +140,7 @@ def _found(argument: str, runs: Path, beside: Collection[Path]) -> Path:
     if argument in names:
         return runs / argument
     matching = [name for name in names if argument and name.startswith(argument)]
-    matching = [name for name in matching if runs / name not in beside] or matching
+    matching = [name for name in matching if runs / name not in taken] or matching
     if len(matching) == 1:
         return runs / matching[0]
     if matching:

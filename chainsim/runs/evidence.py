@@ -15,6 +15,7 @@ from typing import Final, Generic, Literal, Self
 
 import msgspec
 
+from chainsim.exit_codes import Refused
 from chainsim.results.run_folder import EVIDENCE
 from chainsim.results.summary import MisbehaviourLine
 from consensus.common_messages import M_co
@@ -39,7 +40,7 @@ PRIVATE: Final = (
 )
 
 
-class Malformed(Exception):
+class Malformed(Refused):
     """A file that is no evidence, whole and unchanged; the message says where it fails."""
 
 

@@ -69,35 +69,49 @@ def run_recorded(
     player: Player | None = None,
     *,
     further: tuple[str, ...] = (),
+    listen: Callable[[Simulation], None] | None = None,
 ) -> RunSummary:
     """Runs ``scenario`` and leaves a folder in ``runs``. ``player``: who runs it; left out, it
-    runs through, telling ``progress``, with the ``further`` checks that are asked for.
+    runs through, telling ``progress``, with the ``further`` checks that are asked for, and
+    ``listen`` may subscribe to it first.
 
     Raises ``run_folder.Unwritable``, and ``RunFailed`` for anything unforeseen.
     """
     with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
-        trace = folder / run_folder.TRACE if level != "off" else None
-        recorders = _Recorders(level, trace)
+        recorder = Recorder()
+
+        def new_recorder() -> Recorder:
+            """Each writes the one trace file anew."""
+            nonlocal recorder
+            recorder.close()
+            recorder = Recorder(level, folder / run_folder.TRACE if level != "off" else None)
+            return recorder
+
         try:
             (folder / run_folder.SCENARIO).write_text(resolved_toml(scenario), encoding="utf-8")
-            recorders.new()
+            new_recorder()
         except OSError as error:
             raise run_folder.Unwritable(f"can't write to {folder}: {error.strerror}") from error
         try:
-            played = (player or _through(progress, further))(scenario, recorders.new)
-            recorders.current.close()
-            summary = _keep(folder, played)
+            if player is not None:
+                played = player(scenario, new_recorder)
+            else:
+                simulation = build(scenario, recorder, further=further)
+                if listen is not None:
+                    listen(simulation)
+                played = Played(scenario, simulation, *play(simulation, progress))
+            recorder.close()
+            return _keep(folder, played)
         except RunFailed:
             raise  # after the folder got its name
         except BaseException as error:
             with suppress(OSError):  # on a full disk what is there already is kept
-                recorders.current.close()
-            name = run_folder.run_name(scenario.name, scenario.seed, recorders.current.digest())
+                recorder.close()
+            name = run_folder.run_name(scenario.name, scenario.seed, recorder.digest())
             kept = run_folder.finish(folder, name)
             if isinstance(error, Exception):
                 raise RunFailed(kept) from error
             raise
-    return summary
 
 
 def play(
@@ -118,29 +132,6 @@ def play(
     except Interrupted:
         result = simulation.finish("interrupted")
     return result, wall_clock.seconds_since(start_ns)
-
-
-class _Recorders:
-    """One trace file, written anew by each recorder."""
-
-    def __init__(self, level: Level, trace: Path | None) -> None:
-        self._level: Level = level
-        self._trace = trace
-        self.current = Recorder()
-
-    def new(self) -> Recorder:
-        self.current.close()
-        self.current = Recorder(self._level, self._trace)
-        return self.current
-
-
-def _through(progress: Callable[[Progress], None] | None, further: tuple[str, ...] = ()) -> Player:
-    def player(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
-        simulation = build(scenario, new_recorder(), further=further)
-        result, wall_s = play(simulation, progress)
-        return Played(scenario, simulation, result, wall_s)
-
-    return player
 
 
 def _keep(folder: Path, played: Played) -> RunSummary:
@@ -259,7 +250,7 @@ def _faults(scenario: Scenario, lines: tuple[FaultLine, ...]) -> tuple[FaultLine
     """With what no trace record holds: the groups of partitions, what hostile nodes did."""
     validators = [validator.id for validator in scenario.validators]
 
-    def told(line: FaultLine) -> FaultLine:
+    def completed(line: FaultLine) -> FaultLine:
         fault = scenario.faults[line.index]
         line = msgspec.structs.replace(line, hostile=fault.makes_hostile())
         if isinstance(fault, Partition):
@@ -268,7 +259,7 @@ def _faults(scenario: Scenario, lines: tuple[FaultLine, ...]) -> tuple[FaultLine
             return msgspec.structs.replace(line, behaviour=fault.behaviour)
         return line
 
-    return tuple(told(line) for line in lines)
+    return tuple(completed(line) for line in lines)
 
 
 def _sides(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:

@@ -13,6 +13,7 @@ from rich.text import Text
 from chainsim.results.coalitions import Sitting, sittings
 from chainsim.results.expectations import receipts_wanted
 from chainsim.results.summary import IGNORED
+from chainsim.terminal.layout import section
 from chainsim.terminal.seats import committee_view
 from chainsim.terminal.timeline_chart import timeline
 from scenarios.expect_spec import Expect
@@ -43,18 +44,14 @@ class ScenarioView:
                 yield Padding(Text(" ".join(paragraph.split())), (0, 0, 0, 2))
         if scenario.tags:
             yield Text(f"  tags: {', '.join(scenario.tags)}", style="dim")
-        yield _section("Cast", _cast(scenario))
-        yield _section("Who can halt or fork it", _coalitions(scenario))
+        yield section("Cast", _cast(scenario))
+        yield section("Who can halt or fork it", _coalitions(scenario))
         drawn = timeline(scenario, options.max_width - 2, plain=options.ascii_only)
-        yield _section("Timeline", drawn)
-        yield _section("Expected", _expected(scenario.expect))
+        yield section("Timeline", drawn)
+        yield section("Expected", _expected(scenario.expect))
         if self._simulated_only:
             faults = Text("\n".join(self._simulated_only))
-            yield _section("Only in a simulation, not with --real", faults)
-
-
-def _section(title: str, body: RenderableType) -> RenderableType:
-    return Group(Text(f"\n{title}", style="bold"), Padding(body, (0, 0, 0, 2)))
+            yield section("Only in a simulation, not with --real", faults)
 
 
 def _cast(scenario: Scenario) -> RenderableType:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from rich.console import Group, RenderableType
@@ -35,8 +35,8 @@ def committee_view(members: Sequence[Validator], change: str = "") -> Renderable
         label = f"{what} {needed}"
         for grouping in _groupings(members):
             groups = [getattr(member, grouping) for member in members]
-            told = _owners if grouping == "owner" else _alternatives
-            table.add_row(label, f"by {grouping}", told(groups, needed))
+            wording = _owners if grouping == "owner" else _alternatives
+            table.add_row(label, f"by {grouping}", wording(groups, needed))
             label = ""
         if label:
             table.add_row(label, "", f"any {needed} of the {n}")
@@ -44,13 +44,6 @@ def committee_view(members: Sequence[Validator], change: str = "") -> Renderable
         Text(f"{change}: {facts}" if change else facts),
         Padding(table, (0, 0, 0, 2)),
     )
-
-
-def beside(today: Sequence[Validator], then: Sequence[Validator]) -> Iterator[RenderableType]:
-    """Today's committee, and a changed one."""
-    yield committee_view(today, "today")
-    yield Text("")
-    yield committee_view(then, "then")
 
 
 def _groupings(members: Sequence[Validator]) -> list[str]:

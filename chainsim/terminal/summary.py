@@ -29,6 +29,7 @@ from chainsim.results.summary import (
 from chainsim.results.verdict import STEP, counted, fails_unasked, judges, verdict
 from chainsim.terminal.auction import auction_table
 from chainsim.terminal.baseline import beside_table
+from chainsim.terminal.layout import grid, section
 from chainsim.text.quantities import per_second, seconds
 from consensus.protocol import known
 
@@ -76,22 +77,22 @@ class SummaryView:
         marks = ASCII if options.ascii_only else UNICODE
         summary = self._summary
         yield from _heading(summary, marks)
-        yield _section("Validators", _nodes(summary, marks, wide=options.max_width >= 120))
+        yield section("Validators", _nodes(summary, marks, wide=options.max_width >= 120))
         if summary.faults:
-            yield _section("Injected faults", _faults(summary.faults))
-        yield _section("Traffic", _traffic(summary, marks))
+            yield section("Injected faults", _faults(summary.faults))
+        yield section("Traffic", _traffic(summary, marks))
         if summary.beside is not None:
-            yield _section(
+            yield section(
                 "Compared with the same run without faults",
                 beside_table(summary.beside, known(summary.protocol)),
             )
         if summary.watchers:
-            yield _section("Light observers", _watchers(summary.watchers, marks))
+            yield section("Light observers", _watchers(summary.watchers, marks))
         for auction in summary.settlement.auctions:
-            yield _section(_auction_title(auction), auction_table(auction, marks.good, marks.bad))
-        yield _section("Checks", _checks(counted(summary), marks))
+            yield section(_auction_title(auction), auction_table(auction, marks.good, marks.bad))
+        yield section("Checks", _checks(counted(summary), marks))
         if summary.expectations and summary.ended != "interrupted":
-            yield _section("Expectations", _expectations(summary.expectations, marks))
+            yield section("Expectations", _expectations(summary.expectations, marks))
         yield _verdict(summary, marks)
 
 
@@ -117,24 +118,11 @@ def _how(summary: RunSummary) -> str:
     return f"simulated in {summary.wall_s:.1f} s"
 
 
-def _section(title: str, body: RenderableType) -> RenderableType:
-    return Group(Text(f"\n{title}", style="bold"), Padding(body, (0, 0, 0, 2)))
-
-
-def _grid(*columns: str, header: bool = True) -> Table:
-    """A borderless table; a column name that begins with ">" is right-aligned."""
-    table = Table(box=None, show_header=header, header_style="dim", pad_edge=False)
-    for column in columns:
-        right = column.startswith(">")
-        table.add_column(column.lstrip(">"), justify="right" if right else "left")
-    return table
-
-
 def _nodes(summary: RunSummary, marks: Marks, *, wide: bool) -> Table:
     nodes, waits = summary.nodes, summary.waits()
     top = max((node.height for node in nodes), default=0)
     say = known(summary.protocol).say
-    table = _grid("node", "role", "city", ">height", say(">view"), "state")
+    table = grid("node", "role", "city", ">height", say(">view"), "state")
     for node in nodes:
         if not node.up:
             state = Text(f"{marks.bad} down", style="red")
@@ -162,7 +150,7 @@ def _nodes(summary: RunSummary, marks: Marks, *, wide: bool) -> Table:
 
 
 def _faults(faults: Iterable[FaultLine]) -> Table:
-    table = _grid("fault", "nodes", ">from", ">until")
+    table = grid("fault", "nodes", ">from", ">until")
     for fault in faults:
         until = "the end" if fault.until_us is None else seconds(fault.until_us)
         groups = fault.groups or (fault.nodes,)
@@ -177,7 +165,7 @@ def _faults(faults: Iterable[FaultLine]) -> Table:
 
 def _traffic(summary: RunSummary, marks: Marks) -> Table:
     protocol = known(summary.protocol)
-    table = _grid("", "", header=False)
+    table = grid("", "", header=False)
     gap = f" {marks.dot} "
     sent = summary.messages
     table.add_row(
@@ -257,7 +245,7 @@ def _percent(ppm: int) -> str:
 
 def _watchers(watchers: Iterable[WatcherLine], marks: Marks) -> Table:
     """What each had proven to it."""
-    table = _grid("", "", header=False)
+    table = grid("", "", header=False)
     for watcher in watchers:
         words = (
             f"{_many(watcher.receipts, 'receipt')} and {_many(watcher.balances, 'balance')} "
@@ -295,7 +283,7 @@ def _auction_title(auction: Auction) -> str:
 
 
 def _checks(checks: Iterable[CheckLine], marks: Marks) -> Table:
-    table = _grid("", "", "", header=False)
+    table = grid("", "", "", header=False)
     for check in checks:
         if check.judged:
             table.add_row(_mark(check.ok, marks), check.name, check.detail)
@@ -313,7 +301,7 @@ def _mark(ok: bool, marks: Marks) -> Text:
 
 def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
     """One row each, but for the many steps of scripts that went as they should."""
-    table = _grid("", "", header=False)
+    table = grid("", "", header=False)
     smooth = 0
     for line in lines:
         if line.ok and STEP.match(line.name):

@@ -17,6 +17,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
+from chainsim.exit_codes import Refused
 from chainsim.results.run_folder import GENESIS, SCENARIO
 from chainsim.runs.settings import chain_spec
 from consensus.crypto import Ed25519Scheme, Signer
@@ -36,7 +37,7 @@ TRACE: Final = "trace"
 T = TypeVar("T")
 
 
-class Unusable(Exception):
+class Unusable(Refused):
     """An operator has to mend something; the message says where, and how."""
 
 

@@ -6,6 +6,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.exit_codes import Refused
 from scenarios.clocks_apart import is_foreseen
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
@@ -25,7 +26,7 @@ USUAL: Final = (
 """Of what ``expect.sometimes`` can name: what happens without any fault."""
 
 
-class Impossible(Exception):
+class Impossible(Refused):
     """Real processes can't run the scenario; the message says why."""
 
 

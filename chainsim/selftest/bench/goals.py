@@ -94,7 +94,7 @@ def judged(rows: Iterable[Row]) -> list[Judged]:
     ]
 
 
-def told(rows: Iterable[Row]) -> list[str]:
+def report(rows: Iterable[Row]) -> list[str]:
     """How many of their goals these rows reach, and which not; nothing if they have none."""
     found = judged(rows)
     if not found:

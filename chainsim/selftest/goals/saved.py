@@ -11,6 +11,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.exit_codes import Refused
 from chainsim.selftest.goals.rows import TABLE, Line
 from chainsim.selftest.goals.verdict import State
 
@@ -18,7 +19,7 @@ SAVED: Final = "docs/goals.json"
 """Below the checkout's root."""
 
 
-class NotSaved(Exception):
+class NotSaved(Refused):
     """A file that holds no readings: says why."""
 
 

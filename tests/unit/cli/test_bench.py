@@ -120,12 +120,12 @@ def test_what_falls_short_of_its_goal_is_told_with_how_much() -> None:
         _saved(name="explore", unit="seeds", per_s=35.0),
         _saved(name="trace-off"),
     ]
-    assert goals.told(rows) == [
+    assert goals.report(rows) == [
         "2 of 4 goals reached",
         "  short: decide-4: 2.2 ms, at most 1.1 ms (2.0 times off)",
         "  short: decide-16: 100,000/s, at least 150,000 messages delivered/s (1.5 times off)",
     ]
-    assert goals.told([_saved(name="trace-off")]) == []
+    assert goals.report([_saved(name="trace-off")]) == []
 
 
 def test_goals_are_of_rows_that_exist() -> None:
@@ -133,17 +133,17 @@ def test_goals_are_of_rows_that_exist() -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "message"),
     [
         (["decide-5"], 'no row "decide-5"'),
         (["decide-4", "--compare", "nowhere.json"], "nowhere.json"),
         (["decide-4", "--compare", __file__], "no measurements"),
     ],
 )
-def test_bad_usage_is_told(arguments: list[str], said: str) -> None:
+def test_bad_usage_is_told(arguments: list[str], message: str) -> None:
     done = CliRunner().invoke(command, arguments)
     assert done.exit_code == 2
-    assert said in " ".join(done.output.split()).replace(" │ ", "").replace("│ ", "")
+    assert message in " ".join(done.output.split()).replace(" │ ", "").replace("│ ", "")
 
 
 def test_a_row_that_fails_has_no_speed() -> None:

@@ -121,7 +121,7 @@ def test_a_run_keeps_the_files_of_its_scenario(chainsim: Chainsim, tmp_path: Pat
 
 def test_a_prefix_means_another_run_than_the_one_beside_it(tmp_path) -> None:
     simulated, real = (make_run(tmp_path, f"quick-1-{digest}") for digest in ("aaaa", "bbbb"))
-    assert run_folder.find("quick", tmp_path, beside=[real]) == simulated
-    assert run_folder.find("quick-1-b", tmp_path, beside=[real]) == real
+    assert run_folder.find("quick", tmp_path, taken=[real]) == simulated
+    assert run_folder.find("quick-1-b", tmp_path, taken=[real]) == real
     with pytest.raises(run_folder.RunNotFound, match="begins the names of 2 runs"):
         run_folder.find("quick", tmp_path)
