@@ -51,8 +51,8 @@ def command(
     this machine has none, those saved with the code count. --measure quick takes small samples
     instead. Exits with 1 unless every goal is reached.
     """
+    from chainsim.selftest.commit import ROOT
     from chainsim.selftest.goals import lines_of, read
-    from chainsim.selftest.goals.measure import ROOT
     from chainsim.selftest.goals.readings import BUGS, JOURNALS
     from chainsim.selftest.goals.saved import SAVED, filled, load
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -52,21 +52,23 @@ class Chain(msgspec.Struct, frozen=True):
         return {key: amount for key, amount in found.items() if amount}
 
 
-def opened(path: Path) -> sqlite3.Connection:
-    """A connection that only reads; a path may hold what URIs give a meaning. Raises
-    ``sqlite3.Error``."""
-    return sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)
+@contextmanager
+def opened(path: Path) -> Iterator[sqlite3.Connection]:
+    """A connection that only reads. Raises ``Unreadable``, also for what is read through it."""
+    if not path.is_file():
+        raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
+    uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
+    try:
+        with closing(sqlite3.connect(uri, uri=True)) as connection:
+            yield connection
+    except (sqlite3.Error, msgspec.MsgspecError, KeyError, TypeError) as error:
+        raise Unreadable(f"{path} is no chain of a run: {error}") from None
 
 
 def read_chain(path: Path) -> Chain:
     """Raises ``Unreadable``."""
-    if not path.is_file():
-        raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
-    try:
-        with closing(opened(path)) as connection:
-            return Chain(tuple(_entries(connection)), _balances(connection))
-    except (sqlite3.Error, msgspec.MsgspecError, KeyError, TypeError) as error:
-        raise Unreadable(f"{path} is no chain of a run: {error}") from None
+    with opened(path) as connection:
+        return Chain(tuple(_entries(connection)), _balances(connection))
 
 
 def _balances(connection: sqlite3.Connection) -> dict[tuple[str, str, str], int]:

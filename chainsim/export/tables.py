@@ -5,32 +5,20 @@ from __future__ import annotations
 import csv
 import sqlite3
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final
 
-from chainsim.export.chain import Unreadable, opened
+from chainsim.export.chain import opened
 from chainsim.text.foreign import as_cell
 
 TABLES: Final = ("blocks", "transactions", "receipts", "postings", "balances", "votes")
 
 
-@contextmanager
-def reading(
-    chain: Path,
-) -> Iterator[Iterator[tuple[str, tuple[str, ...], Iterator[tuple[object, ...]]]]]:
-    """Name, header and rows of each table. Raises ``Unreadable``."""
-    if not chain.is_file():
-        raise Unreadable(f"{chain} is missing: the run was cut short or its file was removed")
-    try:
-        with closing(opened(chain)) as connection:
-            selected = ((name, connection.execute(f"SELECT * FROM {name}")) for name in TABLES)
-            yield (
-                (name, tuple(column[0] for column in rows.description), rows)
-                for name, rows in selected
-            )
-    except sqlite3.Error as error:
-        raise Unreadable(f"{chain} is no chain of a run: {error}") from None
+def tables(connection: sqlite3.Connection) -> Iterator[tuple[str, tuple[str, ...], sqlite3.Cursor]]:
+    """Name, header and rows of each table."""
+    for name in TABLES:
+        rows = connection.execute(f"SELECT * FROM {name}")
+        yield name, tuple(column[0] for column in rows.description), rows
 
 
 def write_tables(chain: Path, folder: Path) -> list[Path]:
@@ -40,11 +28,10 @@ def write_tables(chain: Path, folder: Path) -> list[Path]:
     column's name. So only tables with characters beyond ASCII get it.
     """
     written = []
-    with reading(chain) as tables:
-        plain = {name for name, _, rows in tables if all(str(v).isascii() for r in rows for v in r)}
-    with reading(chain) as tables:
+    with opened(chain) as connection:
+        plain = {name for name, _, rows in tables(connection) if all(map(_is_ascii, rows))}
         folder.mkdir(parents=True, exist_ok=True)
-        for name, header, rows in tables:
+        for name, header, rows in tables(connection):
             path = folder / f"{name}.csv"
             encoding = "utf-8" if name in plain else "utf-8-sig"
             with path.open("w", encoding=encoding, newline="") as file:
@@ -53,3 +40,7 @@ def write_tables(chain: Path, folder: Path) -> list[Path]:
                 writer.writerows(map(as_cell, row) for row in rows)
             written.append(path)
     return written
+
+
+def _is_ascii(row: tuple[object, ...]) -> bool:
+    return all(str(value).isascii() for value in row)

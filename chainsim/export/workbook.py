@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import Final
 from xml.sax.saxutils import escape
 
-from chainsim.export.tables import reading
+from chainsim.export.chain import opened
+from chainsim.export.tables import tables
 from chainsim.text.foreign import harmless
 
 MOST_ROWS: Final = 1 << 20
@@ -33,11 +34,11 @@ _RELATIONS: Final = "application/vnd.openxmlformats-package.relationships+xml"
 
 def write_workbook(source: Path, path: Path) -> list[Path]:
     """One file with all tables. Raises ``Unreadable`` and ``OSError``."""
-    with reading(source) as tables:
+    with opened(source) as connection:
         path.parent.mkdir(parents=True, exist_ok=True)
         with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as book:
             names: list[str] = []
-            for table, header, rows in tables:
+            for table, header, rows in tables(connection):
                 for part, some in enumerate(_pages(rows), 1):
                     names.append(table if part == 1 else f"{table} {part}")
                     _write_sheet(book, len(names), chain([header], some))

@@ -6,8 +6,10 @@ only the last blocks stay in memory; the others lie in a temporary file, which g
 
 from __future__ import annotations
 
+import os
 import tempfile
 import weakref
+from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import IO, Final, overload
@@ -32,13 +34,12 @@ class AgreedChain(Sequence[Block]):
         self._kept: Final = kept
         self._blocks: Final[dict[int, Block | _Span]] = {}
         """By height."""
-        self._near: list[int] = []
+        self._near: Final[deque[int]] = deque()
         """Heights of the blocks in memory."""
         self._size = 0
         """Of the blocks in memory."""
         self._file: IO[bytes] | None = None
         self._decoder: msgspec.msgpack.Decoder[Block] | None = None
-        self._end = 0
 
     def add(self, height: int, block: Block) -> bool:
         """Whether the height is new. The first block at a height stands: that there is but one is
@@ -58,21 +59,16 @@ class AgreedChain(Sequence[Block]):
         if self._file is None:
             self._file = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - lives on
             weakref.finalize(self, _close, self._file)
-        place = 0
         while self._size > self._kept:
-            height = self._near[place]
+            height = self._near.popleft()
             block = self._blocks[height]
             assert isinstance(block, Block)
             if self._decoder is None:  # a chain has one protocol, hence one type of certificate
                 self._decoder = msgspec.msgpack.Decoder(Block[type(block.certificate)])  # type: ignore[misc]
             data = _ENCODER.encode(block)
-            self._file.seek(self._end)
+            self._blocks[height] = (self._file.seek(0, os.SEEK_END), len(data))
             self._file.write(data)
-            self._blocks[height] = (self._end, len(data))
-            self._end += len(data)
             self._size -= _size(block)
-            place += 1
-        del self._near[:place]
 
     def _read(self, block: Block | _Span) -> Block:
         if isinstance(block, Block):

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.results.demand import HOUR_US
 from chainsim.results.measures import Measures
-from chainsim.results.summary import Beside, Pace
+from chainsim.results.summary import Baseline, Pace
 from scenarios.expect_spec import Expect
 from scenarios.schema import Scenario
 
@@ -46,10 +46,10 @@ def pace(measures: Measures, wanted: Iterable[Wanted]) -> Pace:
     )
 
 
-def ratios(beside: Beside) -> dict[str, int]:
+def ratios(baseline: Baseline) -> dict[str, int]:
     """The metrics that compare the two: the disturbed run's in millionths of the other's; what
     the other has none of is left out."""
-    one, other = beside.disturbed, beside.undisturbed
+    one, other = baseline.disturbed, baseline.undisturbed
     pairs = {
         "beside_throughput_ppm": (one.throughput_per_hour, other.throughput_per_hour),
         "beside_finality_p50_ppm": (one.finality_us.p50, other.finality_us.p50),

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from chainsim.results.summary import CLIENTS_TOLD, ClientLine, Finality, Wait
+from chainsim.results.summary import MOST_CLIENTS, ClientLine, Finality, Wait
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Offered, Refused, Submitted
@@ -182,7 +182,7 @@ class Demand:
             )
             for client, wanted in orders.items()
         ]
-        return tuple(sorted(found, key=lambda c: (-c.longest_us, c.id))[:CLIENTS_TOLD])
+        return tuple(sorted(found, key=lambda c: (-c.longest_us, c.id))[:MOST_CLIENTS])
 
     def owed(self) -> Iterator[tuple[int, int | None, bool]]:
         """When the network owed somebody an answer: (from, until, whether it was given then), of

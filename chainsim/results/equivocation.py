@@ -24,7 +24,7 @@ Slot = tuple[NodeId, int, int, int]
 """(leader, epoch, view, sequence)"""
 
 
-class TwoStories:
+class Equivocations:
     """Listens to what hostile validators propose, until it can prove something of each."""
 
     def __init__(
@@ -43,13 +43,13 @@ class TwoStories:
 
     def on_record(self, record: Proposed) -> None:
         """Takes one record, in trace order."""
-        said = record.proposal
-        if self._evidence.get((record.node, _kind(said))) is not None:
+        proposal = record.proposal
+        if self._evidence.get((record.node, _kind(proposal))) is not None:
             return
-        slot = record.node, said.epoch, *said.slot()
-        first = self._first.setdefault(slot, said)
-        if first.digest != said.digest:
-            self._compare(slot, first, said)
+        slot = record.node, proposal.epoch, *proposal.slot()
+        first = self._first.setdefault(slot, proposal)
+        if first.digest != proposal.digest:
+            self._compare(slot, first, proposal)
         while len(self._first) > KEPT:
             del self._first[next(iter(self._first))]
 

@@ -99,18 +99,14 @@ def _safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 def _liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     expect = scenario.expect
-    if expect.liveness == "recovers" and not _asked_for_anything(facts):
-        return
+    judged = any(check.judged for check in facts.checks if check.kind == "liveness")
+    if expect.liveness == "recovers" and not judged:
+        return  # the network owed nobody anything
     got = "stalls" if stalled(facts) else "recovers"
     within = ""
     if expect.within is not None and expect.liveness == "recovers":
         within = f" within {show_duration(expect.within)}"
     yield _row("liveness", expect.liveness in (got, IGNORED), expect.liveness + within, got)
-
-
-def _asked_for_anything(facts: Facts) -> bool:
-    """Whether the network owed anybody anything."""
-    return any(check.judged for check in facts.checks if check.kind == "liveness")
 
 
 def _numbers(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -137,8 +133,8 @@ def _compared(
     if value is None:
         return False, missing
     rises = name in rising(facts.measures.demand, facts.metrics)
-    told = _measured(name, value, bound)
-    return keeps(value, sign, bound, rising=rises), f"over {told}" if rises else told
+    got = _measured(name, value, bound)
+    return keeps(value, sign, bound, rising=rises), f"over {got}" if rises else got
 
 
 def _measured(name: str, value: int, bound: int) -> str:

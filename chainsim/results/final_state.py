@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 
 from chainsim.checks.context import BalanceKey, LedgerStatus, NodeStatus, RunEnd
 from chainsim.simulation.world import World
@@ -11,14 +11,16 @@ from nodes.client import Client
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
 
-__all__ = ["RunEnd", "balance_of", "read"]
-
 PARTITIONS = ("free", "reserved", "frozen")
 
 
 def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
     """What the checks want to know at the end of a run."""
-    ledgers = {id_: ledger_status(validator) for id_, validator in _running(world) if id_ in honest}
+    ledgers = {
+        host.id: ledger_status(node)
+        for host in world.validators
+        if host.id in honest and isinstance(node := world.node(host.id), Validator)
+    }
     return RunEnd(
         at_us=world.now_us,
         nodes=standings(world),
@@ -34,15 +36,13 @@ def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
 
 def standings(world: World) -> dict[NodeId, NodeStatus]:
     """Where each validator and observer stands."""
-    running = dict(_running(world))
     nodes: dict[NodeId, NodeStatus] = {}
     for host in world.validators:
-        validator = running.get(host.id)
-        if validator is None:
-            kept = host.kept_most()
-            nodes[host.id] = NodeStatus(up=False, view=0, active=False, executed=0, held=kept)
+        node, held = world.node(host.id), host.kept_most()
+        if isinstance(node, Validator):
+            nodes[host.id] = node_status(node, held)
         else:
-            nodes[host.id] = node_status(validator, host.kept_most())
+            nodes[host.id] = NodeStatus(up=False, view=0, active=False, executed=0, held=held)
     return nodes
 
 
@@ -77,13 +77,6 @@ def balance_of(end: RunEnd) -> Callable[[str, str, str], int]:
         return lambda account, asset, partition: 0
     balances = max(end.ledgers.values(), key=lambda ledger: ledger.height).balances
     return lambda account, asset, partition: balances.get((account, asset, partition), 0)
-
-
-def _running(world: World) -> Iterator[tuple[NodeId, Validator]]:
-    for host in world.validators:
-        node = world.node(host.id)
-        if isinstance(node, Validator):
-            yield host.id, node
 
 
 def _balances(ledger: Ledger) -> dict[BalanceKey, int]:

@@ -38,13 +38,6 @@ PPM: Final = 1_000_000
 RECOVERIES_PER_DAY: Final = 12
 """The target is to be back within two hours of business time: a twelfth of a day."""
 
-METRIC_OF: Final = {
-    "longest_recovery_us": "longest_recovery",
-    "recovery_target_us": "recovery_target",
-    "submit_to_final_p50_us": "submit_to_final_p50",
-    "submit_to_final_p99_us": "submit_to_final_p99",
-}
-"""Measures whose name as a metric of ``[expect]`` is another: durations carry their own unit."""
 
 _COUNTED: Final[dict[str, tuple[str, str]]] = {
     "reverted_blocks": ("agreement", ""),

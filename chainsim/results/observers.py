@@ -22,6 +22,22 @@ class _Watched:
         self.skipped: dict[Sequence, int] = {}
         self.stopped = ""
 
+    def on_record(self, record: Record) -> None:
+        match record:
+            case Reached(event="committee-followed"):
+                self.committees[record.digest] = None
+            case Reached(event="liar-caught"):
+                self.liars[record.cause.split(" ", 1)[0]] = None
+            case Reached(event="observer-stopped"):
+                self.stopped = record.cause
+            case Proven(what="blocks"):
+                self.height = max(self.height, record.sequence)
+                self.skipped[record.sequence] = record.amounts[1]
+            case Proven(what="receipt"):
+                self.receipts.add(record.subject)
+            case Proven():
+                self.balances.add(record.subject)
+
     def line(self, id_: NodeId) -> WatcherLine:
         return WatcherLine(
             id=id_,
@@ -49,30 +65,8 @@ class Watchers:
 
     def on_record(self, record: Record) -> None:
         """Takes one record, in trace order."""
-        watched = self._watched.get(record.node)
-        if watched is None:
-            return
-        if type(record) is Reached:
-            self._reached(watched, record)
-        elif type(record) is Proven:
-            self._proven(watched, record)
-
-    def _reached(self, watched: _Watched, record: Reached) -> None:
-        if record.event == "committee-followed":
-            watched.committees[record.digest] = None
-        elif record.event == "liar-caught":
-            watched.liars[record.cause.split(" ", 1)[0]] = None
-        elif record.event == "observer-stopped":
-            watched.stopped = record.cause
-
-    def _proven(self, watched: _Watched, record: Proven) -> None:
-        if record.what == "blocks":
-            watched.height = max(watched.height, record.sequence)
-            watched.skipped[record.sequence] = record.amounts[1]
-        elif record.what == "receipt":
-            watched.receipts.add(record.subject)
-        else:
-            watched.balances.add(record.subject)
+        if record.node in self._watched:
+            self._watched[record.node].on_record(record)
 
     def lines(self) -> tuple[WatcherLine, ...]:
         """One per observer, in order of id."""

@@ -12,8 +12,6 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-import msgspec
-
 from chainsim.results.summary import IGNORED, ExpectationLine
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
@@ -28,32 +26,6 @@ ATTEMPTS: Final = ("script", "transfers", "dvp")
 _MINOR: Final = re.compile(rf"\b([0-9]+) ({'|'.join(CURRENCIES)})\b")
 
 
-class _Refusals(msgspec.Struct):
-    """Those of one workload with one type and code; the first one speaks for all."""
-
-    first: Receipt
-    count: int = 0
-    senders: set[str] = msgspec.field(default_factory=set)
-
-    def add(self, receipt: Receipt) -> None:
-        self.count += 1
-        self.senders.add(receipt.client)
-
-    @property
-    def who(self) -> str:
-        others = len(self.senders) - 1
-        return self.first.client + (f" and {others} more" if others else "")
-
-    @property
-    def why(self) -> str:
-        """The code, how often, and the words of the first one."""
-        words = _readable(self.first.detail)
-        if self.count == 1:
-            return f"{self.first.code} ({words})" if words else self.first.code
-        first = f" (first: {words})" if words else ""
-        return f"{self.first.code} {self.count:,} times{first}"
-
-
 def refused_steps(
     scenario: Scenario, submissions: Sequence[tuple[Submission, int]], receipts: Iterable[Receipt]
 ) -> Iterator[ExpectationLine]:
@@ -64,7 +36,7 @@ def refused_steps(
     refused = {(r.client, r.number): r for r in receipts if r.number and r.code != OK}
     planned = [(s, number) for s, number in submissions if s.path.startswith("workload[")]
     tasks = {s.task for s, number in planned if s.task and (s.party, number) not in refused}
-    found: dict[tuple[str, str, str], _Refusals] = {}
+    found: dict[tuple[str, str, str], list[Receipt]] = {}
     for submission, number in planned:
         receipt = refused.get((submission.party, number))
         if receipt is None or submission.expect_code or submission.task in tasks:
@@ -72,12 +44,25 @@ def refused_steps(
         if not _named(expect, receipt):
             place = submission.path.partition(".")[0]
             key = (place, receipt.type, receipt.code)
-            found.setdefault(key, _Refusals(receipt)).add(receipt)
+            found.setdefault(key, []).append(receipt)
     kinds = {f"workload[{n}]": w.__struct_config__.tag for n, w in enumerate(scenario.workload)}
     for (place, type_name, _), refusals in found.items():
-        name = f"{place} {type_name} of {refusals.who}"
+        name = f"{place} {type_name} of {_senders(refusals)}"
         ok = expect.refusals == "report" and kinds.get(place) in ATTEMPTS
-        yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=refusals.why)
+        yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=_reason(refusals))
+
+
+def _senders(refusals: Sequence[Receipt]) -> str:
+    others = len({receipt.client for receipt in refusals}) - 1
+    return refusals[0].client + (f" and {others} more" if others else "")
+
+
+def _reason(refusals: Sequence[Receipt]) -> str:
+    """The code, how often, and the words of the first one."""
+    code, words = refusals[0].code, _readable(refusals[0].detail)
+    if len(refusals) == 1:
+        return f"{code} ({words})" if words else code
+    return f"{code} {len(refusals):,} times" + (f" (first: {words})" if words else "")
 
 
 def _readable(detail: str) -> str:

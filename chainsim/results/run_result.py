@@ -8,12 +8,11 @@ from typing import Final
 import msgspec
 
 from chainsim.checks import CheckResult
+from chainsim.checks.context import RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.exit_codes import ExitCode
-from chainsim.results.final_state import RunEnd
-from chainsim.results.market import METRIC_OF
 from chainsim.results.measures import Measures
-from chainsim.results.summary import Beside, Ending, ExpectationLine, WatcherLine
+from chainsim.results.summary import Baseline, Ending, ExpectationLine, WatcherLine
 from chainsim.simulation.standing import MessageCounts, WorldKind
 from consensus.types import Committee
 from consensus.types import Sequence as Height
@@ -47,7 +46,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True):
     exit_code: ExitCode
     epochs: tuple[tuple[Height, Committee], ...]
     """The first height of each epoch of the agreed chain, and who decides from there on."""
-    beside: Beside | None = None
+    beside: Baseline | None = None
     """The run and the undisturbed one, if the scenario asks for it."""
     settling_us: int = 0
     """How long the run went on after its time was up, to settle what was open."""
@@ -112,6 +111,7 @@ def metrics_of(
         "virtual_time": virtual_time_us,
         "transactions_offered": transactions.offered,
         "transactions_open": transactions.open,
-        **{METRIC_OF.get(name, name): value for name, value in market.items()},
+        # As metrics, durations carry their own unit.
+        **{name.removesuffix("_us"): value for name, value in market.items()},
     }
     return {name: value for name, value in values.items() if value is not None}

@@ -18,7 +18,7 @@ from consensus.protocol import DEFAULT
 Ending = Literal["settled", "duration", "interrupted", "failed"]
 """Why a run ended: no work was left, its time was up, Ctrl-C, or a bug of ours."""
 
-CLIENTS_TOLD: Final = 10
+MOST_CLIENTS: Final = 10
 
 IGNORED: Final = "ignore"
 """What ``expect.safety`` and ``expect.liveness`` say if neither outcome is asked for."""
@@ -282,7 +282,7 @@ class Pace(msgspec.Struct, frozen=True, kw_only=True):
     """By plan: ``submitted`` of it were sent."""
 
 
-class Beside(msgspec.Struct, frozen=True, kw_only=True):
+class Baseline(msgspec.Struct, frozen=True, kw_only=True):
     """A run, and the same scenario and seed without its faults."""
 
     disturbed: Pace
@@ -322,14 +322,14 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     finality_stages_us: dict[str, int] = {}
     """Medians of the steps of an ordered transaction, in their order."""
     watchers: tuple[WatcherLine, ...] = ()
-    beside: Beside | None = None
+    beside: Baseline | None = None
     """If the scenario asks for it (``expect.beside``)."""
     settling_us: int = 0
     """How long the run went on after its duration, to settle what was open. Of that time only
     safety, money and liveness are judged; all else is as it was at the end of the duration."""
     load: Load = Load()
     clients: tuple[ClientLine, ...] = ()
-    """Those that waited longest, at most ``CLIENTS_TOLD``, the longest wait first."""
+    """Those that waited longest, at most ``MOST_CLIENTS``, the longest wait first."""
     format: int = FORMAT
     """Of the run folder; summaries of the first releases have none, and are of format 1."""
     finality_over: tuple[str, ...] = ()

@@ -13,25 +13,26 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.checks import CHECKS, CheckContext, CheckResult, CheckSuite
+from chainsim.checks.context import RunEnd
 from chainsim.checks.epochs import Epochs
 from chainsim.results import final_state
 from chainsim.results.agreed_chain import AgreedChain
 from chainsim.results.baseline import pace, ratios, undisturbed
 from chainsim.results.demand import Demand
-from chainsim.results.equivocation import TwoStories
+from chainsim.results.equivocation import Equivocations
 from chainsim.results.expectations import Facts, evaluate, exit_code
 from chainsim.results.market import market
 from chainsim.results.measures import Measures
 from chainsim.results.observers import Watchers
 from chainsim.results.run_result import Receipts, RunResult, metrics_of
-from chainsim.results.summary import Beside, Ending, Pace
+from chainsim.results.summary import Baseline, Ending, Pace
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.standing import MessageCounts, Progress
 from chainsim.simulation.swaps import code_is_whole
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Record
+from chainsim.trace.records import Executed
 from consensus.evidence import Rules, public_rules
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
@@ -52,7 +53,7 @@ class Reading(NamedTuple):
     """Where everything stood at one moment."""
 
     at_us: int
-    end: final_state.RunEnd
+    end: RunEnd
     messages: MessageCounts
 
 
@@ -93,7 +94,6 @@ class Simulation(Setup):
         self.measures: Final = Measures(
             self.context.honest, self.epochs, demand, self.context.protocol
         )
-        self._stories: Final = TwoStories(self.measures.evidence, self._rules_of)
         self.watchers: Final = Watchers(self.context.watchers)
         self._chain: Final = AgreedChain()
         self._progress: Callable[[Progress], None] | None = None
@@ -101,7 +101,7 @@ class Simulation(Setup):
         """When the time was up. None: the run didn't have to go on after its time."""
         self.suite.listen(recorder)
         self.measures.listen(recorder)
-        self._stories.listen(recorder)
+        Equivocations(self.measures.evidence, self._rules_of).listen(recorder)
         self.watchers.listen(recorder)
         recorder.subscribe(Executed, self._keep_block)
 
@@ -157,16 +157,16 @@ class Simulation(Setup):
         is run now, and what ``progress`` raises comes through."""
         if ended == "interrupted":
             self.world.tell_faults()
-        beside = self._beside() if ended != "interrupted" else None
+        baseline = self._baseline() if ended != "interrupted" else None
         last = self._read()
-        return self.judge(ended, self._closing or last, last, beside)
+        return self.judge(ended, self._closing or last, last, baseline)
 
     def judge(
         self,
         ended: Ending,
         closing: Reading,
         last: Reading,
-        beside: Beside | None = None,
+        baseline: Baseline | None = None,
         instead: Sequence[CheckResult] = (),
     ) -> RunResult:
         """The result of the run that the recorder was told. ``closing`` is what is measured, when
@@ -193,8 +193,8 @@ class Simulation(Setup):
             virtual_time_us=at_us,
         )
         metrics["throughput"] = self.pace().throughput_per_hour
-        if beside is not None:
-            metrics |= ratios(beside)
+        if baseline is not None:
+            metrics |= ratios(baseline)
         facts = Facts(
             checks=checks,
             measures=self.measures,
@@ -222,7 +222,7 @@ class Simulation(Setup):
             expectations=rows,
             epochs=self.epochs.begun(),
             exit_code=exit_code(self.scenario, facts, rows, interrupted=ended == "interrupted"),
-            beside=beside,
+            beside=baseline,
             settling_us=last.at_us - at_us,
             world=self.world.KIND,
         )
@@ -246,13 +246,13 @@ class Simulation(Setup):
         )
         return pace(self.measures, requests)
 
-    def _beside(self) -> Beside | None:
+    def _baseline(self) -> Baseline | None:
         if self.scenario.expect.beside is None:
             return None
         memo = None if self.memo is None else ExecutionMemo()
         other = Simulation(undisturbed(self.scenario), Recorder(), frozenset(), memo)
         result = other.run(self._progress)
-        return Beside(disturbed=self.pace(), undisturbed=other.pace(), digest=result.digest)
+        return Baseline(disturbed=self.pace(), undisturbed=other.pace(), digest=result.digest)
 
     def discard(self) -> None:
         """Gives the memory of a finished run back at once; only its result can be used then."""
@@ -279,9 +279,8 @@ class Simulation(Setup):
         kinds = self.context.protocol.evidence
         return public_rules(self.genesis.hash, committees[epoch], before, window, verifier, kinds)
 
-    def _keep_block(self, record: Record) -> None:
+    def _keep_block(self, record: Executed) -> None:
         """Honest validators execute the same blocks (agreement's business): the first is kept."""
-        assert isinstance(record, Executed)
         block = record.block
         if block is None or record.node not in self.context.honest:
             return

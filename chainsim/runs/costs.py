@@ -5,7 +5,7 @@ Measured in a run, not estimated from formulas, and then scaled from the run's t
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import Counter
 from typing import Final
 
 import msgspec
@@ -23,20 +23,36 @@ DAY_US: Final = 86_400_000_000
 YEAR_DAYS: Final = 365
 
 
-class Work(msgspec.Struct, frozen=True, kw_only=True):
+class Work(msgspec.Struct, kw_only=True):
     """What a node's CPU did."""
 
     signatures: int = 0
     verifications: int = 0
     busy_us: int = 0
 
-    def plus(self, record: Worked) -> Work:
-        """With one more piece of work."""
-        return Work(
-            signatures=self.signatures + record.signatures,
-            verifications=self.verifications + record.verifications,
-            busy_us=self.busy_us + record.busy_us,
-        )
+
+class Meter:
+    """Listens to a run: what is sent, and what the nodes that keep the ledger work."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self.work: Final = {node.id: Work() for node in ledger_nodes(scenario)}
+        self.messages: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
+        self.bytes: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
+        """Both by sender and receiver."""
+        self.recorder: Final = Recorder()
+        self.recorder.subscribe(MessageMoved, self._on_moved)
+        self.recorder.subscribe(Worked, self._on_worked)
+
+    def _on_moved(self, record: MessageMoved) -> None:
+        if record.what == "sent":
+            self.messages[record.node, record.peer] += 1
+            self.bytes[record.node, record.peer] += record.size
+
+    def _on_worked(self, record: Worked) -> None:
+        if (work := self.work.get(record.node)) is not None:
+            work.signatures += record.signatures
+            work.verifications += record.verifications
+            work.busy_us += record.busy_us
 
 
 class Costs(msgspec.Struct, frozen=True, kw_only=True):
@@ -70,35 +86,22 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
 
 def measure(scenario: Scenario) -> Costs:
     """Runs the scenario, and counts."""
-    cities: dict[NodeId, str] = {}
-    lines: dict[str, int] = {}
-    work = {node.id: Work() for node in ledger_nodes(scenario)}
-
-    def sent(record: MessageMoved) -> None:
-        if record.what == "sent":
-            line = f"{cities.get(record.node, '')} > {cities.get(record.peer, '')}"
-            lines[line] = lines.get(line, 0) + record.size
-
-    def worked(record: Worked) -> None:
-        if record.node in work:
-            work[record.node] = work[record.node].plus(record)
-
-    recorder = Recorder()
-    recorder.subscribe(MessageMoved, sent)
-    recorder.subscribe(Worked, worked)
-    simulation = build(scenario, recorder)
-    hosts = simulation.world.network.hosts
-    cities.update({name: host.city for name, host in hosts.items()})
+    meter = Meter(scenario)
+    simulation = build(scenario, meter.recorder)
+    cities = {name: host.city for name, host in simulation.world.network.hosts.items()}
     before = _state_bytes(simulation.nodes.validator(scenario.validators[0].id))
     result = simulation.run()
     running = [host.node for host in simulation.world.validators if host.node is not None]
     after = max((_state_bytes(node) for node in running), default=before)
+    lines: Counter[str] = Counter()
+    for (sender, receiver), size in meter.bytes.items():
+        lines[f"{cities.get(sender, '')} > {cities.get(receiver, '')}"] += size
     costs = Costs(
         virtual_time_us=result.virtual_time_us,
         final=result.measures.transactions.final,
         blocks=result.height,
         lines=dict(sorted(lines.items(), key=lambda line: (-line[1], line[0]))),
-        work=work,
+        work=meter.work,
         chain_bytes=sum(len(encode(block)) for block in result.chain),
         state_bytes=sum(after),
         grown_bytes=after[0] - before[0],
@@ -116,5 +119,4 @@ def _state_bytes(node: object) -> tuple[int, int]:
 
 
 def _size(tree: StateTree) -> int:
-    items: Iterable[tuple[bytes, bytes]] = tree.items()
-    return sum(len(key) + len(value) for key, value in items)
+    return sum(len(key) + len(value) for key, value in tree.items())

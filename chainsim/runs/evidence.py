@@ -185,8 +185,8 @@ def read_evidence(path: Path, protocol: str = DEFAULT) -> EvidenceFile:
             raise Malformed(
                 f"{path} is about the protocol {name}: only its run can tell what it is"
             )
-        said = _declared(name).message
-        content = msgspec.json.decode(text, type=EvidenceFile[said])  # type: ignore[valid-type]
+        message = _declared(name).message
+        content = msgspec.json.decode(text, type=EvidenceFile[message])  # type: ignore[valid-type]
         msgspec.msgpack.encode(content)  # numbers that no message can hold raise here
     except (msgspec.MsgspecError, ValueError, RecursionError, OverflowError) as error:
         raise Malformed(f"{path} is no file of evidence: {error}") from None

@@ -78,14 +78,13 @@ class Archive:
         simulation.recorder.subscribe(Executed, self._executed)
         simulation.recorder.subscribe(Reached, self._reached)
 
-    def logs(self, before_us: int | None = None) -> tuple[Log, ...]:
+    def logs(self, before_us: int = FOREVER_US) -> tuple[Log, ...]:
         """Of all honest validators, in proposer order; ``before_us``: as they were by then."""
-        end_us = FOREVER_US if before_us is None else before_us
         return tuple(
             Log(
                 node=id_,
-                decisions=tuple(one for at_us, one in decisions.values() if at_us < end_us),
-                records=tuple(one for at_us, one in self._records[id_] if at_us < end_us),
+                decisions=tuple(one for at_us, one in decisions.values() if at_us < before_us),
+                records=tuple(one for at_us, one in self._records[id_] if at_us < before_us),
             )
             for id_, decisions in self._decisions.items()
         )
@@ -122,7 +121,7 @@ def investigate_scenario(
 
 
 def _judged(
-    simulation: Simulation, archive: Archive, result: RunResult, before_us: int | None = None
+    simulation: Simulation, archive: Archive, result: RunResult, before_us: int = FOREVER_US
 ) -> Investigation:
     origin = origin_of(simulation)
 
@@ -183,32 +182,26 @@ def _completed(known: Investigation, folder: Path, parted: str) -> Investigation
         kept = from_json((folder / run_folder.SUMMARY).read_bytes()).misbehaviour
     except (OSError, msgspec.MsgspecError):
         kept = ()
+    findings = msgspec.structs.replace(known.findings, forks=forks)
+    others = tuple(line for line in kept if line.evidence and line.node not in findings.culprits)
     return msgspec.structs.replace(
-        known,
-        findings=msgspec.structs.replace(known.findings, forks=forks),
-        parted=parted,
-        recorded=tuple(
-            line for line in kept if line.evidence and line.node not in known.findings.culprits
-        )
-        if forks
-        else (),
+        known, findings=findings, parted=parted, recorded=others if forks else ()
     )
 
 
 def _milestones(trace: Path, honest: frozenset[NodeId]) -> list[Decision]:
     """What honest validators committed, without the votes: no file has them. Heights go on through
     all epochs, so these are taken for one."""
-    found: dict[tuple[int, int, bytes], Decision] = {}
+    found: set[tuple[int, int, bytes]] = set()
     with suppress(*UNREADABLE):
         for record in read_trace(trace):
-            if isinstance(record, Reached) and record.event == "committed":
-                key = (record.sequence, record.view, record.digest)
-                if record.node in honest and key not in found:
-                    found[key] = Decision(
-                        epoch=0,
-                        view=record.view,
-                        sequence=record.sequence,
-                        digest=record.digest,
-                        votes={},
-                    )
-    return [found[key] for key in sorted(found)]
+            if (
+                isinstance(record, Reached)
+                and record.event == "committed"
+                and record.node in honest
+            ):
+                found.add((record.sequence, record.view, record.digest))
+    return [
+        Decision(epoch=0, view=view, sequence=sequence, digest=digest, votes={})
+        for sequence, view, digest in sorted(found)
+    ]

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Final
 
-from chainsim.runs.hostility import adversary, intruder
 from chainsim.runs.nodes import NodeFactories
 from chainsim.runs.settings import chain_spec, world_settings
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
-from consensus.crypto import Verifier
+from consensus.crypto import Signer, Verifier
 from consensus.declaration import Declaration
+from consensus.effects import TimerKey
 from consensus.types import NodeId
+from nodes.byzantine import COALITION, Accessory, Attacker, Disguise, Draws, Options, disguise
+from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
 from scenarios.genesis import make_genesis
@@ -45,26 +48,53 @@ class Setup:
         self.plan: Final = tuple(number(submissions(scenario, self.genesis, self.keys)))
         """Every submission with its user's ticket: the request number that its client will give it,
         unless that loses its disk or refuses something."""
-        protocol = self.spec.declared
-        self.world: Final = world(world_settings(scenario), recorder, protocol)
+        self.world: Final = world(world_settings(scenario), recorder, self.spec.declared)
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         self.clients: Final = self.nodes.add_to(self.world, [s for s, _ in self.plan])
         """Client node -> the party that it speaks for."""
-        self.world.adversary = adversary(
-            self.genesis.hash,
-            self.genesis.committee,
-            lambda id_: self.nodes.key_rings[id_].held,
-            self.parameters,
-            protocol,
-            self.nodes.validator,
+        self.world.adversary = self._adversary
+        self.world.intruder = self._intruder
+
+    def _adversary(self, id_: NodeId, behaviour: str, options: Options, draws: Draws) -> Disguise:
+        """A disguise of ``nodes.byzantine`` with its own validator's keys only, and with those of
+        its coalition if the scenario says that it colludes (law 5)."""
+        members = options.members if behaviour == COALITION else ()
+        attacker = Attacker(
+            id=id_,
+            chain=self.genesis.hash,
+            committee=self.genesis.committee,
+            signer=self._keys_of(id_)[0],
+            draws=draws,
+            options=options,
+            parameters=self.parameters,
+            protocol=self.spec.declared,
+            keys=partial(self._keys_of, id_),
+            accessories=tuple(
+                Accessory(other, partial(self._keys_of, other)) for other in members if other != id_
+            ),
         )
-        self.world.intruder = intruder(
-            self.genesis.hash,
-            self.genesis.committee.ids,
-            self.clients,
-            self.keys.party,
-            lambda party: purse_of(party, self.genesis),
+        return disguise(behaviour, attacker, partial(self.nodes.validator, id_))
+
+    def _keys_of(self, id_: NodeId) -> tuple[Signer, ...]:
+        """Those that a validator holds now, the oldest first."""
+        return self.nodes.key_rings[id_].held
+
+    def _intruder(
+        self, id_: NodeId, attack: str, tactics: Tactics, draws: Draws, key: TimerKey
+    ) -> Disguise:
+        """An attack of ``nodes.hostile_clients`` with its own party's signer only (law 5)."""
+        party = self.clients[id_]
+        attacker = ClientAttacker(
+            id=id_,
+            party=party,
+            chain=self.genesis.hash,
+            validators=self.genesis.committee.ids,
+            signer=self.keys.party(party),
+            draws=draws,
+            purse=purse_of(party, self.genesis),
+            tactics=tactics,
         )
+        return lambda inner: Rogue(inner, partial(ATTACKS[attack], attacker), key)
 
     def _memo_of(self, id_: NodeId) -> Memo | None:
         """What a validator may look up of the executions of others."""

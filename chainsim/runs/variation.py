@@ -21,11 +21,9 @@ from chainsim.results.expectations import SAFETY_KINDS
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build
-from chainsim.runs.costs import Work
-from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import MessageMoved, Worked
+from chainsim.runs.costs import Meter
 from scenarios.metrics import METRICS, comparable, shown
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.schema import Scenario
 
 Point = tuple[str, ...]
 """Overrides, like ``("network.loss=0.05",)``."""
@@ -115,29 +113,11 @@ def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
 
 def measure(scenario: Scenario, point: Point) -> Row:
     """Runs a scenario that has the settings of ``point`` already."""
-    nodes = {node.id for node in ledger_nodes(scenario)}
-    sent = among = among_bytes = 0
-    work = Work()
-
-    def count(record: MessageMoved) -> None:
-        nonlocal sent, among, among_bytes
-        if record.what == "sent":
-            sent += record.size
-            if record.node in nodes and record.peer in nodes:
-                among += 1
-                among_bytes += record.size
-
-    def worked(record: Worked) -> None:
-        nonlocal work
-        if record.node in nodes:
-            work = work.plus(record)
-
-    recorder = Recorder()
-    recorder.subscribe(MessageMoved, count)
-    recorder.subscribe(Worked, worked)
-    simulation = build(scenario, recorder, memoise=True)
+    meter = Meter(scenario)
+    simulation = build(scenario, meter.recorder, memoise=True)
     result = simulation.run()
     load = result.measures.load
+    inner = list(product(meter.work, meter.work))
     row = Row(
         point=point,
         seed=scenario.seed,
@@ -149,11 +129,11 @@ def measure(scenario: Scenario, point: Point) -> Row:
         offered_per_hour=load.offered_per_hour,
         sent_per_hour=load.sent_per_hour,
         final_per_hour=load.final_per_hour,
-        bytes_sent=sent,
-        agreement_messages=among,
-        agreement_bytes=among_bytes,
-        signatures=work.signatures,
-        verifications=work.verifications,
+        bytes_sent=meter.bytes.total(),
+        agreement_messages=sum(meter.messages[line] for line in inner),
+        agreement_bytes=sum(meter.bytes[line] for line in inner),
+        signatures=sum(work.signatures for work in meter.work.values()),
+        verifications=sum(work.verifications for work in meter.work.values()),
     )
     simulation.discard()
     return row

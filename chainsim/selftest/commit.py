@@ -6,7 +6,8 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
-ROOT: Final = Path(__file__).parents[2]
+ROOT: Final = Path(__file__).resolve().parents[2]
+"""Where the four packages lie."""
 
 
 def commit() -> str:

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from typing import Final
 
+import msgspec
 from rich.console import Console, ConsoleOptions, RenderResult
 from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.summary import Auction, AuctionRow, Figure
+from chainsim.terminal.layout import grid
 
 WIDE: Final = 120
 """Columns from which the bid's own data have room."""
@@ -26,21 +28,15 @@ SHOWN: Final[dict[str, str]] = {
 """The figures that have a column here, and its heading; all of them are compared."""
 
 
-def auction_table(auction: Auction, good: str, bad: str) -> AuctionView:
-    """A renderable that fits itself to the width it is given."""
-    return AuctionView(auction, good, bad)
-
-
-class AuctionView:
+class AuctionView(msgspec.Struct, frozen=True):
     """One row for a bid, one line below for the comparison."""
 
-    def __init__(self, auction: Auction, good: str, bad: str) -> None:
-        self._auction = auction
-        self._good = good
-        self._bad = bad
+    auction: Auction
+    good: str
+    bad: str
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        auction = self._auction
+        auction = self.auction
         if auction.totals:
             yield Text(
                 "in millions: "
@@ -52,27 +48,26 @@ class AuctionView:
             yield self._comparison()
 
     def _table(self, *, wide: bool) -> Table:
-        names = [name for name in SHOWN if any(name in r.figures for r in self._auction.rows)]
-        compared = self._auction.compared > 0
-        table = Table(box=None, header_style="dim", pad_edge=False)
+        names = [name for name in SHOWN if any(name in r.figures for r in self.auction.rows)]
+        compared = self.auction.compared > 0
+        facts = self._facts(wide=wide)
+        table = grid(*(name if name == "bidder" else f">{name}" for name in facts))
         table.padding = (0, 2 if wide else 1, 0, 0)
-        for name in self._facts(wide=wide):
-            table.add_column(name, justify="left" if name == "bidder" else "right")
         for name in names:
             table.add_column(SHOWN[name], justify="right")
             if compared:
                 table.add_column("bank's", justify="right", style="dim")
         if compared:
             table.add_column("")
-        for row in self._auction.rows:
+        for row in self.auction.rows:
             table.add_row(*self._cells(row, names, wide=wide))
         return table
 
     def _facts(self, *, wide: bool) -> tuple[str, ...]:
         """The columns before the figures: at 80 columns, what the bidder got."""
         everything = ("bid", "bidder", "price", "amount", "allotted")
-        facts = everything if wide or not self._auction.compared else ("bid", "allotted")
-        lapsed = any(row.outcome == "lapsed" for row in self._auction.rows)
+        facts = everything if wide or not self.auction.compared else ("bid", "allotted")
+        lapsed = any(row.outcome == "lapsed" for row in self.auction.rows)
         return (*facts, "outcome") if lapsed else facts
 
     def _cells(self, row: AuctionRow, names: list[str], *, wide: bool) -> list[Text]:
@@ -84,23 +79,20 @@ class AuctionView:
         for figure in figures:
             differs = figure.equal is False
             cells.append(Text(figure.ours, style="bold red" if differs else ""))
-            if self._auction.compared:
+            if self.auction.compared:
                 cells.append(Text(f"{'not ' if differs else ''}{figure.published or ''}"))
-        if self._auction.compared and any(figure.equal is not None for figure in figures):
+        if self.auction.compared and any(figure.equal is not None for figure in figures):
             cells.append(self._mark(all(figure.equal is not False for figure in figures)))
         return cells
 
     def _mark(self, equal: bool) -> Text:
-        return Text(self._good, style="green") if equal else Text(self._bad, style="bold red")
+        return Text(self.good, style="green") if equal else Text(self.bad, style="bold red")
 
     def _comparison(self) -> Text:
-        auction = self._auction
+        auction = self.auction
         if not auction.differing:
-            words = (
-                f"{self._good} equal: all {auction.compared} figures are those of {auction.source}"
-            )
-            return Text(words, style="green")
-        words = (
-            f"{self._bad} {auction.differing} of {auction.compared} figures differ from those of "
-        )
-        return Text(words + auction.source, style="bold red")
+            words = f"{self.good} equal: all {auction.compared} figures are"
+        else:
+            words = f"{self.bad} {auction.differing} of {auction.compared} figures differ from"
+        style = "bold red" if auction.differing else "green"
+        return Text(f"{words} those of {auction.source}", style=style)

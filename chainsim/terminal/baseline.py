@@ -4,19 +4,18 @@ from __future__ import annotations
 
 from rich.table import Table
 
-from chainsim.results.summary import Beside
+from chainsim.results.summary import Baseline
+from chainsim.terminal.layout import grid
 from chainsim.text.quantities import per_second, percent, seconds
 from consensus.declaration import Declaration
 
 
-def beside_table(beside: Beside, protocol: Declaration) -> Table:
+def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
     """One line for each figure: this run's, the undisturbed one's, and the first in terms of the
     second."""
-    table = Table(box=None, header_style="dim", pad_edge=False)
-    table.add_column("", style="dim")
-    for column in ("this run", "undisturbed", ""):
-        table.add_column(column, justify="right")
-    one, other = beside.disturbed, beside.undisturbed
+    table = grid("", ">this run", ">undisturbed", ">")
+    table.columns[0].style = "dim"
+    one, other = baseline.disturbed, baseline.undisturbed
     rates = one.throughput_per_hour, other.throughput_per_hour
     table.add_row("throughput", *map(per_second, rates), percent(*rates))
     latencies = (

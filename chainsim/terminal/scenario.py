@@ -7,13 +7,12 @@ from typing import Final
 
 from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderResult
 from rich.padding import Padding
-from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.coalitions import Sitting, sittings
+from chainsim.results.coalitions import sittings
 from chainsim.results.expectations import receipts_wanted
 from chainsim.results.summary import IGNORED
-from chainsim.terminal.layout import section
+from chainsim.terminal.layout import grid, section
 from chainsim.terminal.seats import committee_view
 from chainsim.terminal.timeline_chart import timeline
 from scenarios.expect_spec import Expect
@@ -45,36 +44,30 @@ class ScenarioView:
         if scenario.tags:
             yield Text(f"  tags: {', '.join(scenario.tags)}", style="dim")
         yield section("Cast", _cast(scenario))
-        yield section("Who can halt or fork it", _coalitions(scenario))
+        yield section("Who can halt or fork it", Group(*_coalitions(scenario)))
         drawn = timeline(scenario, options.max_width - 2, plain=options.ascii_only)
         yield section("Timeline", drawn)
-        yield section("Expected", _expected(scenario.expect))
+        yield section("Expected", Text("\n".join(_expected(scenario.expect))))
         if self._simulated_only:
             faults = Text("\n".join(self._simulated_only))
             yield section("Only in a simulation, not with --real", faults)
 
 
 def _cast(scenario: Scenario) -> RenderableType:
-    crowd = len(scenario.validators) > MOST_SEATS
-    nodes = (*(() if crowd else scenario.validators), *scenario.observers)
-    named = any(node.name for node in nodes)
-    columns = ["validator", *(["name"] if named else []), "role", "city"]
-    table = Table(box=None, header_style="dim", pad_edge=False)
-    for column in columns:
-        table.add_column(column, style="bold" if column == "validator" else "")
-    for ids, role, city in _seats(scenario.validators) if crowd else ():
-        table.add_row(ids, *([""] if named else []), role, city)
-    for validator in () if crowd else scenario.validators:
-        cells = [validator.name] if named else []
-        table.add_row(validator.id, *cells, validator.role, validator.city)
+    if len(scenario.validators) > MOST_SEATS:
+        rows = [(ids, "", role, city) for ids, role, city in _seats(scenario.validators)]
+    else:
+        rows = [(node.id, node.name, node.role, node.city) for node in scenario.validators]
     for observer in scenario.observers:
         role = f"{observer.role}, {'light ' if observer.light else ''}observer"
-        table.add_row(observer.id, *([observer.name] if named else []), role, observer.city)
-    parts: list[RenderableType] = [table]
+        rows.append((observer.id, observer.name, role, observer.city))
+    named = any(name for _, name, _, _ in rows)
+    table = grid("validator", *(["name"] if named else []), "role", "city")
+    table.columns[0].style = "bold"
+    for id_, name, role, city in rows:
+        table.add_row(id_, *([name] if named else []), role, city)
     parties = _parties(scenario)
-    if parties:
-        parts.append(Text(f"clients: {parties}", style="dim"))
-    return Group(*parts)
+    return Group(table, Text(f"clients: {parties}", style="dim")) if parties else table
 
 
 def _seats(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str]]:
@@ -101,20 +94,13 @@ def _parties(scenario: Scenario) -> str:
     return "; ".join(words)
 
 
-def _coalitions(scenario: Scenario) -> RenderableType:
-    return Group(*(part for sitting in sittings(scenario) for part in _sitting(sitting)))
+def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
+    for sitting in sittings(scenario):
+        when = f" (ordered at {show_duration(sitting.from_us)})" if sitting.change else ""
+        yield committee_view(sitting.members, f"{sitting.change}{when}")
 
 
-def _sitting(sitting: Sitting) -> Iterator[RenderableType]:
-    when = f" (ordered at {show_duration(sitting.from_us)})" if sitting.change else ""
-    yield committee_view(sitting.members, f"{sitting.change}{when}")
-
-
-def _expected(expect: Expect) -> RenderableType:
-    return Text("\n".join(_lines(expect)))
-
-
-def _lines(expect: Expect) -> Iterable[str]:
+def _expected(expect: Expect) -> Iterable[str]:
     yield f"safety {expect.safety}" if expect.safety != IGNORED else "safety not asked for"
     within = f", within {show_duration(expect.within)} of the last heal" if expect.within else ""
     liveness = expect.liveness if expect.liveness != IGNORED else "not asked for"

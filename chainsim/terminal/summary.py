@@ -11,14 +11,13 @@ from typing import Final
 
 import msgspec
 from rich.columns import Columns
-from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderResult
+from rich.console import Console, ConsoleOptions, Group, RenderableType
 from rich.padding import Padding
 from rich.rule import Rule
 from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.summary import (
-    Auction,
     CheckLine,
     ExpectationLine,
     FaultLine,
@@ -27,8 +26,8 @@ from chainsim.results.summary import (
     WatcherLine,
 )
 from chainsim.results.verdict import STEP, counted, fails_unasked, judges, verdict
-from chainsim.terminal.auction import auction_table
-from chainsim.terminal.baseline import beside_table
+from chainsim.terminal.auction import AuctionView
+from chainsim.terminal.baseline import baseline_table
 from chainsim.terminal.layout import grid, section
 from chainsim.text.quantities import per_second, seconds
 from consensus.protocol import known
@@ -57,7 +56,7 @@ def print_summary(
     console: Console, summary: RunSummary, commands: Iterable[tuple[str, str]] = ()
 ) -> None:
     """The whole summary, then what to do next: ``commands`` are (what for, command line)."""
-    console.print(SummaryView(summary))
+    console.print(Group(*_sections(summary, console.options)))
     offers = [("run folder", summary.run_dir)] if summary.run_dir else []
     offers += commands
     pad = max((len(purpose) for purpose, _ in offers), default=0) + 2
@@ -67,33 +66,26 @@ def print_summary(
         console.print(line, soft_wrap=True)
 
 
-class SummaryView:
-    """Renders one summary up to and including the verdict."""
-
-    def __init__(self, summary: RunSummary) -> None:
-        self._summary = summary
-
-    def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        marks = ASCII if options.ascii_only else UNICODE
-        summary = self._summary
-        yield from _heading(summary, marks)
-        yield section("Validators", _nodes(summary, marks, wide=options.max_width >= 120))
-        if summary.faults:
-            yield section("Injected faults", _faults(summary.faults))
-        yield section("Traffic", _traffic(summary, marks))
-        if summary.beside is not None:
-            yield section(
-                "Compared with the same run without faults",
-                beside_table(summary.beside, known(summary.protocol)),
-            )
-        if summary.watchers:
-            yield section("Light observers", _watchers(summary.watchers, marks))
-        for auction in summary.settlement.auctions:
-            yield section(_auction_title(auction), auction_table(auction, marks.good, marks.bad))
-        yield section("Checks", _checks(counted(summary), marks))
-        if summary.expectations and summary.ended != "interrupted":
-            yield section("Expectations", _expectations(summary.expectations, marks))
-        yield _verdict(summary, marks)
+def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
+    """Up to and including the verdict."""
+    marks = ASCII if options.ascii_only else UNICODE
+    yield from _heading(summary, marks)
+    yield section("Validators", _nodes(summary, marks, wide=options.max_width >= 120))
+    if summary.faults:
+        yield section("Injected faults", _faults(summary.faults))
+    yield section("Traffic", _traffic(summary, marks))
+    if summary.beside is not None:
+        both = baseline_table(summary.beside, known(summary.protocol))
+        yield section("Compared with the same run without faults", both)
+    if summary.watchers:
+        yield section("Light observers", _watchers(summary.watchers, marks))
+    for auction in summary.settlement.auctions:
+        title = f"Auction {auction.series}" + (f": {auction.title}" if auction.title else "")
+        yield section(title, AuctionView(auction, marks.good, marks.bad))
+    yield section("Checks", _checks(counted(summary), marks))
+    if summary.expectations and summary.ended != "interrupted":
+        yield section("Expectations", _expectations(summary.expectations, marks))
+    yield _verdict(summary, marks)
 
 
 def _heading(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
@@ -183,8 +175,8 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
         table.add_row("by code", _counts(work.by_code, first=("OK",)))
     if summary.settlement.dvp:
         table.add_row("DvP", _counts(summary.settlement.dvp, first=tuple(summary.settlement.dvp)))
-    for name, told in _load(summary.load, gap):
-        table.add_row(name, told)
+    for name, words in _load(summary.load, gap):
+        table.add_row(name, words)
     if summary.finality_us.p50 is not None:
         names = {"p50": "p50", "p99": "p99", "longest": "max"}
         times = (f"{label} {summary.finality(name)}" for label, name in names.items())
@@ -212,10 +204,10 @@ def _load(load: Load, gap: str) -> Iterable[tuple[str, RenderableType]]:
         "final": load.final_per_hour,
     }
     if load.offered_per_hour is not None:
-        told = (
+        words = (
             f"{name} {'-' if rate is None else per_second(rate)}" for name, rate in rates.items()
         )
-        yield "load", gap.join(told)
+        yield "load", gap.join(words)
     waits = {name: wait for name, wait in load.waits_us.items() if wait.max >= WORTH_TELLING_US}
     if waits.keys() - {"pool"}:
         words = (f"{name} {w.requests:,}, up to {seconds(w.max)}" for name, w in waits.items())
@@ -273,13 +265,6 @@ def _counts(counts: Mapping[str, int], first: tuple[str, ...] = ()) -> Columns:
     names = [name for name in first if name in counts]
     names += sorted(name for name in counts if name not in first)
     return Columns([f"{name} {counts[name]:,}" for name in names], padding=(0, 3))
-
-
-def _auction_title(auction: Auction) -> str:
-    title = f"Auction {auction.series}"
-    if auction.title:
-        title += f": {auction.title}"
-    return title
 
 
 def _checks(checks: Iterable[CheckLine], marks: Marks) -> Table:

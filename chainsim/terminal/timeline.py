@@ -127,16 +127,13 @@ def _several(ends: str | Sequence[str]) -> Sequence[str]:
 
 def _details(fault: Fault) -> Iterator[str]:
     """What the file says of it beside whom and when; what is left at its default isn't told."""
-    defaults: dict[str, Any] = {
-        field.encode_name: field.default for field in msgspec.structs.fields(type(fault))
-    }
     document = to_document(fault)
     whom = next((names for base, names in _WHOM.items() if isinstance(fault, base)), frozenset())
     for field in msgspec.structs.fields(type(fault)):
         name = field.encode_name
         if name in _TIMES | whom or name not in document:
             continue
-        if getattr(fault, field.name) == defaults[name]:
+        if getattr(fault, field.name) == field.default:
             continue
         value = document[name]
         if value is True:

@@ -39,7 +39,7 @@ def steps(scale: Scale) -> list[Step]:
 
 
 def _few(scale: Scale) -> Iterator[Step]:
-    for name in goals.bench_rows():
+    for name in goals.BENCH_ROWS:
         yield Step(f"bench/{name}", partial(goals.bench, name))
     planted = [number for number, mutant in MUTANTS.items() if mutant.apply is not None]
     yield Step("mutants/quick", partial(goals.quick_pass, planted[: scale.of(len(planted))], CORES))

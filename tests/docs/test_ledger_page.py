@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import fields
 
 from chainsim.checks import CHECKS
-from chainsim.results.market import METRIC_OF, market
+from chainsim.results.market import market
 from nodes.ledger import codes
 from nodes.ledger.genesis import Policies
 from scenarios.genesis import _POLICY_NAMES, make_genesis
@@ -97,7 +97,7 @@ def test_measures() -> None:
     named = [
         name for line in re.findall(r"^- .*$", section, re.M) for name in line.split("`")[1::2]
     ]
-    assert sorted(named) == sorted(METRIC_OF.get(name, name) for name in measured)
+    assert sorted(named) == sorted(name.removesuffix("_us") for name in measured)
     assert set(named) <= set(METRICS)
 
 

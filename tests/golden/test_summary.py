@@ -12,7 +12,7 @@ from rich.console import Console
 from chainsim.results.summary import (
     Auction,
     AuctionRow,
-    Beside,
+    Baseline,
     CheckLine,
     ExpectationLine,
     FaultLine,
@@ -124,7 +124,7 @@ GOOD = RunSummary(
         WatcherLine(id="auditor", height=210, receipts=12, balances=3, committee_changes=2),
         WatcherLine(id="press", height=200, receipts=1, balances=0, committee_changes=0),
     ),
-    beside=Beside(
+    beside=Baseline(
         disturbed=Pace(
             submitted=1412,
             final=1412,
@@ -171,7 +171,7 @@ BAD = msgspec.structs.replace(
     settlement=Settlement(auctions=(auction(differs=True),)),
     finality_us=Finality(),
     finality_stages_us={},
-    beside=Beside(
+    beside=Baseline(
         disturbed=Pace(
             submitted=9, final=0, throughput_per_hour=0, finality_us=Finality(), view_changes=7
         ),

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from chainsim.cli.group import cli
 from chainsim.results import baseline
-from chainsim.results.summary import Beside, ExpectationLine, Finality, Pace
+from chainsim.results.summary import Baseline, ExpectationLine, Finality, Pace
 from chainsim.runs.build import build
 from chainsim.runs.recorded import Interrupted, play
 from chainsim.simulation import scheduler
@@ -150,9 +150,9 @@ def test_nothing_final_is_no_rate_and_no_ratio() -> None:
         finality_us=Finality(p50=1, p99=2, max=2),
         view_changes=0,
     )
-    stopped = baseline.ratios(Beside(disturbed=nothing, undisturbed=some, digest=""))
+    stopped = baseline.ratios(Baseline(disturbed=nothing, undisturbed=some, digest=""))
     assert stopped == {"beside_throughput_ppm": 0}
-    assert baseline.ratios(Beside(disturbed=some, undisturbed=nothing, digest="")) == {}
+    assert baseline.ratios(Baseline(disturbed=some, undisturbed=nothing, digest="")) == {}
 
 
 @pytest.mark.parametrize("name", ["forced-view-changes", "delayed-proposals"])

@@ -21,7 +21,7 @@ from chainsim.processes.local.supervisor import SILENT_US
 from chainsim.processes.local.world import RealWorld
 from chainsim.results.baseline import undisturbed
 from chainsim.results.run_result import RunResult
-from chainsim.results.summary import Beside, Ending
+from chainsim.results.summary import Baseline, Ending
 from chainsim.runs.build import Reading, Simulation
 from chainsim.runs.recorded import Interrupted
 from chainsim.simulation.standing import Progress
@@ -173,7 +173,7 @@ class RealRun:
             self._record(now_us + 1)
         return Reading(now_us, end, world.messages())
 
-    def _beside(self) -> Steps[Beside | None]:
+    def _beside(self) -> Steps[Baseline | None]:
         """The same scenario without faults, if it asks for that."""
         scenario = self.simulation.scenario
         if scenario.expect.beside is None:
@@ -185,4 +185,4 @@ class RealRun:
         if other.result is None:
             return None
         paces = self.simulation.pace(), other.simulation.pace()
-        return Beside(disturbed=paces[0], undisturbed=paces[1], digest=other.result.digest)
+        return Baseline(disturbed=paces[0], undisturbed=paces[1], digest=other.result.digest)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
@@ -10,9 +10,10 @@ import msgspec
 
 from chainsim.selftest.bench import network, others, replicas
 from chainsim.selftest.bench.measure import Work
+from chainsim.trace.recorder import Level
 
 
-class Entry(msgspec.Struct, frozen=True, kw_only=True):
+class Entry(msgspec.Struct, frozen=True):
     """One row: what it measures, and how."""
 
     about: str
@@ -21,109 +22,73 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True):
     """Takes more than some seconds: only measured if it is asked for."""
 
 
-def _decide(
-    n: int, blocks: int, signatures: str = "fast", *, long: bool = False
-) -> tuple[str, Entry]:
-    name = f"decide-{n}" if signatures == "fast" else f"decide-{n}-{signatures}"
-    about = f"one decision, {n} validators, full nodes, {signatures} signatures"
-    work = partial(network.decisions, n, blocks, signatures)
-    return name, Entry(about=about, work=work, long=long)
-
-
-def _decide_once(n: int, blocks: int) -> tuple[str, Entry]:
-    about = f"one decision, {n} validators, each block executed once"
-    return f"decide-{n}-once", Entry(
-        about=about, work=partial(network.decisions, n, blocks, memoise=True)
-    )
-
-
-def _alone(n: int, blocks: int) -> tuple[str, Entry]:
-    about = f"one decision, {n} validators, their replicas alone: no ledger, disk, network, record"
-    return f"replicas-{n}", Entry(about=about, work=partial(replicas.alone, n, blocks))
-
-
-def _growth(times: int) -> tuple[str, Entry]:
-    about = f"one decision, 4 validators, in a run {times} times as long"
-    work = partial(network.growth, 100 * times)
-    return f"growth-{times}", Entry(about=about, work=work, long=times > 10)
-
-
-def _ledger(accounts: int, *, long: bool = False) -> list[tuple[str, Entry]]:
-    return [
-        (
-            f"ledger-{accounts}" + ("" if hashing else "-unhashed"),
-            Entry(
-                about=f"one ledger alone, {accounts:,} accounts, state hashing "
-                + ("on" if hashing else "off"),
-                work=partial(others.ledger_alone, accounts, hashing=hashing),
-                long=long,
-            ),
-        )
-        for hashing in (True, False)
-    ]
-
-
 MILLION: Final = 1_000_000
-SOME: Final = 10_000
+Entries = Iterator[tuple[str, Entry]]
 
-ENTRIES: Final[dict[str, Entry]] = dict(
-    (
-        _decide(4, 200),
-        _decide(16, 50),
-        _decide(32, 20),
-        _decide(64, 8),
-        _decide(128, 2),
-        _decide(256, 2, long=True),
-        _decide(512, 1, long=True),
-        _decide_once(4, 200),
-        _decide_once(16, 50),
-        _decide_once(64, 8),
-        _alone(4, 1_000),
-        _alone(16, 200),
-        _alone(64, 20),
-        _decide(4, 200, "ed25519"),
-        _decide(16, 50, "ed25519"),
-        _decide(32, 20, "ed25519", long=True),
-        _decide(64, 8, "ed25519", long=True),
-        _decide(128, 2, "ed25519", long=True),
-        ("explore", Entry(about="exploring, 4 validators, one seed",
-                          work=partial(others.exploring, 64))),
-        ("explore-command", Entry(about="the same as a whole command",
-                                  work=partial(others.exploring_command, 64))),
-        ("twins", Entry(about="a Twins schedule: 4 validators, 1 twin, 4 rounds of 2 partitions",
-                        work=partial(others.twins, 192))),
-        *_ledger(1_000),
-        *_ledger(10_000),
-        *_ledger(MILLION, long=True),
-        ("sovereign-day", Entry(about="the flagship scenario", long=True,
-                                work=partial(network.shipped, "sovereign-day"))),
-        ("transactions", Entry(
-            about=f"one of {SOME:,} transactions, 4 validators, each executes",
-            work=partial(network.transactions, SOME, memoise=False))),
-        ("transactions-once", Entry(
-            about="the same, each block executed once",
-            work=partial(network.transactions, SOME, memoise=True))),
-        ("million", Entry(
-            about=f"one of {MILLION:,} transactions, 4 validators, each executes", long=True,
-            work=partial(network.transactions, MILLION, memoise=False))),
-        ("million-once", Entry(
-            about="the same, each block executed once", long=True,
-            work=partial(network.transactions, MILLION, memoise=True))),
-        _growth(1),
-        _growth(10),
-        _growth(100),
-        ("trace-off", Entry(about="one decision, 7 validators, no trace file",
-                            work=partial(network.traced, "off", 100))),
-        ("trace-milestones", Entry(about="the same, milestones in the trace",
-                                   work=partial(network.traced, "milestones", 100))),
-        ("trace-messages", Entry(about="the same, each message in the trace",
-                                 work=partial(network.traced, "messages", 100))),
-        ("dashboard", Entry(about="the same, milestones and the dashboard's frames",
-                            work=partial(network.watched, 100))),
-        ("start-help", Entry(about="chainsim --help, all included",
-                             work=partial(others.start_up, "--help"))),
-        ("start-quick", Entry(about="chainsim run quick, all included",
-                              work=partial(others.start_up, "run", "quick"))),
-    )
-)  # fmt: skip
+
+def _decisions() -> Entries:
+    blocks = {4: 200, 16: 50, 32: 20, 64: 8, 128: 2, 256: 2, 512: 1}
+    for n, count in blocks.items():
+        about = f"one decision, {n} validators, full nodes, fast signatures"
+        yield f"decide-{n}", Entry(about, partial(network.decisions, n, count), long=n > 128)
+    for n in (4, 16, 64):
+        about = f"one decision, {n} validators, each block executed once"
+        work = partial(network.decisions, n, blocks[n], memoise=True)
+        yield f"decide-{n}-once", Entry(about, work)
+    for n, count in {4: 1_000, 16: 200, 64: 20}.items():
+        about = (
+            f"one decision, {n} validators, their replicas alone: no ledger, disk, network, record"
+        )
+        yield f"replicas-{n}", Entry(about, partial(replicas.alone, n, count))
+    for n in (4, 16, 32, 64, 128):
+        about = f"one decision, {n} validators, full nodes, ed25519 signatures"
+        work = partial(network.decisions, n, blocks[n], "ed25519")
+        yield f"decide-{n}-ed25519", Entry(about, work, long=n > 16)
+
+
+def _seeds() -> Entries:
+    yield "explore", Entry("exploring, 4 validators, one seed", partial(others.exploring, 64))
+    about = "the same as a whole command"
+    yield "explore-command", Entry(about, partial(others.exploring_command, 64))
+    about = "a Twins schedule: 4 validators, 1 twin, 4 rounds of 2 partitions"
+    yield "twins", Entry(about, partial(others.twins, 192))
+
+
+def _transactions() -> Entries:
+    for accounts in (1_000, 10_000, MILLION):
+        for suffix, hashing in (("", "on"), ("-unhashed", "off")):
+            about = f"one ledger alone, {accounts:,} accounts, state hashing {hashing}"
+            work = partial(others.ledger_alone, accounts, hashing=hashing == "on")
+            yield f"ledger-{accounts}{suffix}", Entry(about, work, long=accounts == MILLION)
+    work = partial(network.shipped, "sovereign-day")
+    yield "sovereign-day", Entry("the flagship scenario", work, long=True)
+    for name, count in (("transactions", 10_000), ("million", MILLION)):
+        work, long = partial(network.transactions, count), count == MILLION
+        about = f"one of {count:,} transactions, 4 validators, each executes"
+        yield name, Entry(about, partial(work, memoise=False), long)
+        about = "the same, each block executed once"
+        yield f"{name}-once", Entry(about, partial(work, memoise=True), long)
+
+
+def _overheads() -> Entries:
+    """What length, trace, dashboard and start-up add to a run."""
+    for times in (1, 10, 100):
+        about = f"one decision, 4 validators, in a run {times} times as long"
+        work = partial(network.decisions, 4, 100 * times)
+        yield f"growth-{times}", Entry(about, work, long=times > 10)
+    levels: dict[Level, str] = {
+        "off": "one decision, 7 validators, no trace file",
+        "milestones": "the same, milestones in the trace",
+        "messages": "the same, each message in the trace",
+    }
+    for level, about in levels.items():
+        yield f"trace-{level}", Entry(about, partial(network.decisions, 7, 100, level=level))
+    about = "the same, milestones and the dashboard's frames"
+    yield "dashboard", Entry(about, partial(network.watched, 100))
+    for name, command in (("help", "--help"), ("quick", "run quick")):
+        work = partial(others.start_up, *command.split())
+        yield f"start-{name}", Entry(f"chainsim {command}, all included", work)
+
+
+ENTRIES: Final = dict((*_decisions(), *_seeds(), *_transactions(), *_overheads()))
 """By name, in the order of the table."""

@@ -13,8 +13,6 @@ import msgspec
 from chainsim.selftest.bench.measure import Row
 from chainsim.selftest.goals.runs import SCHEDULES_PER_CORE_S, SEEDS_PER_CORE_S
 
-AT_LEAST: Final = "at least"
-AT_MOST: Final = "at most"
 UNITS: Final = {"ms_each": " ms", "cpu_s": " s", "peak_mb": " MB"}
 
 
@@ -40,8 +38,8 @@ class Goal(msgspec.Struct, frozen=True):
         shown = _figure(self.bound)
         if self.is_floor:
             what = "messages delivered" if self.figure == "delivered_per_s" else unit
-            return f"{AT_LEAST} {shown} {what}/s"
-        return f"{AT_MOST} {shown}{UNITS[self.figure]}"
+            return f"at least {shown} {what}/s"
+        return f"at most {shown}{UNITS[self.figure]}"
 
     def reading(self, row: Row) -> str:
         """The figure of ``row``, with its unit."""

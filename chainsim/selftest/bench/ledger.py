@@ -7,12 +7,12 @@ without.
 
 from __future__ import annotations
 
-import gc
 from contextlib import nullcontext
 from datetime import date
 from typing import Final
 
 from chainsim import wall_clock
+from chainsim.selftest.bench.measure import resting_collector
 from chainsim.simulation.swaps import swapped
 from consensus.messages import Batch, Request
 from nodes.ledger.execution import Ledger
@@ -46,22 +46,13 @@ class Alone:
 
     def _round_ns(self, *, hashing: bool) -> int:
         batches = blocks(self._genesis, self._accounts, self._ledger.height)
-        gc.freeze()
-        gc.disable()
-        try:
-            with nullcontext() if hashing else swapped((State, "rehashed", _unhashed)):
-                return _executing_ns(self._ledger, batches)
-        finally:
-            gc.enable()
-            gc.unfreeze()
-
-
-def _executing_ns(ledger: Ledger, batches: list[Batch]) -> int:
-    start_ns = wall_clock.cpu_ns()
-    for height, batch in enumerate(batches, ledger.height + 1):
-        receipts = ledger.execute_block(height, height, batch).receipts
-        assert all(receipt.code == "OK" for receipt in receipts)
-    return wall_clock.cpu_ns() - start_ns
+        state = nullcontext() if hashing else swapped((State, "rehashed", _unhashed))
+        with resting_collector(), state:
+            start_ns = wall_clock.cpu_ns()
+            for height, batch in enumerate(batches, self._ledger.height + 1):
+                receipts = self._ledger.execute_block(height, height, batch).receipts
+                assert all(receipt.code == "OK" for receipt in receipts)
+            return wall_clock.cpu_ns() - start_ns
 
 
 def _unhashed(state: State, changes: object) -> StateTree:

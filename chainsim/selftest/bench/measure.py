@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from heapq import heappop, heappush
 from typing import Final
 
@@ -110,8 +111,29 @@ def empty_heap_loop(events: int = HEAP_EVENTS) -> int:
     return events * 10**9 // max(1, cpu_ns)
 
 
-def timed(act: Callable[[], None]) -> tuple[int, int]:
-    """(CPU, wall) nanoseconds that ``act`` takes."""
-    wall_ns, cpu_ns = wall_clock.now_ns(), wall_clock.cpu_ns()
-    act()
-    return wall_clock.cpu_ns() - cpu_ns, wall_clock.now_ns() - wall_ns
+class Stopwatch:
+    """CPU and wall time since it was made."""
+
+    def __init__(self, cpu_ns: Callable[[], int] = wall_clock.cpu_ns) -> None:
+        self._cpu_ns: Final = cpu_ns
+        self._start_ns: Final = cpu_ns(), wall_clock.now_ns()
+
+    def work(self, unit: str, count: int) -> Work:
+        """What was done since then."""
+        cpu_ns, wall_ns = (
+            self._cpu_ns() - self._start_ns[0],
+            wall_clock.now_ns() - self._start_ns[1],
+        )
+        return Work(unit=unit, count=count, cpu_ns=cpu_ns, wall_ns=wall_ns)
+
+
+@contextmanager
+def resting_collector() -> Iterator[None]:
+    """The garbage collector rests, as it does during a run."""
+    gc.freeze()
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.enable()
+        gc.unfreeze()

@@ -6,7 +6,6 @@ import os
 import subprocess
 import sys
 import tempfile
-from pathlib import Path
 from typing import Final
 
 import msgspec
@@ -17,11 +16,14 @@ from chainsim.explore.chunks import Job, run_chunk
 from chainsim.explore.model import model_of
 from chainsim.explore.runner import Here, sweep
 from chainsim.selftest.bench.ledger import TRANSFERS, Alone
-from chainsim.selftest.bench.measure import BenchmarkFailed, Work, timed
+from chainsim.selftest.bench.measure import (
+    BenchmarkFailed,
+    Stopwatch,
+    Work,
+)
+from chainsim.selftest.commit import ROOT
 from scenarios import loader
 
-ROOT: Final = Path(__file__).resolve().parents[3]
-"""Where the four packages lie."""
 STARTS: Final = 5
 """A start is timed as often; the quickest counts, as the machine does other things too."""
 
@@ -65,8 +67,7 @@ def _swept(job: Job, seeds: int, unit: str) -> Work:
 def exploring_command(seeds: int) -> Work:
     """The same as a whole command, start-up and all."""
     arguments = ("explore", "explore-base", "--sizes", "4", "--seeds", str(seeds), "--jobs", "1")
-    cpu_ns, wall_ns = _command(*arguments)
-    return Work(unit="seeds", count=seeds, cpu_ns=cpu_ns, wall_ns=wall_ns)
+    return _command(arguments, "seeds", seeds)
 
 
 def ledger_alone(accounts: int, *, hashing: bool) -> Work:
@@ -77,24 +78,18 @@ def ledger_alone(accounts: int, *, hashing: bool) -> Work:
 
 def start_up(*arguments: str) -> Work:
     """A whole command; the quickest of some."""
-    best = min(_command(*arguments) for _ in range(STARTS))
-    return Work(unit="runs", count=1, cpu_ns=best[0], wall_ns=best[1])
+    starts = (_command(arguments, "runs", 1) for _ in range(STARTS))
+    return min(starts, key=lambda work: (work.cpu_ns, work.wall_ns))
 
 
-def _command(*arguments: str) -> tuple[int, int]:
-    """(CPU, wall) ns of a command in a process of its own. Raises ``BenchmarkFailed``."""
+def _command(arguments: tuple[str, ...], unit: str, count: int) -> Work:
+    """A command in a process of its own. Raises ``BenchmarkFailed``."""
+    command = [sys.executable, "-m", "chainsim", *arguments]
+    env = {**os.environ, "PYTHONPATH": str(ROOT)}
     with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:
-        environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-        before_ns = wall_clock.children_cpu_ns()
-
-        def go() -> None:
-            command = [sys.executable, "-m", "chainsim", *arguments]
-            done = subprocess.run(
-                command, cwd=folder, env=environment, capture_output=True, check=False
-            )
-            if done.returncode:
-                said = done.stderr.decode(errors="replace")[-300:]
-                raise BenchmarkFailed(f"chainsim {' '.join(arguments)} fails: {said}")
-
-        _, wall_ns = timed(go)
-        return wall_clock.children_cpu_ns() - before_ns, wall_ns
+        stopwatch = Stopwatch(wall_clock.children_cpu_ns)
+        done = subprocess.run(command, cwd=folder, env=env, capture_output=True, check=False)
+        if done.returncode:
+            tail = done.stderr.decode(errors="replace")[-300:]
+            raise BenchmarkFailed(f"chainsim {' '.join(arguments)} fails: {tail}")
+        return stopwatch.work(unit, count)

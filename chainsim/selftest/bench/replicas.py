@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-import gc
 from collections import deque
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from chainsim.runs.settings import parameters
-from chainsim.selftest.bench.measure import BenchmarkFailed, Work, timed
+from chainsim.selftest.bench.measure import (
+    BenchmarkFailed,
+    Stopwatch,
+    Work,
+    resting_collector,
+)
 from chainsim.selftest.bench.network import BLOCKS_PER_S, steady
 from consensus.checkpoint_state import CheckpointState
 from consensus.effects import Broadcast, Deliver, Effect, Send
@@ -88,25 +94,11 @@ class Replicas:
 def alone(n: int, blocks: int) -> Work:
     """Decisions on blocks of one request. Raises ``BenchmarkFailed``."""
     replicas = Replicas(n, blocks)
-
-    def decide_all() -> None:
+    with resting_collector():
+        stopwatch = Stopwatch()
         for number, request in enumerate(replicas.requests, 1):
             replicas.decide(number * 1_000_000 // BLOCKS_PER_S, request)
-
-    gc.freeze()
-    gc.disable()  # as it rests during a run
-    try:
-        cpu_ns, wall_ns = timed(decide_all)
-    finally:
-        gc.enable()
-        gc.unfreeze()
+        work = stopwatch.work("decisions", blocks)
     if replicas.executed != n * blocks:
         raise BenchmarkFailed(f"{replicas.executed} of {n * blocks} blocks were executed")
-    return Work(
-        unit="decisions",
-        count=blocks,
-        cpu_ns=cpu_ns,
-        wall_ns=wall_ns,
-        sent=replicas.delivered,
-        delivered=replicas.delivered,
-    )
+    return replace(work, sent=replicas.delivered, delivered=replicas.delivered)

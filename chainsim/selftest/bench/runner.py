@@ -13,20 +13,19 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.selftest.bench.measure import BenchmarkFailed, Row
-from chainsim.selftest.bench.others import ROOT
+from chainsim.selftest.commit import ROOT
+
+FORMAT: Final = 2
 
 
 class Saved(msgspec.Struct, frozen=True, kw_only=True):
     """What ``--save`` writes and ``--compare`` reads."""
 
-    bench: int = 2
+    bench: int = FORMAT
     """Version of this format."""
     chainsim: str
     python: str
     rows: tuple[Row, ...]
-
-
-FORMAT: Final = 2
 
 
 class NotSaved(Exception):
@@ -49,8 +48,7 @@ def measured(name: str) -> Row:
 
 def encoded(rows: tuple[Row, ...]) -> bytes:
     """Rows as a file keeps them."""
-    version = platform.python_version()
-    saved = Saved(bench=FORMAT, chainsim=__version__, python=version, rows=rows)
+    saved = Saved(chainsim=__version__, python=platform.python_version(), rows=rows)
     return msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n"
 
 

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from statistics import median
 from typing import Final
 
-from chainsim.explore.bug_table import BugTable, Row, best_strategy
+from chainsim.explore.bug_table import Row, best_strategy
 from chainsim.selftest.goals.readings import Readings
 from chainsim.selftest.goals.verdict import MISSING, Verdict, some, verdict
 
@@ -28,11 +27,6 @@ def _found(row: Row) -> bool:
     return any(h.seed is not None and h.runs <= WITHIN for h in row.hunts)
 
 
-def _swept(table: BugTable, rows: Iterable[Row]) -> bool:
-    """Whether every row was hunted as far as the goal asks, or found on the way."""
-    return all(_found(row) or table.seeds >= WITHIN for row in rows)
-
-
 def _found_of(readings: Readings, *, liveness: bool, spare: int) -> Verdict:
     table = readings.bugs
     if table is None:
@@ -44,7 +38,8 @@ def _found_of(readings: Readings, *, liveness: bool, spare: int) -> Verdict:
         words += f"; not {some([row.number for row in missed])}"
     if len(missed) <= spare:
         return verdict(bool(rows), words)
-    return verdict(not _swept(table, rows), words, whole=False)
+    # A bug that was hunted less far than the goal asks may still be found.
+    return verdict(table.seeds < WITHIN, words, whole=False)
 
 
 def safety(readings: Readings) -> Verdict:

@@ -30,16 +30,15 @@ from chainsim.explore.planting import MODULE, Planted, planted
 from chainsim.explore.planting import load as load_mutants
 from chainsim.explore.runner import executor_for, sweep
 from chainsim.explore.strategies import STRATEGIES
-from chainsim.selftest.bench.catalogue import ENTRIES
 from chainsim.selftest.bench.runner import measured
+from chainsim.selftest.commit import ROOT
 from chainsim.selftest.goals.overthrow import judged
+from chainsim.selftest.goals.readings import Result
 from scenarios.loader import load, load_text
 
-Result = dict[str, Any]
 Step = tuple[str, Callable[[], Result]]
 """A measurement's name, and how it is made."""
 
-ROOT: Final = Path(__file__).parents[3]
 BASE: Final = "explore-base"
 TWICE: Final = "swarm"
 """The strategy whose seeds are run again."""
@@ -49,6 +48,8 @@ HUNT: Final = 2_000
 """Seeds of a quick pass after one bug, and of a hunt whose find is shrunk."""
 SHRINK_S: Final = 120.0
 """Shrinking is cut off here: twice what the goal allows."""
+BENCH_ROWS: Final = ("explore", "twins")
+"""Rows of the benchmark that a goal asks for."""
 OTHER_HASH_SEED: Final = "12345"
 """Under which seeds are run again."""
 
@@ -75,11 +76,6 @@ def bench(name: str) -> Result:
     """A row of ``chainsim bench``, in a process of its own."""
     row: Result = msgspec.to_builtins(measured(name))
     return row
-
-
-def bench_rows() -> list[str]:
-    """Rows of the benchmark that a goal asks for, as far as they exist."""
-    return [name for name in ENTRIES if name == "explore" or name.startswith("twins")]
 
 
 def determinism(
@@ -128,17 +124,10 @@ def version_of(python: str) -> str:
     return done.stdout.strip()
 
 
-def pythons() -> list[str]:
-    """This interpreter, and those of other versions in ``.venv-*`` below the root that have what
-    chainsim needs."""
-    others = [path.as_posix() for path in sorted(ROOT.glob(".venv-*/bin/python"))]
-    return [sys.executable, *others]
-
-
 def ways() -> dict[str, tuple[str, str]]:
     """How seeds are run again, after a sweep of correct code: name -> (interpreter, hash seed)."""
     found = {"other-hash-seed": (sys.executable, OTHER_HASH_SEED)}
-    for python in pythons()[1:]:
+    for python in map(str, sorted(ROOT.glob(".venv-*/bin/python"))):  # other versions
         found[f"python-{version_of(python)}"] = (python, "0")
     return found
 
@@ -157,16 +146,11 @@ def forensics(first: int, last: int, jobs: int) -> Result:
     }
 
 
-def by_hand() -> dict[int, str]:
-    """Scenarios that show a planted bug, written by hand, by its number."""
-    table: dict[int, str] = import_module(f"{MODULE}.by_hand").BY_HAND
-    return table
-
-
 def shrinking(number: int, jobs: int) -> Result:
     """The first find of a planted bug that breaks what the one by hand breaks, made smaller."""
+    by_hand: dict[int, str] = import_module(f"{MODULE}.by_hand").BY_HAND
     mutant = load_mutants()[number]
-    base, hand = load(mutant.base), load_text(by_hand()[number])
+    base, hand = load(mutant.base), load_text(by_hand[number])
     model, what = model_of(base), Planted(MODULE, number)
     with planted(what):
         wanted = {found.check for found in run_scenario(hand).found}
@@ -189,7 +173,7 @@ def shrinking(number: int, jobs: int) -> Result:
         "size": small.sizes[1],
         "before": small.sizes[0],
         "by_hand": size_of(hand),
-        "of": len(by_hand()),
+        "of": len(by_hand),
         "wall_s": small.wall_s,
     }
 
@@ -217,30 +201,22 @@ def quick_pass(numbers: list[int], jobs: int) -> Result:
     }
 
 
-class Exhaustive(msgspec.Struct, frozen=True):
-    """A bound that a goal asks for: of four validators and one request."""
-
-    options: tuple[str, ...]
-    faults: str = ""
-
-
-EXHAUSTIVE: Final[dict[str, Exhaustive]] = {
-    "view 0, one equivocator": Exhaustive(
-        ("--views", "1"), '[[faults]]\nkind = "byzantine"\nnode = "v0"\nbehaviour = "equivocate"\n'
-    ),
-    "two views": Exhaustive(("--views", "2", "--timeouts", "1")),
+EQUIVOCATOR: Final = '[[faults]]\nkind = "byzantine"\nnode = "v0"\nbehaviour = "equivocate"\n'
+EXHAUSTIVE: Final = {
+    "view 0, one equivocator": (("--views", "1"), EQUIVOCATOR),
+    "two views": (("--views", "2", "--timeouts", "1"), ""),
 }
-"""By the name under which a row shows it."""
+"""Options and faults of the bounds that a goal asks for: of four validators and one request."""
 FOUR: Final = 'schema = 1\nname = "four"\nduration = "60s"\nvalidators = 4\n'
 
 
 def exhaustive(name: str, limit: str = "12h") -> Result:
     """A bounded exhaustive search by the real command, no longer than ``limit``."""
-    asked = EXHAUSTIVE[name]
+    options, faults = EXHAUSTIVE[name]
     with tempfile.TemporaryDirectory(prefix="chainsim-goals-") as folder:
         path = Path(folder) / "four.toml"
-        path.write_text(FOUR + asked.faults, encoding="utf-8")
-        found = _command("exhaust", path.as_posix(), *asked.options, "--time", limit, "--json",
+        path.write_text(FOUR + faults, encoding="utf-8")
+        found = _command("exhaust", path.as_posix(), *options, "--time", limit, "--json",
                          "--out", folder)  # fmt: skip
     kept = ("bound", "complete", "stop", "states", "states_per_min", "violations")
     return {name: found[name] for name in kept}
@@ -250,7 +226,7 @@ def samples(size: int, jobs: int) -> Iterator[Step]:
     """A little of each measurement: ``size`` seeds of what has seeds."""
     for strategy in STRATEGIES:
         yield f"sweep/{strategy}/0", partial(clean, strategy, 0, size, jobs)
-    for name in bench_rows():
+    for name in BENCH_ROWS:
         yield f"bench/{name}", partial(bench, name)
     for name, (python, hash_seed) in ways().items():
         yield (

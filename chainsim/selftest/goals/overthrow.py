@@ -65,8 +65,6 @@ class Judgement(msgspec.Struct, frozen=True, kw_only=True):
 
     seed: int
     forked: bool
-    hostile: tuple[str, ...]
-    convicted: tuple[str, ...]
     innocents: tuple[str, ...]
     """Convicted, and honest: there must be none."""
     enough: bool
@@ -138,7 +136,6 @@ def judged(seed: int) -> Judgement:
     scenario = overthrow(seed)
     found, _ = investigate_scenario(scenario)
     findings = found.findings
-    hostile = tuple(v.id for v in scenario.validators if v.id not in found.honest)
     refused = 0
     for proof in findings.proofs:
         content = evidence_file(proof, found.origin)
@@ -147,8 +144,6 @@ def judged(seed: int) -> Judgement:
     return Judgement(
         seed=seed,
         forked=bool(findings.forks),
-        hostile=hostile,
-        convicted=tuple(findings.culprits),
         innocents=tuple(id_ for id_ in findings.culprits if id_ in found.honest),
         enough=not findings.forks or len(findings.culprits) > f,
         refused=refused,

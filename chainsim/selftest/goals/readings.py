@@ -32,12 +32,6 @@ class Readings:
         self._results: Final = dict(results or {})
         self.bugs: Final = bugs
 
-    def __len__(self) -> int:
-        return len(self._results)
-
-    def __contains__(self, name: str) -> bool:
-        return name in self._results
-
     def get(self, name: str) -> Result | None:
         """One result."""
         return self._results.get(name)

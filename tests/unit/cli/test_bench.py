@@ -69,7 +69,11 @@ def test_transactions_come_to_the_same_whoever_executes() -> None:
 
 
 def test_levels_and_the_dashboard_run_the_same_run() -> None:
-    works = [network.traced("off", 3), network.traced("messages", 3), network.watched(3)]
+    works = [
+        network.decisions(7, 3, level="off"),
+        network.decisions(7, 3, level="messages"),
+        network.watched(3),
+    ]
     assert len({work.detail["digest"] for work in works}) == 1
     assert int(works[2].detail["frames"]) > 0
 

@@ -201,10 +201,9 @@ def test_journals_are_read_without_samples_and_cut_lines(tmp_path: Path) -> None
     sample = json.dumps(["sweep/random/500", a_sweep(3)])
     (tmp_path / "harness-sample-3.jsonl").write_text(sample + "\n")
     readings = read(tmp_path, tmp_path / "none.json")
-    assert len(readings) == 1
-    assert "sweep/random/0" in readings
+    assert list(readings._results) == ["sweep/random/0"]
     assert readings.bugs is None
-    assert len(read(tmp_path / "nowhere", tmp_path / "none.json")) == 0
+    assert not read(tmp_path / "nowhere", tmp_path / "none.json")._results
 
 
 def test_what_is_no_table_is_none(tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult
 from chainsim.results.settlement import settlement
 from chainsim.runs.build import build
-from chainsim.terminal.auction import auction_table
+from chainsim.terminal.auction import AuctionView
 from scenarios.loader import load_text
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
@@ -163,7 +163,7 @@ def test_each_bid_has_its_outcome() -> None:
     ]
     assert auction.totals["lapsed"] == "300.000"
     with (console := Console(width=120)).capture() as shown:
-        console.print(auction_table(auction, "v", "x"))
+        console.print(AuctionView(auction, "v", "x"))
     assert "lapsed E_FUNDS" in shown.get()
 
 

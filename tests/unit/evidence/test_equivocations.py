@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.results.equivocation import TwoStories
+from chainsim.results.equivocation import Equivocations
 from chainsim.runs.build import build
 from chainsim.runs.evidence import evidence_file
 from chainsim.runs.recorded import origin_of
@@ -21,7 +21,7 @@ KIND = "conflicting-pre-prepare"
 
 def convicted(*told: PrePrepare, bench: Bench) -> dict[tuple[NodeId, str], Misbehaviour | None]:
     evidence: dict[tuple[NodeId, str], Misbehaviour | None] = {}
-    stories = TwoStories(evidence, lambda epoch: rules(bench) if epoch == 0 else None)
+    stories = Equivocations(evidence, lambda epoch: rules(bench) if epoch == 0 else None)
     for proposal in told:
         stories.on_record(Proposed(1, "r0", proposal))
     return evidence
