@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,6 +17,7 @@ from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import NAMES, ByzantineFault
 from scenarios.faults.client import ClientFault
 from scenarios.schema import Scenario
+from tests.docs.pages import library
 
 ROOT: Final = Path(__file__).parents[2]
 
@@ -155,12 +155,7 @@ def _some(names: list[str]) -> str:
 
 def shipped_with(name: str) -> list[str]:
     """Shipped scenarios that have a kind of fault or a behaviour."""
-    return [scenario.name for scenario in _library() if name in _names(scenario)]
-
-
-@cache
-def _library() -> tuple[Scenario, ...]:
-    return tuple(loader.load(name) for name in loader.shipped())
+    return [scenario.name for scenario in library() if name in _names(scenario)]
 
 
 def _names(scenario: Scenario) -> Iterator[str]:

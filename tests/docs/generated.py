@@ -32,12 +32,12 @@ from nodes.byzantine import BEHAVIOURS, Attacker, Twins
 from nodes.hostile_clients import ClientAttacker
 from nodes.ledger import access
 from nodes.ledger.transactions import BODIES
-from scenarios import loader
 from scenarios.descriptions import descriptions
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 from scenarios.workload import WORKLOADS
 from tests.docs import consensus, faults, liars, settings
+from tests.docs.pages import library
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
 
 ROOT = Path(__file__).parents[2]
@@ -76,7 +76,7 @@ def commands() -> str:
 
 def shipped() -> str:
     """The scenarios of the library."""
-    scenarios = [loader.load(name) for name in loader.shipped()]
+    scenarios = library()
     return table(("scenario", "what happens"), [(f"`{s.name}`", s.title) for s in scenarios])
 
 
@@ -134,8 +134,8 @@ def planted_bugs(found: BugTable | None) -> str:
         by += f": {row.unseen}" if row.unseen and not row.found else ""
         rows.append((str(row.number), row.name, row.breaks, by, *seeds, bug_report.size_of(row)))
     heading = ("#", "bug", "breaks", "found by", *strategies, "size")
-    said = f"{bug_report.verdict(found)}. {bug_report.settings(found)}."
-    return f"{table(heading, rows)}\n{said}\n"
+    verdict = f"{bug_report.verdict(found)}. {bug_report.settings(found)}."
+    return f"{table(heading, rows)}\n{verdict}\n"
 
 
 def property_shares() -> str:

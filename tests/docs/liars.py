@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.byzantine import BEHAVIOURS, Behaviour, Twins
-from scenarios import loader
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
+from tests.docs.pages import library
 from tests.simulation.test_byzantine import DAMAGE, ELSEWHERE, PROVEN
 
 KINDS: dict[str, type[Behaviour | Twins]] = {**BEHAVIOURS, "twins": Twins}
@@ -45,11 +45,10 @@ def proven() -> Iterator[tuple[str, str]]:
 
 def hostile_scenarios() -> Iterator[tuple[str, str, str, str]]:
     """Shipped scenarios with hostile validators, and what they expect."""
-    for name in loader.shipped():
-        scenario = loader.load(name)
+    for scenario in library():
         used = sorted({f.behaviour for f in scenario.faults if isinstance(f, ByzantineFault)})
         if used:
-            yield f"`{name}`", ", ".join(f"`{b}`" for b in used), *_expected(scenario)
+            yield f"`{scenario.name}`", ", ".join(f"`{b}`" for b in used), *_expected(scenario)
 
 
 def _expected(scenario: Scenario) -> tuple[str, str]:

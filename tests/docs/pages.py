@@ -19,8 +19,13 @@ import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import NamedTuple
+
+from scenarios import loader
+from scenarios.schema import Scenario
 
 ROOT = Path(__file__).parents[2]
 PAGES = tuple(
@@ -52,6 +57,12 @@ class Step(NamedTuple):
 
     command: str
     output: str
+
+
+@cache
+def library() -> tuple[Scenario, ...]:
+    """The scenarios of the library, of which several pages have tables."""
+    return tuple(map(loader.load, loader.shipped()))
 
 
 def blocks(page: str) -> Iterator[Block]:
@@ -109,18 +120,33 @@ class Session:
     def run(self, command: str) -> str:
         """Standard output and error together, as on a terminal that nobody watches."""
         target = command.partition(" | ")[0]
+        if target in MAKE:
+            output = self.shell("cat" + command.removeprefix(target), _output_of(target))
+        else:
+            output = self.shell(command)
+        lines = (line.rstrip() for line in output.strip("\n").splitlines())
+        text = "".join(f"{line}\n" for line in lines)
+        return text.replace(" chainsim replay ", f" {LONG_CALL}replay ") if target in MAKE else text
+
+    def shell(self, command: str, stdin: str = "") -> str:
+        """All that it prints, but for lines of progress."""
         done = subprocess.run(
-            ["sh", "-c", MAKE.get(target, target) + command.removeprefix(target)],
+            ["sh", "-c", command],
             cwd=self._folder,
             env=self._environment,
+            input=stdin.encode(),
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             check=False,
         )
-        output = PROGRESS.sub("", done.stdout.decode())
-        lines = (line.rstrip() for line in output.strip("\n").splitlines())
-        text = "".join(f"{line}\n" for line in lines)
-        return text.replace(" chainsim replay ", f" {LONG_CALL}replay ") if target in MAKE else text
+        return PROGRESS.sub("", done.stdout.decode())
+
+
+@cache
+def _output_of(target: str) -> str:
+    """A target runs once for all pages, in a folder of its own."""
+    with TemporaryDirectory() as folder:
+        return Session(Path(folder)).shell(MAKE[target])
 
 
 def replayed(page: str, folder: Path) -> str:

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 
 from chainsim.runs.build import build
 from chainsim.text.quantities import seconds
-from chainsim.trace.recorder import Recorder
 from scenarios import loader
 from scenarios.json_schema import json_schema
 
@@ -31,7 +30,7 @@ def measured() -> Iterator[tuple[str, ...]]:
     """What a shipped scenario comes to with some values of a setting."""
     for setting, (scenario, values) in MEASURED.items():
         for value in values:
-            run = build(loader.load(scenario, [f"{setting}={value}"]), Recorder()).run()
+            run = build(loader.load(scenario, [f"{setting}={value}"]), memoise=True).run()
             yield (
                 f"`chainsim run {scenario} --set {setting}={value}`",
                 seconds(run.metrics["finality_p50"]),

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import ast
+import re
+from collections.abc import Iterator
 from configparser import ConfigParser
 from pathlib import Path
-
-import pytest
 
 ROOT = Path(__file__).parents[2]
 PACKAGES = ("consensus", "nodes", "scenarios", "chainsim")
@@ -24,23 +24,18 @@ def unstable_builtins(source: str) -> list[str]:
 
     Excepted: a class's own ``__hash__``, and a parameter of that name.
     """
-    tree = ast.parse(source)
-    allowed = {
-        inner
-        for outer in ast.walk(tree)
-        if isinstance(outer, ast.FunctionDef)
-        for inner in ast.walk(outer)
-        if outer.name == "__hash__"
-        or (isinstance(inner, ast.Name) and inner.id in parameters(outer))
-    }
-    return [
-        f"{node.lineno}: {node.id}"
-        for node in ast.walk(tree)
-        if isinstance(node, ast.Name)
-        and isinstance(node.ctx, ast.Load)
-        and node.id in ("hash", "id")
-        and node not in allowed
-    ]
+    if not re.search(r"(?<![\w.])(hash|id)\b", source):
+        return []
+    return [f"{node.lineno}: {node.id}" for node in _uses(ast.parse(source), {"hash", "id"})]
+
+
+def _uses(node: ast.AST, names: set[str]) -> Iterator[ast.Name]:
+    if isinstance(node, ast.FunctionDef):
+        names = set() if node.name == "__hash__" else names - parameters(node)
+    elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and node.id in names:
+        yield node
+    for child in ast.iter_child_nodes(node):
+        yield from _uses(child, names)
 
 
 def test_unstable_builtins_are_seen() -> None:
@@ -48,9 +43,11 @@ def test_unstable_builtins_are_seen() -> None:
     assert unstable_builtins("x.id\nx.hash\nid_ = 1\ndef f(id): return id") == []
 
 
-@pytest.mark.parametrize("path", SOURCES, ids=lambda path: str(path.relative_to(ROOT)))
-def test_no_builtin_that_differs_between_processes(path: Path) -> None:
-    assert unstable_builtins(path.read_text(encoding="utf-8")) == []
+def test_no_builtin_that_differs_between_processes() -> None:
+    found = [
+        f"{path}:{use}" for path in SOURCES for use in unstable_builtins(path.read_text("utf-8"))
+    ]
+    assert found == []
 
 
 def views_set(source: str) -> list[int]:

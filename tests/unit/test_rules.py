@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -20,6 +21,7 @@ def code() -> list[tuple[int, str]]:
     return [(int(rule), where) for rule, _, where in RULE.findall(PAGE.read_text(encoding="utf-8"))]
 
 
+@cache
 def named_after_rules() -> dict[int, list[Path]]:
     found: dict[int, list[Path]] = {}
     for path in sorted((ROOT / "tests").rglob("test_*.py")):

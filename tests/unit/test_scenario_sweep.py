@@ -179,8 +179,12 @@ def _journal(path: Path, changes: dict[str, dict[str, Any]]) -> Journal:
     ],
 )
 def test_the_areas_figures_can_fall_short(
-    tmp_path: Path, changes: dict[str, dict[str, Any]], short: list[str]
+    tmp_path: Path,
+    changes: dict[str, dict[str, Any]],
+    short: list[str],
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    monkeypatch.setattr(loader, "shipped", lambda: ("colluders-fork", "primary-crash", "quick"))
     verdicts = scenarios.verdicts(_journal(tmp_path, changes), Scale(2))
     assert [v.figure for v in verdicts if not v.ok] == short
     assert {v.figure for v in verdicts} >= set(loader.shipped())

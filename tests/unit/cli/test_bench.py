@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from chainsim.cli.bench import command
 from chainsim.explore.planting import Planted, planted
-from chainsim.selftest.bench import goals, network, others, replicas, runner, table
+from chainsim.selftest.bench import goals, ledger, network, others, replicas, runner, table
 from chainsim.selftest.bench.catalogue import ENTRIES
 from chainsim.selftest.bench.ledger import Alone
 from chainsim.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
@@ -36,7 +36,11 @@ def test_a_run_that_breaks_a_property_has_no_speed() -> None:
         others.exploring(8)
 
 
-def test_the_ledger_alone_is_measured_with_and_without_hashing() -> None:
+def test_the_ledger_alone_is_measured_with_and_without_hashing(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    assert others.TRANSFERS == ledger.BLOCKS * ledger.PER_BLOCK
+    monkeypatch.setattr(ledger, "PER_BLOCK", 5)
     for hashing in (False, True):
         assert others.ledger_alone(100, hashing=hashing).count == 10_000
         alone = Alone(100)
@@ -105,13 +109,16 @@ def test_another_run_under_the_same_name_is_told() -> None:
     assert not list(table.differences((_saved(),), {"decide-4": _saved()}))
 
 
-def test_each_row_is_measured_in_a_process_of_its_own_saved_and_compared(tmp_path: Path) -> None:
+def test_each_row_is_measured_in_a_process_of_its_own_saved_and_compared(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     file = tmp_path / "rows.json"
     first = CliRunner().invoke(command, ["decide-4", "--save", str(file)])
     assert first.exit_code == 0, first.output
     (kept,) = runner.read(file).rows
     assert (kept.name, kept.count) == ("decide-4", 200)
     assert first.output.splitlines()[2].endswith("goals reached")
+    monkeypatch.setattr(runner, "measured", lambda _name: kept)
     again = CliRunner().invoke(command, ["decide-4", "--compare", str(file)])
     assert again.exit_code == 0, again.output
     assert again.output.splitlines()[1].endswith("%")

@@ -11,20 +11,24 @@ from pathlib import Path
 import pytest
 
 from chainsim.cli import report
+from chainsim.runs.recorded import run_recorded
+from scenarios.loader import load
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 
-@pytest.fixture
-def runs(chainsim: Chainsim) -> list[str]:
+@pytest.fixture(scope="module")
+def originals(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     """Two equal runs, and one with slower lines."""
-    Path("small.toml").write_text(SMALL)
-    for options in ([], [], ["--set", "network.jitter=0.3"]):
-        assert chainsim("run", "small.toml", *options).returncode == 0
-    found = {path.name: path for path in Path("runs").iterdir()}
-    (again,) = (name for name in found if name.endswith(".2"))
-    first = again.removesuffix(".2")
-    (other,) = found.keys() - {first, again}
-    return [str(found[name]) for name in (first, again, other)]
+    file = tmp_path_factory.mktemp("originals") / "small.toml"
+    file.write_text(SMALL)
+    scenarios = (load(str(file), changes) for changes in ([], [], ["network.jitter=0.3"]))
+    return [Path(run_recorded(each, file.parent, "milestones").run_dir) for each in scenarios]
+
+
+@pytest.fixture
+def runs(chainsim: Chainsim, originals: list[Path]) -> list[str]:
+    """Copies of them, where ``chainsim`` runs."""
+    return [shutil.copytree(run, f"runs/{run.name}") for run in originals]
 
 
 def test_equal_runs(chainsim: Chainsim, runs: list[str]) -> None:

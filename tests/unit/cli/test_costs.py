@@ -14,7 +14,8 @@ from tests.unit.cli.conftest import Chainsim
 
 
 def test_it_counts_what_the_run_sends_signs_and_stores() -> None:
-    costs, result = measure(load("quick")), build(load("quick")).run()
+    scenario = load("quick", ["consensus.signatures=fast"])
+    costs, result = measure(scenario), build(scenario).run()
     assert (costs.final, costs.blocks) == (200, result.height)
     assert costs.chain_bytes == sum(len(encode(block)) for block in result.chain)
     votes = 2 * costs.blocks  # PREPARE and COMMIT; the primary proposes and commits
@@ -25,11 +26,12 @@ def test_it_counts_what_the_run_sends_signs_and_stores() -> None:
 
 
 def test_a_day_of_trades_is_a_day_of_trades(chainsim: Chainsim) -> None:
-    done = chainsim("costs", "quick", "--trades", "10,000/day", "--json")
+    cheap = ("--set", "consensus.signatures=fast", "--set", "consensus.status_interval=30s")
+    done = chainsim("costs", "quick", *cheap, "--trades", "10,000/day", "--json")
     assert done.returncode == 0, done.stderr
     costs = json.loads(done.stdout)
     assert 9_500 <= costs["final"] * DAY_US / costs["virtual_time_us"] <= 10_500
-    words = chainsim("costs", "quick", "--trades", "10000/day").stdout
+    words = chainsim("costs", "quick", *cheap, "--trades", "10000/day").stdout
     assert "a year on each validator's disk" in words
     assert max(map(len, words.splitlines())) <= 80
 

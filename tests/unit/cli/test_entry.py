@@ -106,7 +106,7 @@ def printed_to(stream: IO[str] | int, arguments: list[str]) -> subprocess.Comple
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="Linux has a disk that is always full")
-@pytest.mark.parametrize("arguments", [["--help"], ["validate", "quick"], ["list"]])
+@pytest.mark.parametrize("arguments", [["--help"], ["validate", "quick"], ["seats", "quick"]])
 def test_a_full_disk_behind_the_output_is_said_once(arguments: list[str]) -> None:
     with Path("/dev/full").open("w") as full:
         done = printed_to(full, arguments)
@@ -126,7 +126,7 @@ def test_ctrl_c_is_130(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFi
     assert "Interrupted" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("arguments", [["schema"], ["--help"], ["list"]])
+@pytest.mark.parametrize("arguments", [["schema"], ["--help"], ["seats", "quick"]])
 def test_a_reader_who_left_is_no_error(arguments: list[str]) -> None:
     reading, writing = os.pipe()
     os.close(reading)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import gzip
 import re
+import shutil
 import sqlite3
 import subprocess
 import sys
@@ -19,6 +20,8 @@ from chainsim.export import workbook
 from chainsim.export.beancount import journal
 from chainsim.export.chain import Chain, read_chain
 from chainsim.export.tables import TABLES
+from chainsim.runs.recorded import run_recorded
+from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim
 
 CASH = """
@@ -74,14 +77,18 @@ SCENARIO = CASH + "\n".join(
 """A large one, two below the threshold on two days, two of one day that together reach it."""
 
 
+@pytest.fixture(scope="module")
+def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The folder of a run with trades and cash."""
+    summary = run_recorded(load_text(SCENARIO), tmp_path_factory.mktemp("cash"), "milestones")
+    assert summary.ok
+    return Path(summary.run_dir)
+
+
 @pytest.fixture
-def run(chainsim: Chainsim, tmp_path: Path) -> Path:
-    """The folder of a run with trades and cash, and its report."""
-    (tmp_path / "cash.toml").write_text(SCENARIO, encoding="utf-8")
-    done = chainsim("run", "./cash.toml")
-    assert done.returncode == 0, done.stderr
-    [folder] = (tmp_path / "runs").iterdir()
-    return folder
+def run(original: Path, tmp_path: Path) -> Path:
+    """A copy of it, where ``chainsim`` runs."""
+    return shutil.copytree(original, tmp_path / "runs" / original.name)
 
 
 def bean_check(journal: Path) -> subprocess.CompletedProcess[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import filecmp
 import json
 from pathlib import Path
 
@@ -19,22 +20,19 @@ def recorded(chainsim: Chainsim, *options: str) -> Path:
     return folder
 
 
-def test_it_goes_into_the_runs_folder(chainsim: Chainsim) -> None:
+def test_it_goes_into_the_runs_folder_and_is_the_same_each_time(
+    chainsim: Chainsim, process: Chainsim
+) -> None:
+    """Nothing of the clock, the machine or the process is in it."""
     folder = recorded(chainsim)
-    done = chainsim("report", "@last")
+    done = process("report", "@last", PYTHONHASHSEED="1")
     assert (done.returncode, done.stdout) == (0, f"{folder}/report.html\n")
     assert (folder / "report.html").read_text("utf-8").startswith("<!DOCTYPE html>")
     assert "messages are drawn" in done.stderr
-
-
-def test_equal_runs_have_equal_reports(chainsim: Chainsim, process: Chainsim) -> None:
-    """Nothing of the clock, the machine or the process is in it."""
-    folder = recorded(chainsim)
-    for name, seed in (("one.html", "1"), ("two.html", "2")):
-        done = process("report", str(folder), "-o", name, PYTHONHASHSEED=seed)
-        assert (done.returncode, done.stdout) == (0, f"{name}\n"), done.stderr
-    assert Path("one.html").read_bytes() == Path("two.html").read_bytes()
-    assert str(Path.cwd()) not in Path("one.html").read_text("utf-8")
+    done = process("report", str(folder), "-o", "again.html", PYTHONHASHSEED="2")
+    assert (done.returncode, done.stdout) == (0, "again.html\n"), done.stderr
+    assert filecmp.cmp("again.html", folder / "report.html", shallow=False)
+    assert str(Path.cwd()) not in Path("again.html").read_text("utf-8")
 
 
 @pytest.mark.parametrize("level", ["off", "messages"])

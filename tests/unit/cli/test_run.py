@@ -98,16 +98,17 @@ def test_the_folder_holds_what_the_contract_says(
     assert (top, requests, negative) == (result["height"], 10, 0)
 
 
-def test_watching_and_recording_never_change_the_run(process: Chainsim, small: str) -> None:
+def test_watching_and_recording_never_change_the_run(
+    chainsim: Chainsim, process: Chainsim, small: str
+) -> None:
     digests = {
         run_json(process, small, *arguments, PYTHONHASHSEED=seed)[1]["digest"]
         for arguments, seed in (
-            ((), "1"),
             (("--trace", "off"), "2"),
             (("--trace", "messages"), "3"),
         )
     }
-    plain = process("run", small)
+    plain = chainsim("run", small)
     assert plain.returncode == 0
     assert len(digests) == 1
     assert digests.pop()[:16] in plain.stdout
@@ -249,17 +250,19 @@ def test_a_reader_who_left_costs_neither_the_run_nor_its_code(small: str, tmp_pa
 
 
 def test_ctrl_c_keeps_what_was_done_and_is_130(small: str, tmp_path: Path) -> None:
-    long = ("workload[0].rate=100/s", "workload[0].stop=900s", "duration=1000s")
+    long = ("workload[0].stop=900s", "duration=1000s")
+    # A line of progress comes at each chance, and not only after seconds.
+    program = "from chainsim.cli import main, progress; progress.LINE_NS = 1; main()"
     arguments = [word for change in long for word in ("--set", change)]
     process = subprocess.Popen(
-        [sys.executable, "-m", "chainsim", "run", small, "--json", *arguments],
+        [sys.executable, "-c", program, "run", small, "--json", *arguments],
         cwd=tmp_path,
         env=environment(),
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
     )
-    line = process.stderr.readline() if process.stderr else ""  # the first progress line
+    line = next(line for line in process.stderr or () if "height 0," not in line)
     assert "simulated" in line
     process.send_signal(signal.SIGINT)
     stdout, stderr = process.communicate(timeout=60)

@@ -111,7 +111,8 @@ def test_a_run_keeps_the_files_of_its_scenario(chainsim: Chainsim, tmp_path: Pat
     (tmp_path / "lines.csv").write_text(
         "from,to,rtt\nkarachi,dubai,35\nkarachi,islamabad,24\ndubai,islamabad,55\n", "utf-8"
     )
-    done = chainsim("run", "quick", "--set", "network.latency=lines.csv", "--json")
+    fast = ("--set", "consensus.signatures=fast")
+    done = chainsim("run", "quick", *fast, "--set", "network.latency=lines.csv", "--json")
     assert done.returncode == 0, done.stderr
     (tmp_path / "lines.csv").unlink()
     [run] = (tmp_path / "runs").iterdir()
@@ -119,7 +120,7 @@ def test_a_run_keeps_the_files_of_its_scenario(chainsim: Chainsim, tmp_path: Pat
     assert chainsim("replay", run.name, "--verify").returncode == 0
 
 
-def test_a_prefix_means_another_run_than_the_one_beside_it(tmp_path) -> None:
+def test_a_prefix_means_another_run_than_one_that_is_taken(tmp_path) -> None:
     simulated, real = (make_run(tmp_path, f"quick-1-{digest}") for digest in ("aaaa", "bbbb"))
     assert run_folder.find("quick", tmp_path, taken=[real]) == simulated
     assert run_folder.find("quick-1-b", tmp_path, taken=[real]) == real

@@ -22,6 +22,12 @@ CSV = (
 )
 
 
+@pytest.fixture(autouse=True)
+def _one_core(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Runs stay in this process; the commands of the pages use all cores."""
+    monkeypatch.setattr("os.cpu_count", lambda: 1)
+
+
 def test_a_grid_has_every_combination() -> None:
     assert grid([("a", ("1", "2")), ("b", ("x",))]) == [("a=1", "b=x"), ("a=2", "b=x")]
 

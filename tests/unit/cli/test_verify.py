@@ -181,9 +181,11 @@ def test_evidence_of_a_later_epoch_is_checked_under_that_epochs_keys(
 def test_every_flipped_byte_is_refused(public: Path, tmp_path: Path) -> None:
     text = public.read_bytes()
     target = tmp_path / "flipped.json"
+    target.touch()
     for index in range(len(text)):
         flipped = ord("\n") if text[index] == ord(" ") else text[index] ^ (1 << index % 8)
-        target.write_bytes(text[:index] + bytes([flipped]) + text[index + 1 :])
+        with target.open("r+b") as file:  # in place: to truncate a file waits for the disk
+            file.write(text[:index] + bytes([flipped]) + text[index + 1 :])
         assert not verdict(target).holds, index
     for cut in (text[:-1], text + b"\n", text[: len(text) // 2], b""):
         target.write_bytes(cut)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -37,6 +38,7 @@ def test_each_size_and_both_attacks_are_drawn() -> None:
         assert len(liars) > f, found
 
 
+@cache
 def a_fork() -> int:
     return next(seed for seed in range(40) if overthrow.judged(seed).forked)
 
@@ -80,13 +82,13 @@ class _Swapped:
         return getattr(self._real, name)
 
 
-def test_seeds_run_alike_whatever_the_hash_seed() -> None:
-    once = measure.determinism(0, 3, hash_seed="0")
-    again = measure.determinism(0, 3, hash_seed="77")
-    assert once == again
-    assert once["digest"] == measure.clean(measure.TWICE, 0, 3, jobs=1)["digest"]
-    assert once["runs"] == 3
-    other = measure.determinism(3, 6)
+def test_correct_code_is_clean_and_runs_alike_whatever_the_hash_seed() -> None:
+    here = measure.clean(measure.TWICE, 1, 4, jobs=1)
+    assert (here["runs"], here["alarms"]) == (3, [])
+    assert "agreement" in here["checks"]
+    once = measure.determinism(1, 4, hash_seed="77")
+    assert once == {name: here[name] for name in ("runs", "digest", "python")}
+    other = measure.clean(measure.TWICE, 4, 7, jobs=1)
     assert other["digest"] != once["digest"]
     readings = Readings({"determinism/once/0": once, "determinism/again/0": other})
     assert TWICE.read(readings).state is State.SHORT
@@ -95,12 +97,6 @@ def test_seeds_run_alike_whatever_the_hash_seed() -> None:
 def test_a_sample_has_something_of_each() -> None:
     names = {name.partition("/")[0] for name, _ in measure.samples(4, 1)}
     assert names == {"sweep", "bench", "determinism", "forensics", "shrink", "exhaust"}
-
-
-def test_correct_code_is_clean_and_says_with_which_checks() -> None:
-    found = measure.clean("swarm", 0, 3, jobs=1)
-    assert (found["runs"], found["alarms"]) == (3, [])
-    assert "agreement" in found["checks"]
 
 
 # -- the command -------------------------------------------------------------------------

@@ -41,8 +41,7 @@ def folder(tmp_path: Path) -> Path:
 
 
 def test_a_replica_that_hangs_on_the_hash_seed_is_caught(folder: Path) -> None:
-    assert digest(folder, "1", HASTY) == digest(folder, "1", HASTY)
-    assert digest(folder, "1", HASTY) != digest(folder, "2", HASTY)
+    assert digest(folder, "1", HASTY) == digest(folder, "1", HASTY) != digest(folder, "2", HASTY)
     again = chainsim(folder, "3", "replay", "@last", "--verify")
     assert again.returncode == 5, "the replay diverges"
 
