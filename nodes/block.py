@@ -6,7 +6,7 @@ honest nodes (rule 7).
 
 from __future__ import annotations
 
-from typing import Generic
+from typing import Final, Generic
 
 import msgspec
 
@@ -45,6 +45,9 @@ class Header(msgspec.Struct, frozen=True, dict=True):
             self.receipts_root,
             self.state_root,
         )
+
+
+HEADERS: Final = msgspec.msgpack.Decoder(Header)
 
 
 class Block(msgspec.Struct, Generic[C], frozen=True, dict=True, tag="block"):

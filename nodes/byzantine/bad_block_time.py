@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 import msgspec
 
 from consensus.messages import Batch
@@ -19,9 +17,9 @@ class BadBlockTime(OwnProposals):
     so deadlines don't pass early.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (8,)
-    AS_PRIMARY: ClassVar[bool] = True
-    IDLE: ClassVar[str] = "it led, and proposed no transactions"
+    STOPPED_BY = (8,)
+    AS_PRIMARY = True
+    IDLE = "it led, and proposed no transactions"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

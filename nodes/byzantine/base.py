@@ -14,14 +14,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from collections.abc import Sequence as Items
 from operator import is_
-from typing import Any, ClassVar, Protocol, TypeVar
+from typing import Any, ClassVar, Final, Protocol, TypeVar
 
 import msgspec
 
 from consensus.crypto import Signer
 from consensus.declaration import Declaration
 from consensus.effects import Broadcast, Effect, Send, SetTimer, TimerKey
-from consensus.events import Event, TimerFired
+from consensus.events import Event, Receive, TimerFired
 from consensus.messages import Message, Request, Statement, signed
 from consensus.protocol import DEFAULT, Parameters, declaration_of
 from consensus.types import Committee, NodeId, View
@@ -29,9 +29,10 @@ from nodes.ledger.transactions import type_of
 from nodes.node import Node
 from nodes.touched import DISTORTED, IGNORED, Touched
 
+_SENDING: Final = (Send, Broadcast)
+
+T = TypeVar("T")
 M = TypeVar("M", bound=Message)
-Rewrite = Callable[[NodeId, Message], Iterable[Message]]
-"""(receiver, message) -> what is sent to it instead."""
 
 
 class Draws(Protocol):
@@ -43,6 +44,10 @@ class Draws(Protocol):
 
     def chance(self, ppm: int) -> bool:
         """True ``ppm`` times in a million."""
+        ...
+
+    def pick(self, items: Items[T]) -> T:
+        """Evenly one of ``items``."""
         ...
 
 
@@ -105,8 +110,15 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
     accessories: tuple[Accessory, ...] = ()
     """Empty for all behaviours but ``collude``."""
 
-    def sign(self, message: M) -> M:
-        """``message`` in the attacker's own name; no guard stops it."""
+    @property
+    def peers(self) -> tuple[NodeId, ...]:
+        """The other members of the committee."""
+        return self.committee.others(self.id)
+
+    def sign(self, message: M, **changes: Any) -> M:
+        """``message`` with these ``changes``, under the attacker's own key; no guard stops it."""
+        if changes:
+            message = msgspec.structs.replace(message, **changes)
         return signed(message, self.signer)
 
     def leader(self, view: View) -> NodeId:
@@ -153,9 +165,8 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         """The two groups of the options, or the other members split in the middle."""
         if len(self.options.groups) >= 2:
             return self.options.groups[0], self.options.groups[1]
-        others = self.committee.others(self.id)
-        middle = len(others) // 2
-        return others[:middle], others[middle:]
+        middle = len(self.peers) // 2
+        return self.peers[:middle], self.peers[middle:]
 
 
 class Behaviour:
@@ -177,7 +188,12 @@ class Behaviour:
 
     def inbound(self, event: Event) -> Iterable[Event]:
         """What its honest part is told when ``event`` comes."""
+        if isinstance(event, Receive):
+            self.hear(event.message)
         return (event,)
+
+    def hear(self, message: Message) -> None:
+        """Takes note of a message that arrives."""
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         """What is done instead of what its honest part asked for."""
@@ -195,6 +211,24 @@ class Behaviour:
     def alarm_key(self) -> TimerKey:
         """Its one timer beside its node's."""
         return ("alarm", type(self).__name__)
+
+
+class Rewriter(Behaviour):
+    """A behaviour that decides on each message for each of its receivers, in order."""
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        """What is sent to ``to`` instead of ``message``."""
+        raise NotImplementedError
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        done: list[Effect] = []
+        for effect in effects:
+            if isinstance(effect, _SENDING):
+                for to in receivers(effect):
+                    done += [Send(to, message) for message in self.rewrite(to, effect.message)]
+            else:
+                done.append(effect)
+        return done
 
 
 def _key_in(committee: Committee, id_: NodeId, keys: tuple[Signer, ...]) -> Signer | None:
@@ -283,19 +317,11 @@ class Byzantine:
         return (self.behaviour.alarm_key,) if self._armed else ()
 
 
-def rewrite(effects: Iterable[Effect], change: Rewrite) -> list[Effect]:
-    """``effects`` with every message to every receiver put through ``change``, in order."""
-    done: list[Effect] = []
-    for effect in effects:
-        if isinstance(effect, Send):
-            done.extend(Send(effect.to, message) for message in change(effect.to, effect.message))
-        elif isinstance(effect, Broadcast):
-            done.extend(
-                Send(to, message) for to in effect.to for message in change(to, effect.message)
-            )
-        else:
-            done.append(effect)
-    return done
+def remember(table: dict[Any, T], key: object, value: T, most: int) -> None:
+    """Adds an entry to a table that holds only the ``most`` newest ones."""
+    while len(table) >= most:
+        del table[next(iter(table))]
+    table[key] = value
 
 
 def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
@@ -319,15 +345,14 @@ def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
 
 
 def _sendings(effects: Iterable[Effect]) -> list[tuple[NodeId, Message]]:
-    found: list[tuple[NodeId, Message]] = []
-    for effect in effects:
-        if isinstance(effect, Send):
-            found.append((effect.to, effect.message))
-        elif isinstance(effect, Broadcast):
-            found.extend((to, effect.message) for to in effect.to)
-    return found
+    return [(to, e.message) for e in effects if isinstance(e, _SENDING) for to in receivers(e)]
+
+
+def receivers(effect: Send | Broadcast) -> tuple[NodeId, ...]:
+    """To whom a message goes."""
+    return (effect.to,) if isinstance(effect, Send) else effect.to
 
 
 def sent(effects: Iterable[Effect]) -> list[Message]:
     """The messages that ``effects`` send, once each."""
-    return [effect.message for effect in effects if isinstance(effect, Send | Broadcast)]
+    return [effect.message for effect in effects if isinstance(effect, _SENDING)]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import Final
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.effects import Broadcast, Effect
@@ -14,25 +14,24 @@ from consensus.messages import (
     StateProof,
     Status,
 )
-from consensus.types import Digest, NodeId, Sequence
-from nodes.byzantine.base import Behaviour, rewrite, sent
+from consensus.types import NodeId, Sequence
+from nodes.byzantine.base import Rewriter, sent
 
 LEAPS: Final = (1, 2, 3, 10, 1000)
 """How many checkpoints ahead of the truth it may claim to be."""
 
 
-class BogusCheckpoint(Behaviour):
+class BogusCheckpoint(Rewriter):
     """Its CHECKPOINTs hold another digest than that of its state: the same for all, or two digests
     for two halves. With probability ``chance``, along with a vote or a STATUS, it claims a
     checkpoint far ahead, alone or with a proof that holds only its own signatures."""
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (10, 22)
-    IDLE: ClassVar[str] = "no checkpoint came"
+    STOPPED_BY = (10, 22)
+    IDLE = "no checkpoint came"
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         attacker = self.attacker
-        done = rewrite(effects, self._lie)
-        everybody = attacker.committee.others(attacker.id)
+        done = super().outbound(now_us, effects)
         occasions = (Status, attacker.protocol.votes[-1])
         for message in sent(effects):
             if isinstance(message, Checkpoint):
@@ -40,13 +39,13 @@ class BogusCheckpoint(Behaviour):
             if not isinstance(message, occasions) or not self._interval:
                 continue
             if attacker.draws.chance(attacker.options.chance_ppm // 4):
-                done.append(Broadcast(everybody, self._ahead(message)))
+                done.append(Broadcast(attacker.peers, self._ahead(message)))
         return done
 
     _interval: Sequence = 0
     """The first checkpoint: all others are multiples."""
 
-    def _lie(self, to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         attacker = self.attacker
         if not isinstance(message, Checkpoint) or message.sender != attacker.id:
             return [message]
@@ -56,11 +55,8 @@ class BogusCheckpoint(Behaviour):
 
     def _vote(self, epoch: int, sequence: Sequence, which: bytes) -> Checkpoint:
         attacker = self.attacker
-        digest = self._digest(epoch, sequence, which)
+        digest = self._state(epoch, sequence, which).digest
         return attacker.sign(Checkpoint(attacker.chain, epoch, attacker.id, sequence, digest))
-
-    def _digest(self, epoch: int, sequence: Sequence, which: bytes) -> Digest:
-        return self._state(epoch, sequence, which).digest
 
     def _state(self, epoch: int, sequence: Sequence, which: bytes) -> CheckpointState:
         """A state that never was."""
@@ -71,7 +67,7 @@ class BogusCheckpoint(Behaviour):
     def _ahead(self, message: Message) -> Message:
         """A checkpoint that nobody has reached."""
         attacker = self.attacker
-        leap = LEAPS[attacker.draws.below(len(LEAPS))]
+        leap = attacker.draws.pick(LEAPS)
         _, here = message.slot()
         sequence = (here // self._interval + leap) * self._interval
         if attacker.draws.chance(500_000):

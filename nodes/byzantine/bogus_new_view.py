@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 import msgspec
 
-from consensus.effects import Effect
-from consensus.messages import NULL_DIGEST, Commit, Message, NewView, PrePrepare, ViewChange
+from consensus.messages import NULL_DIGEST, Message, NewView, ViewChange
 from consensus.types import NodeId, View
-from nodes.byzantine.base import Attacker, Behaviour, rewrite
+from nodes.byzantine.base import Attacker, Rewriter
 
 KEPT = 64
 """Views whose lie it remembers."""
@@ -17,17 +14,17 @@ _ALONE = 3
 """The lie for which its own VIEW-CHANGE has to be modest."""
 
 
-class BogusNewView(Behaviour):
+class BogusNewView(Rewriter):
     """Every NEW-VIEW of its own is a lie, the same for all, and it votes for what it says.
 
     The lies: the null batch in place of something that V selects; O without its last item; an empty
     O; a V in which its own VIEW-CHANGE, without P, stands for all others.
     """
 
-    NEEDS: ClassVar = (NewView,)
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (15, 33)
-    AS_PRIMARY: ClassVar[bool] = True
-    IDLE: ClassVar[str] = "it led, and opened no view"
+    NEEDS = (NewView,)
+    STOPPED_BY = (15, 33)
+    AS_PRIMARY = True
+    IDLE = "it led, and opened no view"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -35,21 +32,18 @@ class BogusNewView(Behaviour):
         self._told: dict[View, NewView] = {}
         self._modest: dict[View, ViewChange] = {}
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        return rewrite(effects, self._change)
-
-    def _change(self, _to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         mine = isinstance(message, ViewChange | NewView) and message.sender == self.attacker.id
         if mine and isinstance(message, ViewChange) and self._kind(message.view) == _ALONE:
             if message.view not in self._modest:
-                modest = msgspec.structs.replace(message, prepared=())
-                self._modest[message.view] = self.attacker.sign(modest)
+                self._modest[message.view] = self.attacker.sign(message, prepared=())
             return [self._modest[message.view]]
         if mine and isinstance(message, NewView):
             if message.view not in self._told:
                 self._told[message.view] = self.attacker.sign(self._lie(message))
             told = self._told[message.view]
-            return [told, *map(self._vote, told.pre_prepares)]
+            commits = (self.attacker.votes_for(item)[-1] for item in told.pre_prepares)
+            return [told, *commits]
         return [message]
 
     def _kind(self, view: View) -> int:
@@ -74,16 +68,3 @@ class BogusNewView(Behaviour):
             return msgspec.structs.replace(honest, pre_prepares=changed)
         kept = offered[:-1] if kind == 1 else ()
         return msgspec.structs.replace(honest, pre_prepares=kept)
-
-    def _vote(self, proposal: PrePrepare) -> Commit:
-        """Its COMMIT for an item of its O."""
-        return self.attacker.sign(
-            Commit(
-                proposal.chain,
-                proposal.epoch,
-                self.attacker.id,
-                proposal.view,
-                proposal.sequence,
-                proposal.digest,
-            )
-        )

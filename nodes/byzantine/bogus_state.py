@@ -2,37 +2,32 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
 import msgspec
 
-from consensus.effects import Effect
 from consensus.encoding import encode
 from consensus.messages import Message, State
 from consensus.types import NodeId
-from nodes.block import Header
-from nodes.byzantine.base import Behaviour, rewrite
+from nodes.block import HEADERS
+from nodes.byzantine.base import Rewriter
 from nodes.snapshots import HEADER
 from nodes.tree_pieces import Piece
 
-_HEADERS: Final = msgspec.msgpack.Decoder(Header)
 _PIECES: Final = msgspec.msgpack.Decoder(Piece)
 
 
-class BogusState(Behaviour):
+class BogusState(Rewriter):
     """Lies in answers to FETCH-STATE, with probability ``chance``.
 
     The lies: a value, in the right form, that is one too high; a missing entry; a header with
     another time; bytes without meaning.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (22,)
-    IDLE: ClassVar[str] = "nobody fetched a state from it, or chance spared them"
+    STOPPED_BY = (22,)
+    IDLE = "nobody fetched a state from it, or chance spared them"
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        return rewrite(effects, self._lie)
-
-    def _lie(self, _to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if not isinstance(message, State) or not message.piece:
             return [message]
         draws = self.attacker.draws
@@ -41,13 +36,13 @@ class BogusState(Behaviour):
         if not draws.below(8):
             piece = message.piece[: draws.below(len(message.piece))] + b"\xc1"
         elif message.path == HEADER:
-            header = _HEADERS.decode(message.piece)
+            header = HEADERS.decode(message.piece)
             piece = encode(msgspec.structs.replace(header, time_us=header.time_us + 1))
         elif message.path:
             piece = encode(self._changed(_PIECES.decode(message.piece)))
         else:
             piece = message.piece + b"\x00"
-        return [self.attacker.sign(msgspec.structs.replace(message, piece=piece, signature=b""))]
+        return [self.attacker.sign(message, piece=piece, signature=b"")]
 
     def _changed(self, piece: Piece) -> Piece:
         """Another piece of the same form."""

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
-import msgspec
-
 from consensus.effects import Broadcast, Effect
 from consensus.encoding import digest_of
 from consensus.messages import (
@@ -20,7 +16,7 @@ from consensus.messages import (
     ViewChange,
 )
 from consensus.types import NodeId, Sequence, View
-from nodes.byzantine.base import Attacker, Behaviour, rewrite, sent
+from nodes.byzantine.base import Attacker, Rewriter, remember, sent
 
 AHEAD = 10
 """How far beyond the truth a made-up stable checkpoint lies."""
@@ -30,7 +26,7 @@ KEPT = 64
 """Views whose lie it remembers."""
 
 
-class BogusViewChange(Behaviour):
+class BogusViewChange(Rewriter):
     """Turns each of its VIEW-CHANGEs into a lie. With probability ``chance``, along with a vote or
     a STATUS, it sends a VIEW-CHANGE that nobody needs, so that its message is there when a new
     primary counts.
@@ -41,9 +37,9 @@ class BogusViewChange(Behaviour):
     all voters. All peers get the same lie, but one in four gets another.
     """
 
-    NEEDS: ClassVar = (ViewChange,)
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (13, 19)
-    IDLE: ClassVar[str] = "it had no view to leave, and chance called for none"
+    NEEDS = (ViewChange,)
+    STOPPED_BY = (13, 19)
+    IDLE = "it had no view to leave, and chance called for none"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -51,7 +47,7 @@ class BogusViewChange(Behaviour):
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         attacker = self.attacker
-        done = rewrite(effects, self._lie)
+        done = super().outbound(now_us, effects)
         for message in sent(effects):
             if not isinstance(message, Status | Prepare | Commit):
                 continue
@@ -60,8 +56,7 @@ class BogusViewChange(Behaviour):
                 head = (attacker.chain, message.epoch, attacker.id)
                 # Valid as it stands: who knows no stable checkpoint has none to prove.
                 unasked = ViewChange(*head, message.view + ahead, 0, (), ())
-                everybody = attacker.committee.others(attacker.id)
-                done.append(Broadcast(everybody, self._unasked(unasked)))
+                done.append(Broadcast(attacker.peers, self._unasked(unasked)))
         return done
 
     def _unasked(self, message: ViewChange) -> ViewChange:
@@ -70,7 +65,7 @@ class BogusViewChange(Behaviour):
             self._told[message.view] = self.attacker.sign(message)
         return self._lie_for(message)
 
-    def _lie(self, _to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if not isinstance(message, ViewChange) or message.sender != self.attacker.id:
             return [message]
         lie = self._lie_for(message)
@@ -79,28 +74,23 @@ class BogusViewChange(Behaviour):
     def _lie_for(self, message: ViewChange) -> ViewChange:
         """The lie about its view that it sticks to."""
         if message.view not in self._told:
-            while len(self._told) >= KEPT:
-                del self._told[next(iter(self._told))]
-            self._told[message.view] = self._invent(message)
+            remember(self._told, message.view, self._invent(message), KEPT)
         return self._told[message.view]
 
     def _invent(self, message: ViewChange) -> ViewChange:
         kind = self.attacker.draws.below(4)
         if kind == 0:
-            lie = msgspec.structs.replace(message, prepared=())
-        elif kind == 1:
+            return self.attacker.sign(message, prepared=())
+        if kind == 1:
             stable = message.stable + AHEAD
-            lie = msgspec.structs.replace(
-                message, stable=stable, checkpoints=self._proof(message, stable), prepared=()
-            )
-        else:
-            first = message.stable + 1
-            invented = tuple(
-                self._certificate(message, sequence, alone=kind == 2)
-                for sequence in range(first, first + SLOTS)
-            )
-            lie = msgspec.structs.replace(message, prepared=invented)
-        return self.attacker.sign(lie)
+            proof = self._proof(message, stable)
+            return self.attacker.sign(message, stable=stable, checkpoints=proof, prepared=())
+        first = message.stable + 1
+        invented = tuple(
+            self._certificate(message, sequence, alone=kind == 2)
+            for sequence in range(first, first + SLOTS)
+        )
+        return self.attacker.sign(message, prepared=invented)
 
     def _proof(self, message: ViewChange, stable: Sequence) -> tuple[Checkpoint, ...]:
         """The true ones of another checkpoint, or as many as it takes, all its own."""

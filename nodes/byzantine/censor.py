@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import ClassVar
 
 import msgspec
 
@@ -20,9 +19,9 @@ class Censor(Behaviour):
     single client reveals it (rules 18 and 21).
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (18, 21)
-    AS_PRIMARY: ClassVar[bool] = True
-    IDLE: ClassVar[str] = "it led, and heard of no such transaction"
+    STOPPED_BY = (18, 21)
+    AS_PRIMARY = True
+    IDLE = "it led, and heard of no such transaction"
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Receive) and isinstance(event.message, Request):

@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import Final
 
-import msgspec
-
-from consensus.effects import Effect
 from consensus.messages import Batch, Message, Proposal, Statement, Vote
 from consensus.types import NodeId, Sequence, View
-from nodes.byzantine.base import Attacker, Behaviour, rewrite
+from nodes.byzantine.base import Attacker, Rewriter, remember
 from nodes.byzantine.equivocate import another
 
 KEPT: Final = 256
 """Slots whose two stories are remembered."""
 
 
-class Collude(Behaviour):
+class Collude(Rewriter):
     """While a member leads, it sends two batches to two groups of the others (a validator in both
     gets both), and sends each group the votes of all members for its batch. The
     other members stay silent in that view. While no member leads, all behave honestly.
@@ -25,28 +22,23 @@ class Collude(Behaviour):
     are decided, and rule 34 convicts the members.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (1, 34)
-    IDLE: ClassVar[str] = "none of them led and proposed transactions"
+    STOPPED_BY = (1, 34)
+    IDLE = "none of them led and proposed transactions"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         self._stories: Final[dict[tuple[int, View, Sequence], tuple[list[Message], ...]]] = {}
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        groups = self._groups()
-
-        def change(to: NodeId, message: Message) -> list[Message]:
-            if message.sender != self.attacker.id or not self._is_ours(message):
-                return [message]
-            if isinstance(message, Vote) or to in self._members():
-                return []  # the leader votes for all
-            if isinstance(message, Proposal) and message.batch is not None:
-                told = self._told(message, message.batch)
-                heard = [place for place, group in enumerate(groups) if to in group] or [0]
-                return [lie for place in heard for lie in told[place]]
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if message.sender != self.attacker.id or not self._is_ours(message):
             return [message]
-
-        return rewrite(effects, change)
+        if isinstance(message, Vote) or to in self._members():
+            return []  # the leader votes for all
+        if isinstance(message, Proposal) and message.batch is not None:
+            told = self._told(message, message.batch)
+            heard = [place for place, group in enumerate(self._groups()) if to in group] or [0]
+            return [lie for place in heard for lie in told[place]]
+        return [message]
 
     def _is_ours(self, message: Message) -> bool:
         """Whether it belongs to the agreement in a view that a member leads."""
@@ -69,15 +61,14 @@ class Collude(Behaviour):
         """What the first group is sent about the slot, and what the second."""
         slot = (honest.epoch, honest.view, honest.sequence)
         if slot not in self._stories:
-            while len(self._stories) >= KEPT:
-                del self._stories[next(iter(self._stories))]
             stories = (batch, another(batch) if batch.requests else batch)
-            self._stories[slot] = tuple(self._story(honest, story) for story in stories)
+            told = tuple(self._story(honest, story) for story in stories)
+            remember(self._stories, slot, told, KEPT)
         return self._stories[slot]
 
     def _story(self, honest: Proposal, batch: Batch) -> list[Message]:
         me = self.attacker
-        proposal = me.sign(msgspec.structs.replace(honest, digest=batch.digest, batch=batch))
+        proposal = me.sign(honest, digest=batch.digest, batch=batch)
         messages: list[Message] = [proposal]
         first = me.protocol.votes[0] if me.protocol.proposal_votes else None
         for kind in me.protocol.votes:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
-from typing import ClassVar
 
 from consensus.effects import Broadcast, Effect, Send
 from consensus.events import Boot, Event
@@ -20,9 +19,9 @@ class DelayProposals(Behaviour):
     client waits no longer than the time-outs allow (rule 18).
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (18, 20)
-    AS_PRIMARY: ClassVar[bool] = True
-    IDLE: ClassVar[str] = "it led, and proposed nothing"
+    STOPPED_BY = (18, 20)
+    AS_PRIMARY = True
+    IDLE = "it led, and proposed nothing"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import Final
 
 import msgspec
 
 from consensus.effects import Effect
-from consensus.events import Event, Receive
 from consensus.messages import Batch, Message, NewView, Proposal, ViewChange, Vote
 from consensus.types import Digest, NodeId, Sequence, View
-from nodes.byzantine.base import Attacker, Behaviour, rewrite, sent
+from nodes.byzantine.base import Attacker, Rewriter, sent
 
 CERTIFICATE: Final = "certificate"
 BOTH: Final = ("order", "time")
@@ -28,7 +27,7 @@ def another(batch: Batch, changes: tuple[str, ...] = BOTH) -> Batch:
     )
 
 
-class Equivocate(Behaviour):
+class Equivocate(Rewriter):
     """Its first group gets the honest proposal and its second group another one; a validator in
     both gets both. ``options.changes`` says what differs. If that is the certificate, batches are
     the same for all, and a new view begins with other VIEW-CHANGEs for the second group: its own
@@ -38,10 +37,10 @@ class Equivocate(Behaviour):
     these votes for both.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (1, 33)
-    AS_PRIMARY: ClassVar[bool] = True
-    IDLE: ClassVar[str] = "it led, and proposed no transactions"
-    CHANGES: ClassVar[tuple[str, ...]] = (*BOTH, "request", CERTIFICATE)
+    STOPPED_BY = (1, 33)
+    AS_PRIMARY = True
+    IDLE = "it led, and proposed no transactions"
+    CHANGES = (*BOTH, "request", CERTIFICATE)
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -49,31 +48,25 @@ class Equivocate(Behaviour):
         self._wishes: dict[Digest, ViewChange] = {}
         """The VIEW-CHANGEs for the latest view, by the name that a NEW-VIEW gives them."""
 
-    def inbound(self, event: Event) -> tuple[Event, ...]:
-        if isinstance(event, Receive):
-            self._note(event.message)
-        return (event,)
-
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        first, second = self.attacker.halves()
         for message in sent(effects):
-            self._note(message)
+            self.hear(message)
+        return super().outbound(now_us, effects)
 
-        def change(to: NodeId, message: Message) -> list[Message]:
-            if isinstance(message, Proposal) and message.batch is not None:
-                shown = self._propose(message, message.batch, to in second)
-                if to in first and to in second:
-                    shown = [*self._propose(message, message.batch, False), *shown]
-                return shown
-            if isinstance(message, NewView) and to in second:
-                return [*([message] if to in first else []), *self._open(message)]
-            if to in second and isinstance(message, Vote):
-                lie = self._lies.get((message.view, message.sequence))
-                if lie is not None:
-                    return [self.attacker.sign(msgspec.structs.replace(message, digest=lie))]
-            return [message]
-
-        return rewrite(effects, change)
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        first, second = self.attacker.halves()
+        if isinstance(message, Proposal) and message.batch is not None:
+            shown = self._propose(message, message.batch, to in second)
+            if to in first and to in second:
+                shown = [*self._propose(message, message.batch, False), *shown]
+            return shown
+        if isinstance(message, NewView) and to in second:
+            return [*([message] if to in first else []), *self._open(message)]
+        if to in second and isinstance(message, Vote):
+            lie = self._lies.get((message.view, message.sequence))
+            if lie is not None:
+                return [self.attacker.sign(message, digest=lie)]
+        return [message]
 
     def _propose(self, honest: Proposal, batch: Batch, lie: bool) -> list[Message]:
         if honest.sender != self.attacker.id or not batch.requests:
@@ -82,12 +75,10 @@ class Equivocate(Behaviour):
         if lie:
             shown = another(batch, self.attacker.options.changes or BOTH)
             self._lies[honest.view, honest.sequence] = shown.digest
-        proposal = self.attacker.sign(
-            msgspec.structs.replace(honest, digest=shown.digest, batch=shown)
-        )
+        proposal = self.attacker.sign(honest, digest=shown.digest, batch=shown)
         return [proposal, *self.attacker.votes_for(proposal)]
 
-    def _note(self, message: Message) -> None:
+    def hear(self, message: Message) -> None:
         if isinstance(message, ViewChange) and CERTIFICATE in self.attacker.options.changes:
             if any(message.view > known.view for known in self._wishes.values()):
                 self._wishes.clear()
@@ -100,7 +91,7 @@ class Equivocate(Behaviour):
         own = next((wish for wish in wishes if wish and wish.sender == me.id), None)
         if honest.sender != me.id or own is None or not own.prepared or None in wishes:
             return [honest]
-        modest = me.sign(msgspec.structs.replace(own, prepared=()))
+        modest = me.sign(own, prepared=())
         shown = [modest if wish is own else wish for wish in wishes if wish is not None]
         other = me.opened(honest.view, shown)
         votes = [vote for proposal in other.pre_prepares for vote in me.votes_for(proposal)]

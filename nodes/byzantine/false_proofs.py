@@ -3,31 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
 import msgspec
 
-from consensus.effects import Effect
 from consensus.encoding import digest_of, encode
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, StateProof
 from consensus.types import NodeId
-from nodes.block import Header
-from nodes.byzantine.base import Attacker, Behaviour, rewrite
+from nodes.block import HEADERS
+from nodes.byzantine.base import Attacker, Rewriter
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Balance
 
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)
-_HEADERS: Final = msgspec.msgpack.Decoder(Header)
 _BALANCES: Final = msgspec.msgpack.Decoder(Balance)
 _MILLION: Final = 1_000_000
 
 
-class FalseProofs(Behaviour):
+class FalseProofs(Rewriter):
     """With probability ``chance`` it replaces an answer to a light observer by a lie with its own
     signature."""
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (29,)
-    IDLE: ClassVar[str] = "no light observer asked it, or chance spared them"
+    STOPPED_BY = (29,)
+    IDLE = "no light observer asked it, or chance spared them"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -38,16 +36,13 @@ class FalseProofs(Behaviour):
             BalanceProof: (self._richer, self._other_account),
         }
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        return rewrite(effects, self._lie)
-
-    def _lie(self, _to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         draws = self.attacker.draws
         types = self.attacker.options.types
         lies = self._lies.get(type(message)) if not types or message.TYPE in types else None
         if lies is None or not draws.chance(self.attacker.options.chance_ppm):
             return [message]
-        return [self.attacker.sign(lies[draws.below(len(lies))](message))]
+        return [self.attacker.sign(draws.pick(lies)(message))]
 
     def _other_state(self, proof: StateProof) -> Message:
         """A state that the votes beside it aren't for."""
@@ -70,7 +65,7 @@ class FalseProofs(Behaviour):
         if not answer.headers:
             return answer
         headers = list(answer.headers)
-        header = _HEADERS.decode(headers[place])
+        header = HEADERS.decode(headers[place])
         root = digest_of("lie", header.state_root)
         headers[place] = encode(msgspec.structs.replace(header, state_root=root))
         return msgspec.structs.replace(answer, headers=tuple(headers))

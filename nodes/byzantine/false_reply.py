@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import ClassVar, Final
+from typing import Final
 
 from consensus.effects import Effect, Send
 from consensus.encoding import encode
-from consensus.events import Event, Receive
-from consensus.messages import Proposal, Reply, Request
+from consensus.messages import Message, Proposal, Reply, Request
 from consensus.types import NodeId
-from nodes.byzantine.base import Attacker, Behaviour
+from nodes.byzantine.base import Attacker, Behaviour, remember
 from nodes.ledger.codes import OK
 from nodes.ledger.request_execution import Result
 
@@ -27,8 +25,8 @@ class FalseReply(Behaviour):
     and the lowest of their views: f liars are too few, f+1 are enough.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (31,)
-    IDLE: ClassVar[str] = "it heard of no such request"
+    STOPPED_BY = (31,)
+    IDLE = "it heard of no such request"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -36,25 +34,20 @@ class FalseReply(Behaviour):
         self._lies: list[Effect] = []
         self._view = 0
 
-    def inbound(self, event: Event) -> Iterable[Event]:
-        if isinstance(event, Receive):
-            message = event.message
-            if isinstance(message, Request):
-                self._answer(message)
-            elif isinstance(message, Proposal) and message.batch is not None:
-                self._view = max(self._view, message.view)
-                for request in message.batch.requests:
-                    self._answer(request)
-        return (event,)
+    def hear(self, message: Message) -> None:
+        if isinstance(message, Request):
+            self._answer(message)
+        elif isinstance(message, Proposal) and message.batch is not None:
+            self._view = max(self._view, message.view)
+            for request in message.batch.requests:
+                self._answer(request)
 
     def _answer(self, request: Request) -> None:
         me = self.attacker
         key = (request.sender, request.number)
         if key in self._told or not me.concerns(request):
             return
-        while len(self._told) >= KEPT:
-            del self._told[next(iter(self._told))]
-        self._told[key] = None
+        remember(self._told, key, None, KEPT)
         result = encode(Result(OK, 1, 0, ""))
         fields = (self._view + me.committee.n, request.sender, request.number, result)
         lie = me.sign(Reply(me.chain, me.committee.epoch, me.id, *fields))

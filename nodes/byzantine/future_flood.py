@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import Final
 
 from consensus.effects import Broadcast, Effect
 from consensus.messages import NULL_BATCH, Message, Statement
@@ -27,8 +27,8 @@ class FutureFlood(Behaviour):
     that keeps early messages without a limit runs out of memory (rule 32).
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (32,)
-    IDLE: ClassVar[str] = "it never voted, or not for long"
+    STOPPED_BY = (32,)
+    IDLE = "it never voted, or not for long"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -47,7 +47,7 @@ class FutureFlood(Behaviour):
         self._events += 1
         if self._here is None or self._bursts >= BURSTS or self._events % EVERY:
             return effects
-        everybody = attacker.options.receivers or attacker.committee.others(attacker.id)
+        everybody = attacker.options.receivers or attacker.peers
         burst = self._burst(self._here)
         self._bursts += 1
         return [*effects, *(Broadcast(everybody, message) for message in burst)]

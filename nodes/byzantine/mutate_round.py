@@ -9,29 +9,25 @@ every value.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
 import msgspec
 
-from consensus.effects import Effect
 from consensus.encoding import digest_of
 from consensus.messages import Message, Proposal
 from consensus.types import NodeId
-from nodes.byzantine.base import Behaviour, rewrite
+from nodes.byzantine.base import Rewriter
 from nodes.byzantine.equivocate import another
 
 
-class MutateRound(Behaviour):
+class MutateRound(Rewriter):
     """Changes one field in messages of ``options.types`` that name ``options.view``, for
     ``options.receivers``, and signs them again in its own name."""
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (2, 3, 13, 15)
-    IDLE: ClassVar[str] = "it sent no such message"
+    STOPPED_BY = (2, 3, 13, 15)
+    IDLE = "it sent no such message"
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        return rewrite(effects, self._as_seen)
-
-    def _as_seen(self, to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         options = self.attacker.options
         if options.receivers and to not in options.receivers:
             return [message]

@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-import msgspec
-
-from consensus.effects import Effect
 from consensus.events import Event, Receive
 from consensus.messages import (
     Batch,
@@ -18,7 +15,7 @@ from consensus.messages import (
     Vote,
 )
 from consensus.types import NodeId, Sequence, View
-from nodes.byzantine.base import Attacker, Behaviour, rewrite
+from nodes.byzantine.base import Attacker, Rewriter, remember
 
 KEPT: Final = 256
 """Slots whose lie it remembers."""
@@ -39,7 +36,7 @@ class _Lie:
         """Whether the honest part knows that it was decided."""
 
 
-class OwnProposals(Behaviour):
+class OwnProposals(Rewriter):
     """Every proposal of its own carries the batch that ``proposed`` makes of the honest one.
 
     All peers get the same, so it contradicts itself nowhere. Its honest part proposed something
@@ -72,10 +69,7 @@ class OwnProposals(Behaviour):
             shown = _decided(certificate, lie.proposal, votes[: committee.quorum], vote)
             yield Receive(event.now_us, shown)
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        return rewrite(effects, self._change)
-
-    def _change(self, _to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if message.sender != self.attacker.id:
             return [message]
         if isinstance(message, Proposal) and message.batch is not None:
@@ -95,14 +89,12 @@ class OwnProposals(Behaviour):
         if other.digest == batch.digest:
             return None
         me = self.attacker
-        proposal = me.sign(msgspec.structs.replace(honest, digest=other.digest, batch=other))
+        proposal = me.sign(honest, digest=other.digest, batch=other)
         votes = me.votes_for(proposal)
         if me.protocol.proposal_votes and len(votes) > 1:
             votes = votes[1:]  # the proposal stands for the first
-        while len(self._lies) >= KEPT:
-            del self._lies[next(iter(self._lies))]
-        lie = self._lies[slot] = _Lie(proposal, votes)
-        return lie
+        remember(self._lies, slot, _Lie(proposal, votes), KEPT)
+        return self._lies[slot]
 
 
 def _decided(

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from typing import Any, ClassVar
+from typing import Any
 
 import msgspec
 
-from consensus.effects import Effect
 from consensus.encoding import digest_of
-from consensus.events import Event, Receive
 from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.types import NodeId
-from nodes.byzantine.base import Attacker, Behaviour, rewrite
+from nodes.byzantine.base import Attacker, Rewriter
 
 KEPT = 64
 """Messages remembered, to splice from."""
@@ -21,12 +19,12 @@ RECENT_VOTES = 8
 """Votes remembered, to retype: an old one no longer matters to anybody."""
 
 
-class RandomMutation(Behaviour):
+class RandomMutation(Rewriter):
     """With probability ``chance`` it applies one of the mutations below to a message for one
     peer."""
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (2, 3, 29, 32)
-    IDLE: ClassVar[str] = "chance spared all that it sent"
+    STOPPED_BY = (2, 3, 29, 32)
+    IDLE = "chance spared all that it sent"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -41,24 +39,19 @@ class RandomMutation(Behaviour):
             self._junk_signature,
         )
 
-    def inbound(self, event: Event) -> tuple[Event, ...]:
-        if isinstance(event, Receive):
-            if isinstance(event.message, Vote):
-                self._votes.append(event.message)
-            if len(self._kept) < KEPT:
-                self._kept.append(event.message)
-            else:
-                self._kept[self.attacker.draws.below(KEPT)] = event.message
-        return (event,)
+    def hear(self, message: Message) -> None:
+        if isinstance(message, Vote):
+            self._votes.append(message)
+        if len(self._kept) < KEPT:
+            self._kept.append(message)
+        else:
+            self._kept[self.attacker.draws.below(KEPT)] = message
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        return rewrite(effects, self._mutate)
-
-    def _mutate(self, _to: NodeId, message: Message) -> list[Message]:
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         draws = self.attacker.draws
         if not draws.chance(self.attacker.options.chance_ppm):
             return [message]
-        mutated = self._mutations[draws.below(len(self._mutations))](message)
+        mutated = draws.pick(self._mutations)(message)
         if mutated is None:
             return [message]
         return [mutated] if draws.chance(500_000) else [mutated, message]
@@ -70,13 +63,11 @@ class RandomMutation(Behaviour):
     def _change_field(self, message: Message) -> Message | None:
         """One number a little up or down, or one digest replaced."""
         draws = self.attacker.draws
-        names = [
-            n for n in ("view", "sequence", "stable", "executed", "digest") if hasattr(message, n)
-        ]
-        names = [n for n in names if n in message.__struct_fields__]
+        fields = ("view", "sequence", "stable", "executed", "digest")
+        names = [n for n in fields if n in message.__struct_fields__]
         if not names:
             return None
-        name = names[draws.below(len(names))]
+        name = draws.pick(names)
         value: Any = getattr(message, name)
         if isinstance(value, int):
             value = max(0, value + draws.below(5) - 2)
@@ -88,13 +79,13 @@ class RandomMutation(Behaviour):
         """A digest that somebody named, or one that nobody did."""
         known = [kept.digest for kept in self._kept if isinstance(kept, Statement | Checkpoint)]
         if known and self.attacker.draws.chance(500_000):
-            return known[self.attacker.draws.below(len(known))]
+            return self.attacker.draws.pick(known)
         return digest_of("mutation", digest)
 
     def _spoof_sender(self, message: Message) -> Message | None:
         """Somebody else's name, under its own signature; half of the votes for something else."""
-        others = self.attacker.committee.others(self.attacker.id)
-        name = others[self.attacker.draws.below(len(others))] if others else self.attacker.id
+        others = self.attacker.peers
+        name = self.attacker.draws.pick(others) if others else self.attacker.id
         changes: dict[str, Any] = {"sender": name}
         if isinstance(message, Vote) and self.attacker.draws.chance(500_000):
             changes["digest"] = self._some_digest(message.digest)
@@ -105,7 +96,7 @@ class RandomMutation(Behaviour):
         votes = [*self._votes, *([message] if isinstance(message, Vote) else [])]
         if not votes:
             return None
-        vote = votes[self.attacker.draws.below(len(votes))]
+        vote = self.attacker.draws.pick(votes)
         kinds = self.attacker.protocol.votes
         other = next((kind for kind in kinds if kind is not type(vote)), kinds[0])
         return other(
@@ -123,9 +114,8 @@ class RandomMutation(Behaviour):
         donors = [kept for kept in self._kept if type(kept) is type(message)]
         if not donors:
             return None
-        donor = donors[self.attacker.draws.below(len(donors))]
-        names = message.__struct_fields__
-        name = names[self.attacker.draws.below(len(names))]
+        donor = self.attacker.draws.pick(donors)
+        name = self.attacker.draws.pick(message.__struct_fields__)
         spliced = msgspec.structs.replace(message, **{name: getattr(donor, name)})
         return self._sign_or_not(spliced)
 
@@ -134,9 +124,9 @@ class RandomMutation(Behaviour):
 
     def _junk_signature(self, message: Message) -> Message | None:
         """A vote in another's name with a signature of nobody's, ahead of the true one."""
-        others = self.attacker.committee.others(self.attacker.id)
+        others = self.attacker.peers
         if not isinstance(message, Vote) or not others:
             return None
-        name = others[self.attacker.draws.below(len(others))]
+        name = self.attacker.draws.pick(others)
         junk = digest_of("junk", message.digest)
         return msgspec.structs.replace(message, sender=name, digest=junk, signature=junk)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 import msgspec
 
 from consensus.messages import Batch
@@ -18,9 +16,9 @@ class ReorderTransactions(OwnProposals):
     is up to the ledger (sealed bids, price before arrival).
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (30,)
-    AS_PRIMARY: ClassVar[bool] = True
-    IDLE: ClassVar[str] = "it led, and no batch of its own had another order"
+    STOPPED_BY = (30,)
+    AS_PRIMARY = True
+    IDLE = "it led, and no batch of its own had another order"
 
     def proposed(self, batch: Batch) -> Batch:
         options = self.attacker.options

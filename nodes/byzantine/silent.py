@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 from consensus.effects import Broadcast, Effect, Send
 from nodes.byzantine.base import Behaviour
 
@@ -11,8 +9,8 @@ from nodes.byzantine.base import Behaviour
 class Silent(Behaviour):
     """Sends no message at all, or none of ``options.types``."""
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (18,)
-    IDLE: ClassVar[str] = "it had nothing of the kind to say"
+    STOPPED_BY = (18,)
+    IDLE = "it had nothing of the kind to say"
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         types = self.attacker.options.types

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 import msgspec
 
 from consensus.effects import Effect, Send
-from consensus.events import Event, Receive
 from consensus.messages import Message
 from consensus.types import View
 from nodes.byzantine.base import Attacker, Behaviour, sent
@@ -24,9 +21,9 @@ class StaleReplay(Behaviour):
     name today's epoch or view; it signs its own anew, and can't do so for others'.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (2, 30)
-    IDLE: ClassVar[str] = "chance chose no moment"
-    CHANGES: ClassVar[tuple[str, ...]] = ("epoch", "view")
+    STOPPED_BY = (2, 30)
+    IDLE = "chance chose no moment"
+    CHANGES = ("epoch", "view")
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -34,27 +31,22 @@ class StaleReplay(Behaviour):
         self._view: View = 0
         """The latest that it named itself."""
 
-    def _keep(self, message: Message) -> None:
+    def hear(self, message: Message) -> None:
         if len(self._kept) < KEPT:
             self._kept.append(message)
         else:
             self._kept[self.attacker.draws.below(KEPT)] = message
 
-    def inbound(self, event: Event) -> tuple[Event, ...]:
-        if isinstance(event, Receive):
-            self._keep(event.message)
-        return (event,)
-
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         for message in sent(effects):
-            self._keep(message)
+            self.hear(message)
             if message.sender == self.attacker.id and "view" in message.__struct_fields__:
                 self._view = message.slot()[0]
         attacker = self.attacker
-        others = attacker.committee.others(attacker.id)
+        others = attacker.peers
         if self._kept and others and attacker.draws.chance(attacker.options.chance_ppm):
-            message = self._relabelled(self._kept[attacker.draws.below(len(self._kept))])
-            effects = [*effects, Send(others[attacker.draws.below(len(others))], message)]
+            message = self._relabelled(attacker.draws.pick(self._kept))
+            effects = [*effects, Send(attacker.draws.pick(others), message)]
         return effects
 
     def _relabelled(self, old: Message) -> Message:

@@ -8,17 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar, Final
 
-from consensus.effects import (
-    Broadcast,
-    CancelTimer,
-    Compact,
-    Compute,
-    Effect,
-    Persist,
-    Send,
-    SetTimer,
-    TimerKey,
-)
+from consensus.effects import Broadcast, CancelTimer, Compute, Effect, Send, SetTimer, TimerKey
 from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Message
 from consensus.types import NodeId, View
@@ -104,8 +94,7 @@ class Twins:
             self._of = self._by_view[0]
             return
         self._until_us = now_us + ROUND_US
-        others = attacker.committee.others(attacker.id)
-        self._of = {id_: (attacker.draws.below(2),) for id_ in others}
+        self._of = {id_: (attacker.draws.below(2),) for id_ in attacker.peers}
 
     def _copies_for(self, peer: NodeId, message: Message, stranger: Copies) -> Copies:
         """Which copies a peer hears, or is heard by, as far as ``message`` goes."""
@@ -141,12 +130,10 @@ class Twins:
                 case CancelTimer(key):
                     self._armed.pop((*key, SECOND), None)
                     done.append(CancelTimer((*key, SECOND)))
-                case Persist() | Compact():
-                    pass  # the second copy has no disk
                 case Compute():
                     done.append(effect)
                 case _:
-                    pass  # what the second copy says of itself is no part of the trace
+                    pass  # the second copy has no disk, and no part in the trace
         if copy:
             told = sum(isinstance(effect, Send) for effect in done)
             if told:
@@ -158,7 +145,7 @@ def _divisions(attacker: Attacker) -> tuple[dict[NodeId, Copies], ...]:
     """Peer -> copies, for each pair of groups; who is named in none of several hears nobody."""
     groups = attacker.options.groups
     pairs = list(zip(groups[::2], groups[1::2], strict=False))
-    silent = attacker.committee.others(attacker.id) if len(pairs) > 1 else ()
+    silent = attacker.peers if len(pairs) > 1 else ()
     return tuple(
         {
             **dict.fromkeys(silent, NOBODY),

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import Final
 
 from consensus.effects import Broadcast, Effect
-from consensus.events import Event, Receive
-from consensus.messages import NewView, ViewChange
+from consensus.messages import Message, NewView, ViewChange
 from consensus.types import NodeId, View
 from nodes.byzantine.base import Attacker, Behaviour, sent
 
@@ -19,9 +18,9 @@ class UsurpView(Behaviour):
     follows from them: one for that view, which another validator leads, and one for a far view that
     it leads itself."""
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (15,)
-    NEEDS: ClassVar = (ViewChange, NewView)
-    IDLE: ClassVar[str] = "no quorum wanted another view"
+    STOPPED_BY = (15,)
+    NEEDS = (ViewChange, NewView)
+    IDLE = "no quorum wanted another view"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -30,11 +29,9 @@ class UsurpView(Behaviour):
         self._opened: tuple[int, View] = (0, 0)
         """The epoch and the view that it opened last."""
 
-    def inbound(self, event: Event) -> tuple[Event, ...]:
-        message = event.message if isinstance(event, Receive) else None
+    def hear(self, message: Message) -> None:
         if isinstance(message, ViewChange) and message.sender in self.attacker.committee:
             self._wishes[message.sender] = message
-        return (event,)
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         me = self.attacker
@@ -54,9 +51,9 @@ class UsurpView(Behaviour):
             return effects
         self._opened = (own.epoch, own.view)
         ahead = (committee.index(me.id) - own.view - 1) % committee.n + 1
-        ahead += committee.n * (TURNS[me.draws.below(len(TURNS))] - 1)
+        ahead += committee.n * (me.draws.pick(TURNS) - 1)
         views = [own.view] if committee.primary(own.view) != me.id else []
-        to = me.options.receivers or committee.others(me.id)
+        to = me.options.receivers or me.peers
         wishes = tuple(alike[: committee.quorum])
         opened = (me.opened(view, wishes) for view in (*views, own.view + ahead))
         return [*effects, *(Broadcast(to, new_view) for new_view in opened)]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import Final
 
 import msgspec
 
@@ -23,9 +23,9 @@ class WrongAllotment(OwnProposals):
     is, and that the allotment doesn't follow from the close: E_SIG, E_ALLOT_MISMATCH.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (3,)
-    AS_PRIMARY: ClassVar[bool] = True
-    IDLE: ClassVar[str] = "it led, and proposed no allotment"
+    STOPPED_BY = (3,)
+    AS_PRIMARY = True
+    IDLE = "it led, and proposed no allotment"
 
     def proposed(self, batch: Batch) -> Batch:
         return msgspec.structs.replace(batch, requests=tuple(map(self._forged, batch.requests)))

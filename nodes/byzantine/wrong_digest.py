@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 import msgspec
 
-from consensus.effects import Effect
 from consensus.encoding import digest_of
 from consensus.messages import (
     BatchReply,
@@ -16,11 +13,11 @@ from consensus.messages import (
     Vote,
 )
 from consensus.types import NodeId
-from nodes.byzantine.base import Behaviour, rewrite
+from nodes.byzantine.base import Rewriter
 from nodes.byzantine.equivocate import another
 
 
-class WrongDigest(Behaviour):
+class WrongDigest(Rewriter):
     """Sends its second group another batch than its first, under the same digest: in proposals, and
     in batches that others ask for. Its votes for others' proposals name a digest that nobody
     proposed.
@@ -30,26 +27,22 @@ class WrongDigest(Behaviour):
     the message.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (3,)
-    IDLE: ClassVar[str] = "it had nothing to propose and nothing to vote for"
+    STOPPED_BY = (3,)
+    IDLE = "it had nothing to propose and nothing to vote for"
 
-    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        _, deceived = self.attacker.halves()
-
-        def change(to: NodeId, message: Message) -> list[Message]:
-            if isinstance(message, Proposal | BatchReply | CertifiedBatch):
-                return [_swapped(message) if to in deceived else message]
-            if isinstance(message, Vote) and message.sender == self.attacker.id:
-                return [self._misnamed(message)]
-            return [message]
-
-        return rewrite(effects, change)
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if isinstance(message, Proposal | BatchReply | CertifiedBatch):
+            _, deceived = self.attacker.halves()
+            return [_swapped(message) if to in deceived else message]
+        if isinstance(message, Vote) and message.sender == self.attacker.id:
+            return [self._misnamed(message)]
+        return [message]
 
     def _misnamed(self, vote: Vote) -> Message:
         if self.attacker.leader(vote.view) == self.attacker.id:
             return vote  # for its own proposal, of which both groups know the digest
         wrong = digest_of("nobody's", vote.digest)
-        return self.attacker.sign(msgspec.structs.replace(vote, digest=wrong))
+        return self.attacker.sign(vote, digest=wrong)
 
 
 def _swapped(message: Proposal | BatchReply | CertifiedBatch) -> Message:

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 from consensus.effects import Broadcast, Effect, Send
-from consensus.events import Event, Receive
 from consensus.messages import Message
-from nodes.byzantine.base import Attacker, Behaviour
+from nodes.byzantine.base import Attacker, Behaviour, receivers
 from nodes.byzantine.one_change import changed, changes_of
 
 
@@ -19,8 +16,8 @@ class WrongField(Behaviour):
     copies still gets the true message, and the validator takes part as usual.
     """
 
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (2, 3, 5, 10, 13, 15, 17, 22, 29, 32)
-    IDLE: ClassVar[str] = "it sent no such message"
+    STOPPED_BY = (2, 3, 5, 10, 13, 15, 17, 22, 29, 32)
+    IDLE = "it sent no such message"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -34,18 +31,15 @@ class WrongField(Behaviour):
         for change in attacker.options.changes:
             self._changes.setdefault(change.partition(".")[0], []).append(change)
 
-    def inbound(self, event: Event) -> tuple[Event, ...]:
-        if isinstance(event, Receive):
-            self._heard[type(event.message)] = event.message
-        return (event,)
+    def hear(self, message: Message) -> None:
+        self._heard[type(message)] = message
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         done: list[Effect] = []
         for effect in effects:
             if isinstance(effect, Send | Broadcast) and effect.message.sender == self.attacker.id:
-                to = (effect.to,) if isinstance(effect, Send) else effect.to
                 chosen = self.attacker.options.receivers
-                to = tuple(id_ for id_ in to if not chosen or id_ in chosen)
+                to = tuple(id_ for id_ in receivers(effect) if not chosen or id_ in chosen)
                 if to:
                     done += (Broadcast(to, copy) for copy in self._copies(effect.message))
             done.append(effect)
@@ -69,4 +63,4 @@ class WrongField(Behaviour):
         if options.changes:
             return self._changes.get(kind.TYPE, [])
         known = changes_of(kind)
-        return [known[draws.below(len(known))]] if draws.chance(options.chance_ppm) else []
+        return [draws.pick(known)] if draws.chance(options.chance_ppm) else []

@@ -80,10 +80,6 @@ class ClientAttacker(msgspec.Struct, frozen=True, kw_only=True):
         body = Transfer(source=source, target=target, amount=Money(self.purse.asset, amount))
         return Transaction(body).encode()
 
-    def pick(self, among: tuple[str, ...]) -> str:
-        """One of several, drawn."""
-        return among[self.draws.below(len(among))]
-
 
 class Attack:
     """What a hostile client does, act by act."""

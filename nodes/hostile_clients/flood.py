@@ -10,5 +10,5 @@ class Flood(Attack):
     """Each act is one payment of the smallest amount, sent to every validator at once."""
 
     def act(self) -> list[Effect]:
-        target = self.attacker.pick(self.attacker.purse.others)
+        target = self.attacker.draws.pick(self.attacker.purse.others)
         return self.to_all(self.attacker.payment(self.claim(), target))

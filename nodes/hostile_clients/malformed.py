@@ -38,7 +38,7 @@ def _crowded(attacker: ClientAttacker, request: Request) -> Request:
 
 
 def _odd_number(attacker: ClientAttacker, request: Request) -> Request:
-    return replace(request, number=ODD_NUMBERS[attacker.draws.below(len(ODD_NUMBERS))])
+    return replace(request, number=attacker.draws.pick(ODD_NUMBERS))
 
 
 def _elsewhere(attacker: ClientAttacker, request: Request) -> Request:
@@ -81,7 +81,9 @@ class Malformed(Attack):
     def act(self) -> list[Effect]:
         attacker = self.attacker
         purse = attacker.purse
-        operation = attacker.transfer(purse.account or "a", attacker.pick(purse.others or ("b",)))
+        operation = attacker.transfer(
+            purse.account or "a", attacker.draws.pick(purse.others or ("b",))
+        )
         request = attacker.request(self.claim(), operation)
-        spoilt = SHAPES[attacker.draws.below(len(SHAPES))](attacker, request)
+        spoilt = attacker.draws.pick(SHAPES)(attacker, request)
         return self.to_all(signed(spoilt, attacker.signer))

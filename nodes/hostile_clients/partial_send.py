@@ -14,7 +14,7 @@ class PartialSend(Attack):
 
     def act(self) -> list[Effect]:
         attacker = self.attacker
-        request = attacker.payment(self.claim(), attacker.pick(attacker.purse.others))
+        request = attacker.payment(self.claim(), attacker.draws.pick(attacker.purse.others))
         if attacker.tactics.receivers:
             return self.to_all(request)
-        return [Send(attacker.pick(attacker.validators), request)]
+        return [Send(attacker.draws.pick(attacker.validators), request)]

@@ -27,8 +27,8 @@ class Replay(Attack):
         draws = self.attacker.draws
         self.innocent = not self._sent or draws.chance(FRESH_PPM)
         if self.innocent:
-            target = self.attacker.pick(self.attacker.purse.others)
+            target = self.attacker.draws.pick(self.attacker.purse.others)
             self._sent.append(self.attacker.payment(self.claim(), target))
             del self._sent[:-KEPT]
             return self.to_all(self._sent[-1])
-        return self.to_all(self._sent[draws.below(len(self._sent))])
+        return self.to_all(draws.pick(self._sent))

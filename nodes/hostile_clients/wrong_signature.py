@@ -61,5 +61,5 @@ class WrongSignature(Attack):
         victim = attacker.draws.below(len(purse.others))
         operation = attacker.transfer(purse.others[victim], purse.account)
         request = attacker.request(self.claim(), operation)
-        forge = FORGERIES[attacker.draws.below(len(FORGERIES))]
+        forge = attacker.draws.pick(FORGERIES)
         return self.to_all(forge(attacker, request, purse.owners[victim]))

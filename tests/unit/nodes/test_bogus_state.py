@@ -89,20 +89,20 @@ def test_every_lie_has_the_form_of_a_piece_or_none() -> None:
     for path, piece in truth.items():
         message = State(bench.genesis.hash, 0, "r1", 10, path, piece or b"")
         for _ in range(30):
-            (said,) = behaviour._lie("r3", message)
-            assert isinstance(said, State)
-            assert (said.piece == message.piece) == (piece is None)
+            (answer,) = behaviour.rewrite("r3", message)
+            assert isinstance(answer, State)
+            assert (answer.piece == message.piece) == (piece is None)
 
 
 def test_rule_10_invented_checkpoints_move_nobody() -> None:
     bench = TransferBench()
     hire(bench, "r1", BogusCheckpoint)
-    said: list[Message] = []
+    claims: list[Message] = []
     real = bench.post
 
     def post(source: str, to: str, message: Message) -> None:
         if source == "r1" and isinstance(message, Checkpoint | StateProof):
-            said.append(message)
+            claims.append(message)
         real(source, to, message)
 
     bench.post = post  # type: ignore[method-assign]
@@ -112,8 +112,8 @@ def test_rule_10_invented_checkpoints_move_nobody() -> None:
     assert heights == {40}
     assert {bench[name].replica.stable for name in ("r0", "r2", "r3")} == {40}
     assert not any(bench[name].reached("state-transfer-started") for name in ("r0", "r2", "r3"))
-    assert {m.TYPE for m in said} == {"checkpoint", "state-proof"}
-    assert max(m.sequence for m in said if isinstance(m, Checkpoint)) > 1000
+    assert {m.TYPE for m in claims} == {"checkpoint", "state-proof"}
+    assert max(m.sequence for m in claims if isinstance(m, Checkpoint)) > 1000
 
 
 def test_rule_33_two_checkpoints_for_two_groups_are_proven() -> None:
