@@ -83,8 +83,8 @@ class Client:
         cosigners: Mapping[str, Signer],
     ) -> None:
         genesis = spec.genesis
-        self._id: Final = id
-        self._party: Final = party
+        self.id: Final = id
+        self.party: Final = party
         self._chain: Final = genesis.hash
         self._configurations: Final = Configurations(genesis.committee, genesis.hash, spec.verifier)
         self._signer: Final = signer
@@ -112,26 +112,11 @@ class Client:
         """The newest that was proven to this client (rule 29)."""
         return self._configurations.newest
 
-    @property
-    def submitted(self) -> int:
-        """Requests signed so far."""
-        return self._log.number - 1
-
     def claim_number(self) -> int:
         """The next request number: whoever asks uses it, and this client doesn't."""
         self._claimed = True
         self._log.number += 1
         return self._log.number - 1
-
-    @property
-    def id(self) -> NodeId:
-        """The node's name on the network."""
-        return self._id
-
-    @property
-    def party(self) -> str:
-        """The ledger's name for this client."""
-        return self._party
 
     @property
     def outstanding(self) -> int:
@@ -232,7 +217,7 @@ class Client:
         request = Request(
             chain=self._chain,
             epoch=0,
-            sender=self._party,
+            sender=self.party,
             number=self._log.number,
             operation=submit.operation,
             public_key=self._signer.public_key,
@@ -254,7 +239,7 @@ class Client:
     def _on_reply(self, reply: Reply, now_us: int) -> list[Effect]:
         """Counts a distinct validator's verified answer; f+1 equal ones make it final."""
         open_ = self._outstanding.get(reply.number)
-        if open_ is None or reply.client != self._party or reply.chain != self._chain:
+        if open_ is None or reply.client != self.party or reply.chain != self._chain:
             return []
         committee, sender = self.committee, reply.sender
         if reply.epoch > committee.epoch:
@@ -279,7 +264,7 @@ class Client:
             self._skip_ahead(now_us)
         else:
             digest = open_.request.digest
-            effects.append(RequestFinal(self._id, reply.number, reply.result, digest))
+            effects.append(RequestFinal(self.id, reply.number, reply.result, digest))
         effects.append(self._log.settled(reply.number))
         effects += self._send_queued(now_us)
         if not self._outstanding:
@@ -292,8 +277,11 @@ class Client:
         if len(open_.later) >= LATER_REPLIES or reply.sender in open_.later:
             return []
         open_.later[reply.sender] = reply
-        question = FetchProof(self._chain, self.committee.epoch, self._party, self._id)
-        return [Compute(signatures=1), Send(reply.sender, signed(question, self._signer))]
+        return [Compute(signatures=1), Send(reply.sender, self._question())]
+
+    def _question(self) -> FetchProof:
+        question = FetchProof(self._chain, self.committee.epoch, self.party, self.id)
+        return signed(question, self._signer)
 
     def _on_state_proof(self, proof: StateProof, now_us: int) -> list[Effect]:
         """Follow the committees that a quorum of each one before proves (rule 29)."""
@@ -342,9 +330,8 @@ class Client:
                 unheard = unheard or not (open_.answers or open_.later or open_.sent < UNHEARD)
         others = tuple(id_ for id_ in self._keepers if unheard and id_ not in self.committee)
         if behind or others:  # a question or its answer was lost, or led only part of the way
-            question = FetchProof(self._chain, self.committee.epoch, self._party, self._id)
             effects.append(Compute(signatures=1))
-            effects.append(Broadcast(self.committee.ids + others, signed(question, self._signer)))
+            effects.append(Broadcast(self.committee.ids + others, self._question()))
         self._timer_due_us = min((o.due_us for o in self._outstanding.values()), default=None)
         if self._timer_due_us is not None:
             effects.append(SetTimer(RETRANSMIT, max(1, self._timer_due_us - now_us)))

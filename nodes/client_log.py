@@ -67,10 +67,8 @@ class ClientLog:
         """Be where the process was that wrote ``records``."""
         for record in records:
             match record:
-                case Opened(request=request, ticket=ticket):
+                case Opened():
                     self._take(record)
-                    self.number = request.number + 1
-                    self.ticket = max(self.ticket, ticket)
                 case Settled(number=number):
                     self.open.pop(number, None)
                     self._settled += 1
@@ -81,13 +79,13 @@ class ClientLog:
 
     def _take(self, record: Opened) -> None:
         self.open[record.request.number] = record
+        self.number = record.request.number + 1
+        self.ticket = max(self.ticket, record.ticket)
 
     def opened(self, request: Request, ticket: int) -> Persist:
         """``request`` has the next number, and is stored before it is sent."""
         record = Opened(request, ticket)
         self._take(record)
-        self.number = request.number + 1
-        self.ticket = max(self.ticket, ticket)
         return Persist("log", record)
 
     def settled(self, number: int) -> Persist | Compact:

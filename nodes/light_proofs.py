@@ -16,27 +16,17 @@ from typing import Final
 import msgspec
 
 from consensus.encoding import encode
-from consensus.messages import BalanceProof, ReceiptEvidence, Request
+from consensus.messages import BalanceProof, ReceiptEvidence
 from consensus.types import Digest, Sequence
 from nodes import merkle, state_tree
-from nodes.block import Block, Header
+from nodes.block import HEADERS, Block, Header
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import NO_BALANCE, Balance
 from nodes.ledger.state import key_bytes
+from nodes.wal import decoded
 
-_HEADERS: Final = msgspec.msgpack.Decoder(Header)
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)
 _BALANCES: Final = msgspec.msgpack.Decoder(Balance)
-
-
-class ProvenReceipt(msgspec.Struct, frozen=True):
-    """A receipt that is under a proven header, with the request that it is of.
-
-    ``request`` is None for what the ledger did by itself.
-    """
-
-    receipt: Receipt
-    request: Request | None
 
 
 def chained(pieces: Items[bytes], last: Sequence, hash_: Digest) -> tuple[Header, ...] | None:
@@ -44,33 +34,27 @@ def chained(pieces: Items[bytes], last: Sequence, hash_: Digest) -> tuple[Header
     names the one before; None if they aren't a chain that ends there."""
     headers: list[Header] = []
     for piece in reversed(pieces):
-        try:
-            header = _HEADERS.decode(piece)
-        except (ValueError, RecursionError):  # msgspec's own errors are ValueErrors too
-            return None
-        if header.height != last or header.hash != hash_:
+        header = decoded(piece, HEADERS)
+        if header is None or header.height != last or header.hash != hash_:
             return None
         headers.append(header)
         last, hash_ = last - 1, header.parent
     return tuple(reversed(headers))
 
 
-def receipt_under(header: Header, evidence: ReceiptEvidence) -> ProvenReceipt | None:
+def receipt_under(header: Header, evidence: ReceiptEvidence) -> Receipt | None:
     """The receipt, if it is under the header's receipts root, and its request under the
     transactions root; None if anything doesn't fit."""
-    try:
-        receipt = _RECEIPTS.decode(evidence.receipt)
-    except (ValueError, RecursionError):
-        return None
-    if receipt.height != header.height or evidence.height != header.height:
+    receipt = decoded(evidence.receipt, _RECEIPTS)
+    if receipt is None or receipt.height != header.height or evidence.height != header.height:
         return None
     if not merkle.verify_inclusion(
         receipt.digest, evidence.leaf, evidence.size, evidence.path, header.receipts_root
     ):
         return None
     request = evidence.request
-    if receipt.index < 0:
-        return ProvenReceipt(receipt, None) if request is None else None
+    if receipt.index < 0:  # the ledger did it by itself
+        return receipt if request is None else None
     if request is None or receipt.index != evidence.leaf:
         return None
     if (request.sender, request.number) != (receipt.client, receipt.number):
@@ -83,7 +67,7 @@ def receipt_under(header: Header, evidence: ReceiptEvidence) -> ProvenReceipt | 
         header.transactions_root,
     ):
         return None
-    return ProvenReceipt(receipt, request)
+    return receipt
 
 
 def balance_under(header: Header, proof: BalanceProof) -> Balance | None:
@@ -98,12 +82,7 @@ def balance_under(header: Header, proof: BalanceProof) -> Balance | None:
         state_tree.Proof(levels, proof.neighbour),
     ):
         return None
-    if value is None:
-        return NO_BALANCE
-    try:
-        return _BALANCES.decode(value)
-    except (ValueError, RecursionError):
-        return None
+    return NO_BALANCE if value is None else decoded(value, _BALANCES)
 
 
 def concerns(receipt: Receipt, subject: str) -> bool:

@@ -111,7 +111,7 @@ class Mempool:
         self._digests.add(request.digest)
         if (client, number) not in self._proposed:
             self._freshen(client, queue, number)
-        self._refresh_oldest(client, queue)
+        self._oldest[client] = queue.numbers[0]
         return True
 
     def select(self, limit: int) -> tuple[Request, ...]:
@@ -227,15 +227,7 @@ class Mempool:
         del queue.waiting[held.number]
         del queue.numbers[bisect_left(queue.numbers, held.number)]
         self._digests.discard(held.digest)
-        self._refresh_oldest(client, queue)
-        if not queue.waiting:
-            del self._queues[client]
-
-    def _refresh_oldest(self, client: NodeId, queue: _Queue) -> None:
-        number = queue.numbers[0] if queue.numbers else None
-        if number == self._oldest.get(client):
-            return
-        if number is None:
-            del self._oldest[client]
+        if queue.numbers:
+            self._oldest[client] = queue.numbers[0]
         else:
-            self._oldest[client] = number
+            del self._queues[client], self._oldest[client]

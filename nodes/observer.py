@@ -45,6 +45,7 @@ from consensus.messages import (
 from consensus.types import Committee, NodeId, Sequence
 from nodes.block import Header
 from nodes.effects import BalanceProven, BlocksProven, ReceiptProven
+from nodes.observer_roster import Roster
 from nodes.observer_round import Anchor, Round
 
 POLL: Final[TimerKey] = ("poll",)
@@ -68,15 +69,6 @@ class Phase(Enum):
     BALANCES = "a balance"
     RECEIPTS = "receipts"
     STOPPED = "nothing any more"
-
-
-NEXT: Final[dict[Phase, Phase]] = {
-    Phase.COMMITTEES: Phase.HEADERS,
-    Phase.HEADERS: Phase.BALANCES,
-    Phase.BALANCES: Phase.RECEIPTS,
-    Phase.RECEIPTS: Phase.RESTING,
-}
-"""What follows when a phase has all that it wanted."""
 
 
 class TrustedCheckpoint(msgspec.Struct, frozen=True):
@@ -136,14 +128,8 @@ class Observer:
         self._round: Round | None = None
         self._question: Message | None = None
         self._asked: NodeId = ""
-        self._turn = 0
-        """Whose turn it is, by place in the committee: round robin, past liars."""
-        self._tries = 0
-        """Validators that had no good answer to the question at hand."""
+        self.roster: Final = Roster()
         self._directory: Final = directory
-        self._stranger = 0
-        """Which of those in the directory that aren't in the committee is asked next."""
-        self._liars: dict[NodeId, None] = {}
         self._now_us = 0
         self._out: list[Effect] = []
         self._verifications = 0
@@ -157,17 +143,6 @@ class Observer:
     def height(self) -> Sequence:
         """Of the newest block that it believes; all that is asked of it is proven up to there."""
         return self._anchor.height
-
-    @property
-    def liars(self) -> tuple[NodeId, ...]:
-        """Validators of this committee that signed something wrong."""
-        return tuple(self._liars)
-
-    def waits_for(self) -> str:
-        """What is missing, in words."""
-        if self.stopped:
-            return self.stopped
-        return f"{self.phase.value}{f' from {self._asked}' if self._question else ''}"
 
     def handle(self, event: Event) -> list[Effect]:
         """Boot, Receive or TimerFired in; effects out, in order."""
@@ -191,8 +166,8 @@ class Observer:
     # -- asking ----------------------------------------------------------------------------
 
     def _poll(self) -> None:
-        self._turn += 1
-        self._tries = 0
+        self.roster.turn += 1
+        self.roster.tries = 0
         self.phase = Phase.COMMITTEES
         self._ask()
 
@@ -217,16 +192,7 @@ class Observer:
 
     def _ask(self) -> None:
         """Put the question of this phase to the validator whose turn it is."""
-        ids = self.committee.ids
-        if self._tries < len(ids):
-            self._turn %= len(ids)
-            ring = (*ids[self._turn :], *ids[: self._turn])
-            self._asked = next((id_ for id_ in ring if id_ not in self._liars), ring[0])
-            self._turn = ids.index(self._asked)
-        else:
-            strangers = self._strangers
-            self._asked = strangers[self._stranger % len(strangers)]
-            self._stranger += 1
+        self._asked = self.roster.choose(self.committee.ids, self._strangers)
         self._question = self._question_now()
         self._out.append(Send(self._asked, self._question))
         self._out.append(SetTimer(ANSWER, self._answer_us))
@@ -252,18 +218,22 @@ class Observer:
 
     def _answered(self) -> None:
         self._question = None
-        self._tries = 0
+        self.roster.tries = 0
         self._out.append(CancelTimer(ANSWER))
+
+    def _reject(self) -> None:
+        self._out.append(CancelTimer(ANSWER))
+        self._pass_over()
 
     def _pass_over(self) -> None:
         """No good answer from this one: the next validator is asked, until all were."""
         self._question = None
-        self._turn += 1
-        self._tries += 1
-        if self._tries < self.committee.n + len(self._strangers):
+        self.roster.turn += 1
+        self.roster.tries += 1
+        if self.roster.tries < self.committee.n + len(self._strangers):
             self._ask()
             return
-        self._tries = 0
+        self.roster.tries = 0
         round_ = self._round
         if self.phase is Phase.HEADERS and round_ is not None and round_.headers:
             round_.lowest = round_.top + 1  # nobody has those below any more
@@ -278,12 +248,11 @@ class Observer:
         """Whoever signed this lies; what nobody signed may be anybody's, and means nothing."""
         if not self._is_signed(answer):
             return
-        self._liars[answer.sender] = None
+        self.roster.liars.add(answer.sender)
         sequence = answer.slot()[1]
         cause = f"{answer.sender} sent {why}"
         self._out.append(Milestone("liar-caught", 0, sequence, answer.digest_bytes, cause))
-        self._out.append(CancelTimer(ANSWER))
-        self._pass_over()
+        self._reject()
 
     def _is_signed(self, message: Message) -> bool:
         """Whether the one that was asked signed it, in whatever epoch it is by now."""
@@ -302,8 +271,7 @@ class Observer:
     def _declined(self, answer: Message) -> None:
         """It doesn't have that; the next one is asked at once, if it says so itself."""
         if self._is_signed(answer):
-            self._out.append(CancelTimer(ANSWER))
-            self._pass_over()
+            self._reject()
 
     # -- answers ---------------------------------------------------------------------------
 
@@ -343,16 +311,14 @@ class Observer:
             if self._configurations.learn(certified):
                 self._follow(certified)
             newest = certified
-        if newest is None and self._tries >= self.committee.n:
-            self._out.append(CancelTimer(ANSWER))
-            self._pass_over()  # it knows no more than this observer; others may
+        if newest is None and self.roster.tries >= self.committee.n:
+            self._reject()  # it knows no more than this observer; others may
             return
         self._answered()
         if newest is None:
             self._rest()
             return
         self._round = Round(self._anchor, newest, self._watch, self._assets)
-        self.phase = NEXT[self.phase]
         self._go_on()
 
     def _is_certified(self, certified: CertifiedState, committee: Committee) -> bool:
@@ -363,7 +329,7 @@ class Observer:
 
     def _follow(self, certified: CertifiedState) -> None:
         state = certified.state
-        self._liars.clear()  # who is in the new committee has another word
+        self.roster.liars.clear()  # who is in the new committee has another word
         cause = f"epoch {state.epoch}: {', '.join(state.committee.ids)}"
         event = "committee-followed"
         self._out.append(Milestone(event, 0, state.sequence, state.digest, cause))
@@ -393,8 +359,7 @@ class Observer:
         why = round_.add_receipts(answer)
         if why and len(readers) > 1 and not round_.readers:
             # Something is left out, and two have told parts of it: either may be the one.
-            self._out.append(CancelTimer(ANSWER))
-            self._pass_over()
+            self._reject()
         else:
             self._judge(answer, why)
 
@@ -414,18 +379,17 @@ class Observer:
         if round_.contradicts:
             self._stop("two histories are certified: more than f validators are hostile")
             return
-        missing = {
-            Phase.HEADERS: lambda: round_.top >= round_.lowest,
-            Phase.BALANCES: lambda: bool(round_.wanted),
-            Phase.RECEIPTS: lambda: bool(round_.unread),
-        }
-        while self.phase is not Phase.RESTING and not missing[self.phase]():
-            self.phase = NEXT[self.phase]
-        if self.phase is Phase.RESTING:
+        if round_.top >= round_.lowest:
+            self.phase = Phase.HEADERS
+        elif round_.wanted:
+            self.phase = Phase.BALANCES
+        elif round_.unread:
+            self.phase = Phase.RECEIPTS
+        else:
             self._believe(round_)
             self._rest()
-        else:
-            self._ask()
+            return
+        self._ask()
 
     def _believe(self, round_: Round) -> None:
         """All of it is proven."""

@@ -13,6 +13,8 @@ from __future__ import annotations
 
 from typing import Final
 
+import msgspec
+
 from consensus.messages import BalanceProof, CertifiedState, Headers, ReceiptProof
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Header
@@ -30,17 +32,14 @@ Holdings = dict[tuple[str, str], Balance]
 """What is held by (account, asset)."""
 
 
-class Anchor:
+class Anchor(msgspec.Struct, frozen=True):
     """What is believed so far: a block, and balances after it. Height 0 is genesis."""
 
-    __slots__ = ("balances", "hash", "height", "time_us")
-
-    def __init__(self, height: Sequence, hash_: Digest, time_us: int | None) -> None:
-        self.height: Final = height
-        self.hash: Final = hash_
-        self.time_us: Final = time_us
-        """Block time; None at genesis, whose age nobody judges."""
-        self.balances: Holdings = {}
+    height: Sequence
+    hash: Digest
+    time_us: int | None
+    """Block time; None at genesis, whose age nobody judges."""
+    balances: Holdings = {}
 
 
 class Round:
@@ -147,27 +146,21 @@ class Round:
             proven = receipt_under(header, evidence)
             if proven is None:
                 return "a receipt that isn't under its block's roots"
-            if not concerns(proven.receipt, subject):
+            if not concerns(proven, subject):
                 return f"a receipt that doesn't concern {subject}"
-            found.append(proven.receipt)
+            found.append(proven)
         self.receipts.setdefault(subject, []).extend(found)
         self.readers.append(answer.sender)
         self.read = answer.through
         if self.read < self.target.sequence:
             return ""
+        self.read = 0
+        self.readers.clear()
         if not self._adds_up(subject):
-            self.read_again()
+            del self.receipts[subject]  # to be read again
             return f"not all receipts of {subject}: what they moved isn't what it has now"
         self.unread.pop(0)
-        self.read = 0
-        self.readers.clear()
         return ""
-
-    def read_again(self) -> None:
-        """Forget the receipts of ``unread[0]``."""
-        self.receipts.pop(self.unread[0], None)
-        self.read = 0
-        self.readers.clear()
 
     def _adds_up(self, account: str) -> bool:
         """Whether the receipts explain every balance that is known before and after."""
@@ -193,9 +186,7 @@ class Round:
 
     def end(self) -> Anchor:
         """What is believed from now on."""
-        anchor = Anchor(self.target.sequence, self.tip.hash, self.tip.time_us)
-        anchor.balances.update(self.balances)
-        return anchor
+        return Anchor(self.target.sequence, self.tip.hash, self.tip.time_us, self.balances)
 
     def assets(self) -> list[str]:
         """The assets that the receipts moved."""

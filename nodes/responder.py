@@ -46,12 +46,8 @@ class Responder:
         self._verify: Final = environment.verifier.verify
         self._replica: Final = replica
         self._ledger: Final = ledger
-        further = () if environment.next_signer is None else (environment.next_signer,)
-        self.signers: Final[tuple[Signer, ...]] = (
-            environment.signer,
-            *further,
-            *environment.later_signers,
-        )
+        held = (environment.signer, environment.next_signer, *environment.later_signers)
+        self.signers: Final = tuple(signer for signer in held if signer is not None)
         half_interval_us = environment.parameters.status_interval_us // 2
         self.proofs: Final = ProofServer(
             self._id, self._chain, environment.observers, half_interval_us, blocks

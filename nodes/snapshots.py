@@ -21,9 +21,10 @@ from consensus.checkpoint_state import CheckpointState
 from consensus.encoding import encode
 from consensus.types import Sequence
 from nodes import tree_pieces
-from nodes.block import Header
+from nodes.block import HEADERS, Header
 from nodes.state_tree import StateTree
 from nodes.tree_pieces import Puzzle, cut
+from nodes.wal import decoded
 
 Trees = tuple[StateTree, StateTree]
 """The state's, and the reply table's."""
@@ -138,7 +139,7 @@ class Snapshots:
         return False
 
     def _add_header(self, piece: bytes) -> bool:
-        header = _decode_header(piece)
+        header = decoded(piece, HEADERS)
         if self._target is None or header is None:
             return False
         if not tree_pieces.is_right(header.hash, self._target.header_hash):
@@ -161,13 +162,3 @@ class Snapshots:
         self._target = self._header = None
         self._entries = self._replies = self._earlier = None
         return snapshot
-
-
-_HEADERS: Final = msgspec.msgpack.Decoder(Header)
-
-
-def _decode_header(data: bytes) -> Header | None:
-    try:
-        return _HEADERS.decode(data)
-    except (ValueError, OverflowError, RecursionError):
-        return None

@@ -30,6 +30,7 @@ from nodes.state_tree import (
     leaves_of,
     path_of,
 )
+from nodes.wal import decoded
 
 PIECE_BYTES: Final = 16 * 1024
 """Keys and values of the leaves in one piece: a subtree of more is sent as its children's hashes
@@ -123,7 +124,7 @@ class Puzzle:
         Never raises, whatever the bytes.
         """
         wanted = self._missing.get(prefix)
-        piece = _decode(data)
+        piece = decoded(data, _DECODER)
         if wanted is None or piece is None:
             return False
         if piece.leaves:
@@ -176,13 +177,6 @@ class Puzzle:
         for position, child in zip(_positions(piece.bitmap), piece.children, strict=True):
             children[position] = self._assemble(child)
         return branch_of(piece.bitmap, children)
-
-
-def _decode(data: bytes) -> Piece | None:
-    try:
-        return _DECODER.decode(data)
-    except (ValueError, OverflowError, RecursionError):
-        return None
 
 
 def _is_branch(piece: Piece) -> bool:

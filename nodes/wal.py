@@ -25,11 +25,13 @@ import struct
 from collections.abc import Sequence
 from functools import cached_property
 from hashlib import blake2b
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import msgspec
 
 from consensus.encoding import digest_of, encode
+
+T = TypeVar("T")
 
 MAGIC: Final = b"chainsim/wal/1\n"
 CHECKSUM_SIZE: Final = 16
@@ -165,7 +167,7 @@ def ends(data: bytes) -> list[int]:
     return result
 
 
-def decoded(payload: bytes, decoder: msgspec.msgpack.Decoder[Any]) -> Any:
+def decoded(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
     """What ``payload`` says (no record is None), or None if ``decoder`` can't tell."""
     try:
         return decoder.decode(payload)
@@ -179,9 +181,8 @@ def _header(data: bytes, id_: FileId) -> tuple[Header, int] | None:
         return None
     payload = payload_at(data, len(MAGIC), id_.header_key, 0)
     header = None if payload is None else decoded(payload, _HEADERS)
-    if header is None:
+    if payload is None or header is None:
         return None
-    assert payload is not None
     return header, len(MAGIC) + OVERHEAD + len(payload)
 
 

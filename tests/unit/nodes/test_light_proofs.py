@@ -56,7 +56,7 @@ def test_rule_29_no_bit_of_a_receipt_or_its_path_can_be_changed(
     else:
         evidence = replace(evidence, size=at % 4 + 2)
     proven = receipt_under(block.header, evidence)
-    assert proven is None or proven.receipt == block.receipts[0]
+    assert proven is None or proven == block.receipts[0]
     if part in (1, 2, 3):
         assert proven is None
 
@@ -102,8 +102,7 @@ def test_rule_29_what_the_ledger_did_by_itself_has_no_request() -> None:
     header = replace(block.header, receipts_root=root([receipt.digest]))
     (evidence,) = evidence_of(block, ACCOUNT)
     proven = receipt_under(header, evidence)
-    assert proven is not None
-    assert (proven.receipt, proven.request) == (receipt, None)
+    assert (proven, evidence.request) == (receipt, None)
     (other,) = evidence_of(HISTORY.blocks[0], ACCOUNT)
     assert receipt_under(header, replace(evidence, request=other.request)) is None
 

@@ -23,7 +23,7 @@ from consensus.messages import (
 from consensus.types import NodeId
 from nodes import proof_server
 from nodes.observer import Phase
-from tests.unit.nodes.observer_bench import ACCOUNT, NAMES, OTHER, POLL_US, World, only
+from tests.unit.nodes.observer_bench import ACCOUNT, NAMES, OTHER, World, only
 from tests.unit.protocol.strategies import BY_TYPE
 
 # What it believes
@@ -350,13 +350,6 @@ def test_rule_29_whatever_comes_nothing_raises_and_nothing_is_believed(data: st.
     told = observer.handle(Receive(2, rubbish))
     assert observer.height == 0
     assert all(type(effect).__name__ != "BlocksProven" for effect in told)
-
-
-def test_the_observer_says_what_it_waits_for() -> None:
-    world = World()
-    assert world.observer.waits_for() == "the next poll"
-    world.observer.handle(TimerFired(POLL_US, ("poll",)))
-    assert world.observer.waits_for() == "a state proof from v1"
 
 
 def names(asked: list[tuple[NodeId, Message]]) -> list[NodeId]:

@@ -140,7 +140,7 @@ def test_rule_29_a_liar_is_caught_and_another_is_asked(lie: Callable[[Any], Mess
     world.poll()
     assert len(world.caught()) == 1
     assert world.caught()[0].startswith("v1 sent ")
-    assert world.observer.liars == ("v1",)
+    assert world.observer.roster.liars == {"v1"}
     assert world.steps == [(5, 5, 0)]
     assert world.receipts == world.expected(ACCOUNT)
     world.grow()
@@ -232,7 +232,7 @@ def test_rule_29_a_lie_that_its_sender_did_not_sign_accuses_nobody_and_stops_not
     # What is right proves itself, whoever sent it.
     observer.handle(Receive(2, true))
     assert observer.phase is Phase.HEADERS
-    assert observer.liars == ()
+    assert observer.roster.liars == set()
 
 
 def test_rule_29_that_nothing_is_left_out_takes_a_signature() -> None:
@@ -259,7 +259,7 @@ def test_rule_29_that_nothing_is_left_out_takes_a_signature() -> None:
             assert more is not None
             observer.handle(Receive(world.now_us, signed(more, world.keys[effect.to])))
     observer.handle(Receive(world.now_us, signed(answer, world.keys[send.to])))
-    assert (observer.height, observer.liars) == (10, ())
+    assert (observer.height, observer.roster.liars) == (10, set())
 
 
 def test_rule_29_more_headers_than_were_asked_for_are_refused_though_they_are_true() -> None:
