@@ -32,7 +32,7 @@ from nodes.store_file import SnapshotRecord
 from nodes.wal import FileId, Mark, Reading
 
 SUPERBLOCK: Final = "superblock"
-BESIDE: Final = ".new"
+NEW_SUFFIX: Final = ".new"
 """What a file is called that is being written to take another's place; who boots removes it."""
 
 
@@ -83,6 +83,16 @@ class Found(msgspec.Struct, frozen=True):
     repaired: str = ""
     """What is cut off; empty if nothing is."""
 
+    @property
+    def log(self) -> tuple[Any, ...]:
+        """The records of the vote log, oldest first."""
+        return self.files["log"].records if "log" in self.files else ()
+
+    @property
+    def blocks(self) -> tuple[Any, ...]:
+        """Those of the chain of blocks."""
+        return self.files["blocks"].records if "blocks" in self.files else ()
+
 
 def write_superblock(superblock: Superblock) -> bytes:
     """Its bytes: few enough for one sector, which a disk writes whole or not at all."""
@@ -114,7 +124,7 @@ def find(image: Mapping[str, bytes], owner: str, known: Mapping[Area, Format]) -
         return Found({}, "its superblock is damaged, and nobody knows what it forgot")
     files: dict[Area, Reading] = {}
     repaired = []
-    torn = any(image.get(area + BESIDE) for area in known)
+    torn = any(image.get(area + NEW_SUFFIX) for area in known)
     for area, format_ in known.items():
         files[area] = reading = _read(image.get(area, b""), superblock, area, format_)
         if reading.damage and format_.binds:

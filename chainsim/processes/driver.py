@@ -17,11 +17,10 @@ from chainsim.processes.files import Files, Flush
 from chainsim.processes.frames import WrongFrame
 from chainsim.processes.gate import Gate
 from chainsim.processes.journal import Journal, Traffic, add
-from chainsim.simulation import effect_records
 from chainsim.simulation.cpu import CLIENTS, CONSENSUS, OWN, SENDER_LIMIT, Ingress
-from chainsim.simulation.effect_records import SignedMessages
+from chainsim.simulation.effect_records import RECORDS, SignedMessages
 from chainsim.simulation.inbox import OF_CLIENTS
-from chainsim.simulation.user import User
+from chainsim.simulation.user import Answer, User
 from chainsim.trace.records import NodeChanged, Persisted, Reached, Record
 from consensus.crypto import Signer
 from consensus.effects import Broadcast, Compact, Effect, Persist, Send, TimerKey
@@ -32,8 +31,8 @@ from consensus.messages import Message, Reply, Request, read
 from consensus.types import NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
-from nodes.durable import CLIENT_FORMATS, formats
-from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
+from nodes.durable import CLIENT_FORMATS, Found, formats
+from nodes.effects import RequestFinal, SubmissionRefused
 from nodes.host import Host, Timers, Write
 from nodes.observer import Observer
 from nodes.validator import Validator
@@ -129,14 +128,11 @@ class Driver:
 
     def boot(self, at_us: int) -> None:
         """Has the node read its disk; call it once, before ``run``."""
-        found, self._found = self._found, msgspec.structs.replace(self._found, files={})
+        found, self._found = self._found, Found({})
         self._record(NodeChanged(at_us, self.id, "up"))
         if found.repaired:
             self._record(Reached(at_us, self.id, "disk-repaired", 0, 0, b"", found.repaired))
-        log, blocks = (found.files.get(area) for area in ("log", "blocks"))
-        clock_us = self.clock_us(self.now_us())
-        boot = Boot(clock_us, log.records if log else (), blocks.records if blocks else ())
-        self._act(self._handle(boot))
+        self._act(self._handle(Boot(self.clock_us(self.now_us()), found.log, found.blocks)))
 
     async def run(self) -> None:
         """Goes on for ever. Raises ``OSError`` of a disk."""
@@ -331,21 +327,9 @@ class Driver:
             self._record(shown)
 
     def _tell(self, what: Effect | TimerKey) -> None:
-        now_us, id_, user = self.now_us(), self.id, self.user
-        record: Record | None
-        match what:
-            case tuple():
-                record = effect_records.timer_expired(now_us, id_, what)
-            case RequestSigned():
-                record = effect_records.submitted(now_us, id_, user, what)
-            case RequestFinal():
-                record = effect_records.final(now_us, id_, user, what)
-            case SubmissionRefused():
-                record = effect_records.refused(now_us, id_, user, what)
-            case _:
-                words = effect_records.RESTING.get(type(what)) or effect_records.PROVEN[type(what)]
-                record = words(now_us, id_, what)
-        if record is not None:
+        if not isinstance(what, Answer):
+            self._record(RECORDS[type(what)](self.now_us(), self.id, what))
+        elif record := self.user.record(self.now_us(), self.id, what):
             self._record(record)
 
     def _record(self, record: Record) -> None:

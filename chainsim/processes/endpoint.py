@@ -8,7 +8,7 @@ connection: protocols send again what is missing.
 from __future__ import annotations
 
 import ssl
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 from typing import Any, Final
@@ -16,7 +16,7 @@ from typing import Any, Final
 import msgspec
 import trio
 
-from chainsim.processes import log
+from chainsim.processes import log, loop
 from chainsim.processes.certificates import Identity, Peer, Stranger, peer_of
 from chainsim.processes.frames import Frames, WrongFrame, frame, receive_one
 from chainsim.processes.gate import Gate, Greeting
@@ -138,10 +138,10 @@ class Endpoint:
         self._gate: Final = gate
         self._take: Final = take
         self._lost: Final = lost
-        self._lines: Final[dict[NodeId, Line]] = {}
+        self._lines: Final[dict[NodeId, Line]] = defaultdict(lambda: Line(lost))
         self._current: Final[dict[NodeId, trio.CancelScope]] = {}
         """The connection in use."""
-        self._handshakes: Final[dict[trio.CancelScope, None]] = {}
+        self._handshakes: Final[list[trio.CancelScope]] = []
         """Of connections that others opened, the oldest first."""
         self.refused: Final[Counter[str]] = Counter()
         """Connections that were closed from here, by cause."""
@@ -156,15 +156,10 @@ class Endpoint:
         if to not in self._gate.keys:
             self._lost(kind, "unknown")
             return
-        line = self._line(to)
+        line = self._lines[to]
         if to not in self._current:
             line.expire()
         line.put(kind, payload)
-
-    def _line(self, peer: NodeId) -> Line:
-        if peer not in self._lines:
-            self._lines[peer] = Line(self._lost)
-        return self._lines[peer]
 
     # Connections
 
@@ -212,22 +207,14 @@ class Endpoint:
             await trio.aclose_forcefully(stream)
 
     async def _admit(self, stream: trio.SSLStream[Any], wanted: NodeId | None) -> Peer:
-        with trio.move_on_after(HANDSHAKE_S) as scope:
-            if wanted is None:
-                self._handshakes[scope] = None
-            if len(self._handshakes) > HANDSHAKES + len(self._gate.keys):
-                oldest = next(iter(self._handshakes))
-                del self._handshakes[oldest]
-                oldest.cancel()
-            try:
-                await stream.do_handshake()
-                peer = peer_of(stream.getpeercert(binary_form=True))
-                if wanted not in (None, peer.id):
-                    raise Stranger(f"{peer.id} answers in the place of {wanted}")
-                await self._greet(peer, stream, calls=wanted is not None)
-                return peer
-            finally:
-                self._handshakes.pop(scope, None)
+        waiting = self._handshakes if wanted is None else []  # nobody displaces a call from here
+        with loop.limited(HANDSHAKE_S, waiting, HANDSHAKES + len(self._gate.keys)):
+            await stream.do_handshake()
+            peer = peer_of(stream.getpeercert(binary_form=True))
+            if wanted not in (None, peer.id):
+                raise Stranger(f"{peer.id} answers in the place of {wanted}")
+            await self._greet(peer, stream, calls=wanted is not None)
+            return peer
         raise trio.TooSlowError
 
     async def _greet(self, peer: Peer, stream: trio.abc.Stream, *, calls: bool) -> None:
@@ -263,7 +250,7 @@ class Endpoint:
 
         if peer.id in self._current:
             self._current[peer.id].cancel()
-        self._line(peer.id).expire()
+        self._lines[peer.id].expire()
         log.info("peer-connected", peer=peer.id)
         async with trio.open_nursery() as nursery:
             scope = self._current[peer.id] = nursery.cancel_scope
@@ -276,7 +263,7 @@ class Endpoint:
             raise ended[0]
 
     async def _sending(self, connection: _Connection) -> None:
-        line = self._line(connection.peer.id)
+        line = self._lines[connection.peer.id]
         while True:
             data = await line.take()
             self._check(connection.peer)
@@ -294,7 +281,7 @@ class Endpoint:
     async def _watching(self, connection: _Connection) -> None:
         """Cheaper than a deadline for each read and write."""
         while max(connection.unsent_s, connection.unheard_s) <= STALLED_S:
-            self._line(connection.peer.id).wake()
+            self._lines[connection.peer.id].wake()
             await trio.sleep(IDLE_S)
             connection.unsent_s += IDLE_S
             connection.unheard_s += IDLE_S

@@ -116,7 +116,7 @@ class Files(Disk):
         if found.forgotten:
             return found
         for area, reading in found.files.items():
-            (self._folder / (area + durable.BESIDE)).unlink(missing_ok=True)
+            (self._folder / (area + durable.NEW_SUFFIX)).unlink(missing_ok=True)
             before = image.get(area, b"")
             generation, data = reading.generation, before[: reading.length]
             if not generation:
@@ -153,9 +153,9 @@ def _generation(image: Mapping[str, bytes], owner: NodeId, area: Area) -> int:
 def replace_file(path: Path, data: bytes, *, for_good: bool = True) -> None:
     """Writes a new file beside ``path``, syncs it, and puts it there: who boots finds the old one
     or the new one, and after this ``for_good`` the new one."""
-    beside = path.with_name(path.name + durable.BESIDE)
-    _write(beside, data, 0, os.O_CREAT | os.O_TRUNC, sync=True)
-    beside.rename(path)
+    new = path.with_name(path.name + durable.NEW_SUFFIX)
+    _write(new, data, 0, os.O_CREAT | os.O_TRUNC, sync=True)
+    new.rename(path)
     if for_good:
         _fsync(path.parent)
 

@@ -26,7 +26,6 @@ def event(level: int, name: str, /, **fields: object) -> None:
     _LOGGER.log(level, name, extra={"fields": fields})
 
 
-debug: Final = partial(event, logging.DEBUG)
 info: Final = partial(event, logging.INFO)
 warning: Final = partial(event, logging.WARNING)
 error: Final = partial(event, logging.ERROR)

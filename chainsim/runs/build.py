@@ -177,7 +177,7 @@ class Simulation(Setup):
         checks = tuple(given.get(check.name, check) for check in self.suite.finish(last.end))
         for violation in self.suite.violations():
             if violation.check not in given:
-                self.recorder.violation(violation)
+                self.recorder.note(violation)
         chain = self._chain
         self.measures.demand.now_us = at_us
         spans, owed = self.measures.spans, self.measures.demand.owed()

@@ -53,8 +53,8 @@ class Clock:
                 touched.add(READINGS)
         return reading_us
 
-    def delay(self, now_us: int, local_us: int) -> int:
-        """How long ``local_us`` of local time takes from ``now_us``, in virtual time."""
+    def delay(self, local_us: int) -> int:
+        """How long ``local_us`` of local time takes in virtual time."""
         return -(-local_us * PPM // self.rate_ppm)
 
     def elapses(self, virtual_us: int) -> int:

@@ -5,7 +5,6 @@ What they do is the business of ``interpreter`` and ``process_faults``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
 from hashlib import sha256
 from typing import TYPE_CHECKING, Final
 
@@ -16,9 +15,7 @@ from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT
 from chainsim.simulation.selectors import Selection
 from chainsim.simulation.windows import Planned, Window
 from chainsim.trace.records import FaultChanged
-from consensus.effects import Effect
 from consensus.encoding import encode
-from consensus.events import Event
 from consensus.types import NodeId
 from scenarios.clocks_apart import is_foreseen
 from scenarios.faults import Fault
@@ -43,9 +40,10 @@ class Director:
     def __init__(self, world: World) -> None:
         self._world = world
         self._planned: list[Planned] = []
-        self._active: list[Window] = []
-        self._interpreter = Interpreter(world, self._active)
-        self.processes: Final = ProcessFaults(world, self._active)
+        self.active: Final[list[Window]] = []
+        """The faults that act now, in the order of the file."""
+        self.interpreter: Final = Interpreter(world, self.active)
+        self.processes: Final = ProcessFaults(world, self.active)
         self.awaited: Final[dict[str, list[Planned]]] = {}
         """By event: the faults that wait for it."""
         self._twins: dict[bytes, int] = {}
@@ -58,7 +56,6 @@ class Director:
         a fault slowed them down."""
         self._beginnings = 0
         """Of these the beginnings."""
-        self._closed = False
 
     def add(self, fault: Fault) -> None:
         """Plans the next fault of the file. Raises ``SimulationError`` for an unknown node."""
@@ -79,25 +76,6 @@ class Director:
         """Fault ``index`` is done by the ledger: by this request, or the last of several."""
         self.orders.add(party, number, self._planned[index])
 
-    @property
-    def active(self) -> Sequence[Window]:
-        """The faults that act now, in the order of the file."""
-        return self._active
-
-    @property
-    def foreseen(self) -> bool:
-        """Whether it is known when faults begin: none waits for something to happen."""
-        return not self.awaited
-
-    def set_reach(self) -> None:
-        """How far ahead of the run each CPU may go; again at each change of a fault."""
-        self._interpreter.set_reach()
-
-    def reseed(self) -> None:
-        """What active faults draw from now on is another chance."""
-        for window in self._active:
-            window.reseed()
-
     def hostile(self, until_us: int) -> frozenset[NodeId] | None:
         """Before a run that ends by ``until_us``: all validators that some fault makes hostile by
         itself (clocks are judged together, by ``clocks_apart``); None if only the run shows whom
@@ -117,18 +95,17 @@ class Director:
 
     def is_hostile(self, host: Host) -> bool:
         """Whether a validator is in hostile hands now."""
-        return self._interpreter.is_hostile(host)
+        return any(host.instance in window.disguises for window in self.active)
 
     # When
 
     def close(self) -> None:
-        """No fault begins any more, nor does one strike that waits for its moment."""
-        self._closed = self.processes.closed = True
+        """The world is closed: nobody waits for beginnings any more, nor for far ends."""
         self.ahead -= self._beginnings
         self._beginnings = 0
         now_us = self._world.now_us
         last_us = now_us + max(now_us, LONGEST_REST_US)
-        for window in self._active:
+        for window in self.active:
             if window.ends_us is not None and window.ends_us > last_us:
                 window.ends_us = None
                 self.ahead -= 1
@@ -140,7 +117,7 @@ class Director:
         self._world.scheduler.push(at_us, FAULT, number << COUNTER_SHIFT, self._on_begin, planned)
 
     def _on_begin(self, now_us: int, _event_id: int, planned: Planned) -> None:
-        if self._closed:
+        if self._world.closed:
             return
         self.ahead -= 1
         self._beginnings -= 1
@@ -157,18 +134,19 @@ class Director:
         window = Window(planned, self._world, now_us)
         planned.latest = window
         self._windows.append(window)
-        self._active.append(window)
-        self._active.sort(key=lambda each: each.order)
+        self.active.append(window)
+        self.active.sort(key=lambda each: each.order)
         end_us = self._end_us(now_us, fault)
         if end_us is not None:
             self._schedule_end(window, end_us)
         self._record(now_us, window, True)
-        self._change(now_us, window, True)
+        self.interpreter.change(now_us, window)
+        self.processes.strike(now_us, window)
 
     def end(self, index: int, at_us: int) -> None:
         """Has fault ``index`` end at ``at_us``, which lies ahead, as if its file had said
         ``until``; it has begun, and had no end."""
-        (window,) = (each for each in self._active if each.planned.index == index)
+        (window,) = (each for each in self.active if each.planned.index == index)
         self._schedule_end(window, at_us)
 
     def _schedule_end(self, window: Window, at_us: int) -> None:
@@ -193,9 +171,10 @@ class Director:
             self._end(now_us, window)
 
     def _end(self, now_us: int, window: Window) -> None:
-        self._active.remove(window)
+        self.active.remove(window)
         self._record(now_us, window, False)
-        self._change(now_us, window, False)
+        self.interpreter.change(now_us, window)
+        self.processes.release(now_us, window)
         self._tell(now_us, window)
         window.lines = window.lines and window.lines[:1]  # it needs no more than that it had some
 
@@ -241,9 +220,9 @@ class Director:
             if planned.matches < when.count:
                 continue
             if planned.fault.ENDS_THEN:
-                for window in [each for each in self._active if each.planned is planned]:
+                for window in [each for each in self.active if each.planned is planned]:
                     self._end(now_us, window)
-            elif not self._closed:
+            elif not self._world.closed:
                 self._begin(now_us, planned)
 
     def _matches(
@@ -260,25 +239,6 @@ class Director:
         if when.node is None:
             return True
         return host in Selection(self._world, planned.name).one(when.node)
-
-    # What
-
-    def _change(self, now_us: int, window: Window, begins: bool) -> None:
-        self._interpreter.change(now_us, window)
-        if begins:
-            self.processes.strike(now_us, window)
-        else:
-            self.processes.release(now_us, window)
-
-    # What hosts ask and tell
-
-    def handler(self, host: Host) -> Callable[[Event], list[Effect]]:
-        """Who takes the events of a node that just started."""
-        return self._interpreter.handler(host)
-
-    def booted(self, now_us: int, host: Host) -> None:
-        """A process started."""
-        self._interpreter.freeze(now_us, host)
 
 
 def _most_windows(fault: Fault, until_us: int) -> int:

@@ -9,16 +9,14 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, Literal
-
-import msgspec
+from typing import Final, Literal
 
 import nodes.host
 from chainsim.simulation.platter import PlatterFile
 from consensus.effects import Area
 from consensus.types import NodeId
 from nodes import durable
-from nodes.durable import FORMATS, Format, Superblock
+from nodes.durable import FORMATS, Format, Found, Superblock
 from nodes.host import Write
 from nodes.touched import LOST_WRITES, TORN_FILES, Touched
 from nodes.wal import Mark
@@ -31,27 +29,6 @@ Survival = Literal["synced", "written", "nothing", "unnoticed"]
 everything that was written. ``nothing``: the disk is lost. ``unnoticed``: it is lost, and an
 operator formats a new one for the old key, as if that had never been used (rule 25 forbids it).
 """
-
-
-class Contents(msgspec.Struct, frozen=True):
-    """What a process finds when it opens the disk."""
-
-    records: dict[Area, tuple[Any, ...]]
-    """Of each file, oldest first."""
-    forgotten: str = ""
-    """Why the vote log is incomplete, which is amnesia (rule 25); empty if it is complete."""
-    repaired: str = ""
-    """What was cut off; empty if nothing was."""
-
-    @property
-    def log(self) -> tuple[Any, ...]:
-        """The vote log."""
-        return self.records.get("log", ())
-
-    @property
-    def blocks(self) -> tuple[Any, ...]:
-        """The chain of blocks."""
-        return self.records.get("blocks", ())
 
 
 class Disk(nodes.host.Disk):
@@ -188,11 +165,11 @@ class Disk(nodes.host.Disk):
         image = {durable.SUPERBLOCK: durable.write_superblock(superblock)}
         for area, file in self._files.items():
             image[area] = bytes(file.image())
-            if file.beside:
-                image[area + durable.BESIDE] = file.beside
+            if file.replacement:
+                image[area + durable.NEW_SUFFIX] = file.replacement
         return image
 
-    def open(self) -> Contents:
+    def open(self) -> Found:
         """Read the files as a node does when it boots, and cut off unusable ends.
 
         What it reads is synced before the process acts on it. The first boot is noted in the
@@ -200,14 +177,13 @@ class Disk(nodes.host.Disk):
         """
         if self._files and not self._booted and not self.appended:
             self._booted = True
-            return Contents({})  # nothing was ever written: no need to look
+            return Found({})  # nothing was ever written: no need to look
         for file in self._files.values():
             file.read()
         found = durable.find(self.image(), self._owner, self._formats)
         if found.forgotten:
-            return Contents({}, found.forgotten)
+            return found
         self._booted = True
         for area, reading in found.files.items():
             self._files[area].settle(reading)
-        records = {area: reading.records for area, reading in found.files.items()}
-        return Contents(records, repaired=found.repaired)
+        return found

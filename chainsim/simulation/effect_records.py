@@ -1,6 +1,6 @@
 """What trace records say of the effects of nodes, whichever world the nodes live in.
 
-``RESTING`` has what a node did on the ground of its disk: it is told once everything is durable
+What a node did on the ground of its disk is told once everything is durable
 that the node had written before, just before the messages leave that wait for the same (rule 23).
 So a decision that a crash erased, and that nobody heard of, is never told. ``PROVEN`` is what light
 observers believe, who have no disk to lose it from.
@@ -11,10 +11,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-import msgspec
-
-from chainsim.simulation.user import User
-from chainsim.trace import records
 from chainsim.trace.records import (
     Accused,
     CertificatesShown,
@@ -23,25 +19,14 @@ from chainsim.trace.records import (
     Proven,
     Reached,
     Record,
-    Refused,
     Signed,
-    Submitted,
     TimerExpired,
 )
 from consensus.declaration import Declaration
-from consensus.effects import Effect, Milestone, Report, TimerKey
+from consensus.effects import Milestone, Report, TimerKey
 from consensus.messages import Checkpoint, Message
 from consensus.types import NodeId
-from nodes.effects import (
-    BalanceProven,
-    BlockExecuted,
-    BlocksProven,
-    ReceiptProven,
-    RequestFinal,
-    RequestSigned,
-    StateInstalled,
-    SubmissionRefused,
-)
+from nodes.effects import BalanceProven, BlockExecuted, BlocksProven, ReceiptProven, StateInstalled
 
 
 class SignedMessages:
@@ -144,50 +129,17 @@ def _balance(now_us: int, node: NodeId, effect: BalanceProven) -> Proven:
 Words = Callable[[int, NodeId, Any], Record]
 """Called with (now_us, node, effect)."""
 
-RESTING: Final[dict[type[Effect], Words]] = {
-    Milestone: reached,
-    BlockExecuted: executed,
-    StateInstalled: installed,
-    Report: accused,
-}
-PROVEN: Final[dict[type[Effect], Words]] = {
+PROVEN: Final[dict[type, Words]] = {
     BlocksProven: _blocks,
     ReceiptProven: _receipt,
     BalanceProven: _balance,
 }
-
-
-def submitted(now_us: int, node: NodeId, user: User, effect: RequestSigned) -> Submitted | None:
-    """A client sends a request for the first time; None: it said so before."""
-    request = effect.request
-    if not user.signed(now_us, effect.ticket, request.number):
-        return None
-    return Submitted(now_us, node, request.number, request.digest)
-
-
-def final(now_us: int, node: NodeId, user: User, effect: RequestFinal) -> records.Final | None:
-    """A client has f+1 equal replies; None: its process died before it had stored that, and was
-    told again."""
-    since_us = user.signed_us.pop(effect.number, None)
-    if since_us is None:
-        return None
-    code = code_of(effect.result)
-    return records.Final(now_us, node, effect.number, code, now_us - since_us, effect.result)
-
-
-def refused(now_us: int, node: NodeId, user: User, effect: SubmissionRefused) -> Refused:
-    """The user of a client will get no result."""
-    user.wanted.pop(effect.ticket, None)
-    user.signed_us.pop(effect.number, None)
-    return Refused(now_us, node, effect.ticket, effect.number, effect.reason)
-
-
-def code_of(result: bytes) -> str:
-    """The receipt's code, first in ``Reply.result``; empty if the bytes hold none."""
-    try:
-        fields = msgspec.msgpack.decode(result)
-    except msgspec.DecodeError:
-        return ""
-    if isinstance(fields, list) and fields and isinstance(fields[0], str):
-        return fields[0]
-    return ""
+RECORDS: Final[dict[type, Words]] = {
+    tuple: timer_expired,
+    Milestone: reached,
+    BlockExecuted: executed,
+    StateInstalled: installed,
+    Report: accused,
+    **PROVEN,
+}
+"""By the type of an effect; the key of a timer is a tuple."""

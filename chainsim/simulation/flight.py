@@ -71,7 +71,7 @@ class Flight(msgspec.Struct):
         touched.add(what)
 
 
-def under(
+def flight_of(
     rules: tuple[LinkRule, ...], identity: Identity, message: Message, now_us: int, draws: Draws
 ) -> Flight:
     """Apply the rules of a line to a message. Each rule is applied as if there were no others."""

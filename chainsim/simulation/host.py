@@ -6,27 +6,25 @@ keeps the CPU busy. After that its effects are released, in order (see ``outbox`
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from heapq import heappush
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
-from chainsim.simulation import effect_records
 from chainsim.simulation.clock import Clock
 from chainsim.simulation.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, work_done
-from chainsim.simulation.disk import Contents, Survival
+from chainsim.simulation.disk import Survival
 from chainsim.simulation.inbox import NEVER_US, OF_CLIENTS, Inbox
-from chainsim.simulation.outbox import Outbox, Teller
-from chainsim.simulation.place import Kind, Place
+from chainsim.simulation.outbox import Outbox
+from chainsim.simulation.place import NodeSpec, Place
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEXT_EVENT, Entry
 from chainsim.simulation.timers import Timers
 from chainsim.simulation.user import Order, User
 from chainsim.trace.records import Arrived, NodeChanged, Offered, Reached
 from consensus import effects as do
-from consensus.effects import Area, Compute, TimerKey
+from consensus.effects import Compute, TimerKey
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.messages import Message
-from consensus.types import NodeId
-from nodes.durable import FORMATS, Format
+from nodes.durable import Found
 from nodes.effects import SubmissionRefused
 from nodes.node import Node
 from nodes.touched import SLOWED, Touched
@@ -41,29 +39,21 @@ class Host(Place):
 
     # fmt: off
     __slots__ = (
-        "_cpu", "_left_us", "_outbox", "_world", "begun_us", "busy_until_us", "clock", "count",
+        "_cpu", "_left_us", "_world", "begun_us", "busy_until_us", "clock", "count",
         "disk_watched", "factor_ppm", "factory", "fsync_factor_ppm", "fsyncs_slowed_by", "handler",
-        "inbox", "incarnation", "ingress", "kept", "node", "paused", "released", "slowed_by",
-        "tell", "timers", "user", "verify_us", "wake_id", "work_watched",
+        "inbox", "incarnation", "ingress", "kept", "node", "outbox", "paused", "released",
+        "slowed_by", "timers", "user", "verify_us", "wake_id", "work_watched",
     )
     # fmt: on
 
     REMOTE: ClassVar[bool] = False
     """Whether its node runs in another process, and ``node`` only stands for it."""
 
-    def __init__(
-        self,
-        world: World,
-        instance: int,
-        id_: NodeId,
-        kind: Kind,
-        factory: Callable[[], Node],
-        formats: Mapping[Area, Format] = FORMATS,
-    ) -> None:
-        super().__init__(instance, id_, kind, formats)
+    def __init__(self, world: World, spec: NodeSpec) -> None:
+        super().__init__(len(world.hosts), spec)
         self._world: Final = world
         self._cpu: Final = world.settings.cpu
-        self.factory: Final = factory
+        self.factory: Final = spec.factory
         self.incarnation = 0
         """Changes at each start and each end of the process."""
         self.node: Node | None = None
@@ -105,10 +95,7 @@ class Host(Place):
         """The effects of the work that the CPU is busy with."""
         self.wake_id = 0
         self.timers: Final = Timers(self)
-        self._outbox: Final = Outbox(world, self)
-        self.tell: Final[Callable[[int, Teller, Any], None]] = self._outbox.tell
-        """Called with (now_us, teller, what): ``teller`` writes ``what`` down as soon as it is
-        durable."""
+        self.outbox: Final = Outbox(world, self)
 
     @property
     def up(self) -> bool:
@@ -116,14 +103,9 @@ class Host(Place):
         return self.node is not None
 
     @property
-    def armed(self) -> dict[TimerKey, int]:
-        """Timers that run, with the ids of their events."""
-        return self.timers.ids
-
-    @property
     def occupied_until_us(self) -> int:
         """When the CPU work and the fsync in progress end, if a process runs."""
-        return max(self.busy_until_us, self._outbox.synced_at_us)
+        return max(self.busy_until_us, self.outbox.synced_at_us)
 
     # The process
 
@@ -147,16 +129,16 @@ class Host(Place):
         if self.keys is not None:
             self.keys.stored()
         self._start(now_us, contents)
-        self._world.director.booted(now_us, self)
+        self._world.director.interpreter.freeze(now_us, self)
 
-    def _start(self, now_us: int, contents: Contents) -> None:
+    def _start(self, now_us: int, contents: Found) -> None:
         record = self._world.recorder.record
         record(NodeChanged(now_us, self.id, "up"))
         if contents.repaired:
             record(Reached(now_us, self.id, "disk-repaired", 0, 0, b"", contents.repaired))
         self.node = self.factory()
         self.work_watched = self._world.recorder.work
-        self.obey(self._world.director.handler(self), ())
+        self.obey(self._world.director.interpreter.handler(self), ())
         self.busy_until_us = now_us
         self._work(now_us, Boot(self.local(now_us), contents.log, contents.blocks))
         if self.kind == "client":
@@ -169,8 +151,7 @@ class Host(Place):
         hadn't signed yet are submitted again."""
         known = getattr(self.node, "open_numbers", self.user.signed_us)
         for number in [number for number in self.user.signed_us if number not in known]:
-            lost = SubmissionRefused(0, number, "disk-lost")
-            self._world.recorder.note(effect_records.refused(now_us, self.id, self.user, lost))
+            self._world.witness.answered(now_us, self, SubmissionRefused(0, number, "disk-lost"))
         for ticket, order in list(self.user.wanted.items()):
             self._hand_in(now_us, 0, (*order, ticket))
 
@@ -195,7 +176,7 @@ class Host(Place):
         self.paused = False
         self.released = None
         self.wake_id = 0
-        self._outbox.died(now_us, self.disk.crash(survival))
+        self.outbox.died(now_us, self.disk.crash(survival))
         for action, event_id, payload in self.ingress.clear():
             if action is Receive:
                 self.lose(now_us, event_id, payload, "down")
@@ -230,13 +211,13 @@ class Host(Place):
         self.busy_until_us = now_us + self._left_us
         self._world.recorder.record(NodeChanged(now_us, self.id, "resumed"))
         self._wake_at(self.busy_until_us)
-        self._outbox.release(now_us)
+        self.outbox.release(now_us)
 
     def discard(self) -> None:
         """Lets go of everything: see ``World.discard``."""
         self.node = None
         self.handler, self.count = _nobody, _more
-        self._outbox.discard()
+        self.outbox.discard()
         self.timers.discard()
         if self.inbox is not None:
             self.inbox.discard()
@@ -251,10 +232,6 @@ class Host(Place):
         self.count = _more if plainly else getattr(self.node, "count", _more)
         for key in forget:
             self.timers.forget(key)
-
-    def prompt(self, now_us: int, key: TimerKey) -> None:
-        """Let the running node's timer ``key`` expire now, after the work in progress."""
-        self.timers.set(now_us, key, 0)
 
     def set_clock(self, now_us: int, clock: Clock | None, unnoticed_us: int = 0) -> None:
         """Change the node's clock (None: a right one). Timers keep their remaining local time, less
@@ -295,7 +272,8 @@ class Host(Place):
         """Like ``arrive``, with a record of it."""
         world = self._world
         if self.node is not None:
-            world.trace_arrival(now_us, event_id, self.id, message)
+            sender = world.hosts[event_id >> INSTANCE_SHIFT].id
+            world.network.moved(now_us, self.id, "delivered", sender, message, event_id)
         arrive = self.arrive_told if world.recorder.arriving else self.arrive
         arrive(now_us, event_id, message)
 
@@ -325,7 +303,7 @@ class Host(Place):
     def _fire(self, now_us: int, key: TimerKey) -> None:
         self.timers.forget(key)
         incarnation = self.incarnation
-        self.tell(now_us, self._world.witness.timer_expired, key)
+        self.outbox.tell(now_us, key)
         self._world.director.happened(now_us, "timer-fired", self)
         if self.incarnation == incarnation:
             self._work(now_us, TimerFired(self.local(now_us), key))
@@ -366,11 +344,11 @@ class Host(Place):
         """Charge the work; its effects are released when the CPU is done."""
         cost_us = self.cost_us(effects)
         if not cost_us:
-            self._outbox.apply(now_us, effects)
+            self.outbox.apply(now_us, effects)
             return
         self.busy_until_us = now_us + cost_us
         if self.work_watched:
-            self._world.recorder.worked(work_done(now_us, self.id, cost_us, effects))
+            self._world.recorder.detail(work_done(now_us, self.id, cost_us, effects))
         if len(effects) > 1:
             self.released = effects
             self.begun_us = now_us
@@ -399,14 +377,6 @@ class Host(Place):
             touched.add(SLOWED)
         return cost_us * self.factor_ppm // PPM
 
-    def apply(self, now_us: int, effects: list[do.Effect]) -> None:
-        """Carry out effects now."""
-        self._outbox.apply(now_us, effects)
-
-    def tell_all(self, now_us: int) -> None:
-        """The run is over, so everything durable can be recorded: no power cut will undo it."""
-        self._outbox.tell_all(now_us)
-
     def release_at(self, begun_us: int, effects: list[do.Effect], arrival: int) -> None:
         """Carry out the effects of work that began at ``begun_us`` when the CPU is done with it.
         ``arrival`` is the id of the arrival event, or 0."""
@@ -424,11 +394,6 @@ class Host(Place):
         the same time, its end is handled second."""
         if self.released:
             self._wake_at(self.busy_until_us)
-
-    def take_own(self, now_us: int) -> None:
-        """Let the CPU first handle events of its own machine."""
-        action, event_id, payload = self.ingress.pop()
-        self._take_own(now_us, action, event_id, payload)
 
     def _spend(self, now_us: int, verifications: int) -> None:
         """Like ``_finish``, for work without effects."""
@@ -451,25 +416,19 @@ class Host(Place):
         effects = self.released
         if effects is not None:
             self.released = None
-            self._outbox.apply(now_us, effects)
+            self.outbox.apply(now_us, effects)
         if self.inbox is not None:
             self.inbox.advance(now_us)
             return
         while self.ingress.waiting and self.busy_until_us <= now_us:
             action, event_id, payload = self.ingress.pop()
             if action is Receive:
-                local_us = self.local(now_us)
-                checks = self.count(payload, local_us)
-                if checks >= 0:
-                    self._spend(now_us, checks)
-                    continue
-                effects = self.handler(Receive(local_us, payload))
-                if effects:
-                    self._finish(now_us, effects)
+                self.arrive(now_us, event_id, payload)
             else:
-                self._take_own(now_us, action, event_id, payload)
+                self.take_own(now_us, action, event_id, payload)
 
-    def _take_own(self, now_us: int, action: Any, event_id: int, payload: Any) -> None:
+    def take_own(self, now_us: int, action: Any, event_id: int, payload: Any) -> None:
+        """Handle an event of the own machine that has waited for the CPU."""
         if action is Submit:
             self._work(now_us, Submit(self.local(now_us), *payload))
         elif self.timers.runs(payload, event_id):

@@ -171,7 +171,7 @@ class Inbox:
         while True:
             busy_us = host.busy_until_us
             if ingress.waiting:
-                done = self._step_aside(now_us, known_us, limit_us)
+                done = self._step_ingress(now_us, known_us, limit_us)
                 if done is not None:
                     return done
             if again and (not arrivals or again[0][0] >> TURN_BITS <= arrivals[0][0]):
@@ -230,7 +230,7 @@ class Inbox:
             del self._waiting[sender]
         return number, message
 
-    def _step_aside(self, now_us: int, known_us: int, limit_us: int) -> bool | None:
+    def _step_ingress(self, now_us: int, known_us: int, limit_us: int) -> bool | None:
         """What isn't consensus: one's own timers before it, clients after it. None: it is
         consensus' turn; else whether something was taken."""
         host = self._host
@@ -238,7 +238,7 @@ class Inbox:
         if host.ingress.owns:  # they leave records, so each is taken in its own time
             if busy_us > now_us:
                 return False
-            host.take_own(now_us)
+            host.take_own(now_us, *host.ingress.pop())
             return True
         arrivals = self.arrivals
         while arrivals and type(arrivals[0][2]) in OF_CLIENTS:
@@ -271,7 +271,7 @@ class Inbox:
             if len(effects) > 1:
                 host.release_at(start_us, effects, 0)
         elif start_us == now_us and not ahead:
-            host.apply(now_us, effects)
+            host.outbox.apply(now_us, effects)
         else:
             host.busy_until_us = start_us
             host.release_at(start_us, effects, number if ahead else 0)

@@ -8,7 +8,7 @@ its ``Touched``, to count the effects.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -23,7 +23,7 @@ from chainsim.simulation.settings import SimulationError
 from chainsim.simulation.windows import Window
 from consensus.effects import Effect, TimerKey
 from consensus.events import Event
-from nodes.byzantine import Disguise, Options
+from nodes.byzantine import Options
 from nodes.hostile_clients import Tactics
 from nodes.node import Node
 from nodes.touched import HELD
@@ -118,7 +118,7 @@ class Interpreter:
             times_us.append(0)
         for host in world.validators:
             if host.inbox is not None:
-                least_us = 0 if self.is_hostile(host) else world.network.least_us(host)
+                least_us = 0 if world.director.is_hostile(host) else world.network.least_us(host)
                 host.inbox.reach_us = min([least_us, *times_us])
 
     # Lines
@@ -153,7 +153,8 @@ class Interpreter:
     def _release(self, now_us: int, clog: Clogged) -> None:
         """Deliver the messages that a clog held, unless another clog is on their line."""
         world = self._world
-        for arrival in world.network.transmission.release(clog):
+        world.network.transmission.clogs.remove(clog)
+        for arrival in clog.held:
             at_us, event_id, target, message = arrival
             rules = world.hosts[event_id >> INSTANCE_SHIFT].rules.get(target.instance, ())
             for rule in rules:
@@ -175,17 +176,13 @@ class Interpreter:
                 if side != other and (side == 0 or not primitive.one_way)
             ]
         if isinstance(primitive, Priorities):
-            everybody, ranked = window.hit((EVERYBODY,)), window.hit(primitive.nodes)
-            return [
-                (source.instance, target.instance)
-                for source in everybody
-                for target in ranked
-                if source is not target
-            ]
+            sources, targets = window.hit((EVERYBODY,)), window.hit(primitive.nodes)
+        else:
+            sources, targets = window.hit(primitive.sources), window.hit(primitive.targets)  # type: ignore[attr-defined]
         return [
             (source.instance, target.instance)
-            for source in window.hit(primitive.sources)  # type: ignore[attr-defined]
-            for target in window.hit(primitive.targets)  # type: ignore[attr-defined]
+            for source in sources
+            for target in targets
             if source is not target
         ]
 
@@ -279,10 +276,6 @@ class Interpreter:
 
     # Hostile hands
 
-    def is_hostile(self, host: Host) -> bool:
-        """Whether a validator is hostile now."""
-        return any(host.instance in window.disguises for window in self._active)
-
     def _disguise(self, now_us: int, window: Window, host: Host) -> None:
         """``window`` makes a validator or a client hostile, or ends that."""
         forget: tuple[TimerKey, ...] = ()
@@ -301,7 +294,7 @@ class Interpreter:
             host.obey(self.handler(host), forget)
             if any(window.of(HostileClient)) and host.instance in window.liars:
                 for key in window.liars[host.instance][1].timers():
-                    host.prompt(now_us, key)
+                    host.timers.set(now_us, key, 0)
 
     def _prepare(self, window: Window, hostile: Hostile, host: Host) -> None:
         adversary = self._world.adversary
@@ -344,18 +337,14 @@ class Interpreter:
         first wrapper in the file is the innermost."""
         assert host.node is not None
         node: Node = host.node
-        for window, disguise in self._disguises_of(host):
+        for window in self._active:
+            if host.instance not in window.disguises:
+                continue
             incarnation, liar = window.liars.get(host.instance, (0, None))
             if liar is None or incarnation != host.incarnation:
-                liar = disguise(node)
+                liar = window.disguises[host.instance](node)
                 window.liars[host.instance] = host.incarnation, liar
             liar.inner = node
             liar.touched = window.touched
             node = liar
         return node.handle
-
-    def _disguises_of(self, host: Host) -> Iterator[tuple[Window, Disguise]]:
-        for window in self._active:
-            disguise = window.disguises.get(host.instance)
-            if disguise is not None:
-                yield window, disguise

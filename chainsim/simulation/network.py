@@ -54,7 +54,6 @@ class Network:
             self._ns_per_kbyte = 8_000_000_000_000 // settings.bandwidth_bps
         self.sent: dict[type[Message], int] = defaultdict(int)
         self.dropped: dict[tuple[type[Message], str], int] = defaultdict(int)
-        self._numbers: dict[type[Message], int] = {}
         self._least_us: dict[str, int] = {}
         """By city of the receiver."""
 
@@ -70,7 +69,8 @@ class Network:
         key = self._key(kind, message)
         occurrence = sender.occurrences.broadcast(key, to)
         if occurrence < 0 or plan.apart:
-            self._broadcast_apart(now_us, sender, to, message, key)
+            for name in to:
+                self._unicast(now_us, sender, name, message, key)
             return
         era = sender.occurrences.era(key)
         words = self._draws.words(sender.instance, EVERYBODY, key, era, occurrence, plan.width)
@@ -122,12 +122,6 @@ class Network:
         at_us = (leaves_ns + 999) // 1000 + target.delay_us(word)
         self.transmission.arrives(at_us, event_id | target.packed, target, message)
 
-    def _broadcast_apart(
-        self, now_us: int, sender: Host, to: tuple[NodeId, ...], message: Message, key: Key
-    ) -> None:
-        for name in to:
-            self._unicast(now_us, sender, name, message, key)
-
     def _one(
         self,
         now_us: int,
@@ -141,10 +135,8 @@ class Network:
         occurrence: int,
     ) -> None:
         """Send one message over one line, subject to loss, delay and copies."""
-        recorder = self._recorder
-        if recorder.messages:
-            flight_id = (event_id | target.packed) >> RECEIVER_SHIFT
-            self._moved(now_us, sender.id, "sent", target.host.id, message, "", flight_id)
+        if self._recorder.messages:
+            self.moved(now_us, sender.id, "sent", target.host.id, message, event_id | target.packed)
         if target.host is sender:  # a loop back never reaches the card
             self.transmission.arrives(now_us, event_id | target.packed, target, message)
             return
@@ -187,9 +179,7 @@ class Network:
         return leaves_ns
 
     def _key(self, kind: type[Message], message: Message) -> Key:
-        number = self._numbers.get(kind)
-        if number is None:
-            number = self._numbers[kind] = draws.type_number(kind)
+        number = draws.type_number(kind)
         author = message.client if kind is Reply else message.sender  # type: ignore[attr-defined]
         peer = self.hosts.get(author)
         view, sequence = message.slot()
@@ -249,19 +239,19 @@ class Network:
         """Count a message as lost; ``event_id`` is that of its arrival."""
         self.dropped[type(message), cause] += 1
         if self._recorder.messages:
-            flight_id = event_id >> RECEIVER_SHIFT
-            self._moved(now_us, sender, "dropped", to, message, cause, flight_id)
+            self.moved(now_us, sender, "dropped", to, message, event_id, cause)
 
-    def _moved(
+    def moved(
         self,
         now_us: int,
         node: str,
         what: str,
         peer: str,
         message: Message,
-        cause: str,
-        flight_id: int,
+        event_id: int,
+        cause: str = "",
     ) -> None:
+        """Records that a message was sent, delivered or dropped."""
         view, sequence = message.slot()
         self._recorder.message(
             MessageMoved(
@@ -274,7 +264,7 @@ class Network:
                 sequence,
                 message.wire_size,
                 cause,
-                flight_id,
+                event_id >> RECEIVER_SHIFT,
                 message,
             )
         )

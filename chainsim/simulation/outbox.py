@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 
 Action = Callable[[int, "Host", Any], None]
 """Carries out an effect: (now_us, host, effect)."""
-Teller = Callable[[int, "Host", Any], None]
-"""Writes a trace record: (now_us, host, what)."""
 
 
 class Outbox:
@@ -38,7 +36,7 @@ class Outbox:
         """When the last fsync that was started ends."""
         write = self._write if host.kind != "client" else self._store
         self._table: Final[dict[type[do.Effect], Action]] = {
-            **world.effects,
+            **world.witness.effects,
             do.Send: self._send,
             do.Broadcast: self._send,
             do.Persist: write,
@@ -48,8 +46,8 @@ class Outbox:
     def died(self, now_us: int, outlives: int) -> None:
         """The process died. Records that depend only on writes up to ``outlives`` are still
         written; everything else that waits is dropped."""
-        for teller, what in self._queue.end(outlives):
-            teller(now_us, self._host, what)
+        for what in self._queue.end(outlives):
+            self._world.witness.tell(now_us, self._host, what)
 
     def discard(self) -> None:
         """Lets go of everything: see ``World.discard``."""
@@ -74,27 +72,27 @@ class Outbox:
             self._send(now_us, self._host, effect)
         self._sync(now_us)
 
-    def tell(self, now_us: int, teller: Teller, what: Any) -> None:
-        """Have ``teller`` write ``what`` down once all earlier writes are durable. If power fails
+    def tell(self, now_us: int, what: do.Effect | do.TimerKey) -> None:
+        """Record an effect or a timer once all earlier writes are durable. If power fails
         before that, nothing is recorded: no other node heard of it, and this one won't remember."""
-        if self._queue.withhold((teller, what)):
+        if self._queue.withhold(what):
             recorder = self._world.recorder
             if recorder.withheld:
                 recorder.detail(Withheld(now_us, self._host.id))
         else:
-            teller(now_us, self._host, what)
+            self._world.witness.tell(now_us, self._host, what)
 
     def tell_all(self, now_us: int) -> None:
-        """See ``Host.tell_all``."""
+        """The run is over, so everything written can be recorded: no power cut will undo it."""
         self._tell(now_us, self._disk.appended)
 
     def _tell(self, now_us: int, durable: int) -> None:
-        for teller, what in self._queue.disclose(durable):
-            teller(now_us, self._host, what)
+        for what in self._queue.disclose(durable):
+            self._world.witness.tell(now_us, self._host, what)
 
     def _send(self, now_us: int, host: Host, effect: do.Send | do.Broadcast) -> None:
         world, message = self._world, effect.message
-        world.announce(now_us, host, message)
+        world.witness.signed(now_us, host, message)
         if message.TYPE in world.recorder.sent:
             to = (effect.to,) if type(effect) is do.Send else effect.to
             world.recorder.leaves(Sent(now_us, host.id, to, message))  # type: ignore[arg-type]

@@ -57,16 +57,14 @@ class Place:
     )
     # fmt: on
 
-    def __init__(
-        self, instance: int, id_: NodeId, kind: Kind, formats: Mapping[Area, Format]
-    ) -> None:
+    def __init__(self, instance: int, spec: NodeSpec) -> None:
         self.instance: Final = instance
-        self.id: Final = id_
-        self.kind: Final[Kind] = kind
-        self.role = self.city = self.party = self.house = ""
-        self.keys: KeyRing | None = None
+        self.id: Final = spec.id
+        self.kind: Final[Kind] = spec.kind
+        self.role, self.city, self.party, self.house = spec.role, spec.city, spec.party, spec.house
+        self.keys: Final = spec.keys
         """Of a validator: what it signs votes with."""
-        self.signs_as = id_
+        self.signs_as = spec.party if spec.kind == "client" and spec.party else spec.id
         """``sender`` of the node's own messages: of a client its party."""
         self.id_base: Final = instance << INSTANCE_SHIFT
         self.packed: Final = instance << RECEIVER_SHIFT
@@ -75,7 +73,7 @@ class Place:
         """Which word is its own, of a draw for everybody."""
         self.last_event = self.id_base
         """Id of the last event that this instance caused; survives restarts."""
-        self.disk = Disk(id_, formats)
+        self.disk = Disk(spec.id, spec.formats)
         # The network's, kept here so that a message finds them without a look-up.
         self.occurrences: Final = Occurrences()
         self.card_free_ns = 0

@@ -33,7 +33,7 @@ class PlatterFile:
         "_mark",
         "_owner",
         "_rotten",
-        "beside",
+        "replacement",
     )
 
     def __init__(self, owner: NodeId, area: Area) -> None:
@@ -52,7 +52,7 @@ class PlatterFile:
         """None: it is at the end."""
         self._rotten: list[Touched] = []
         """Of the fault, for each damaged record that nobody has read yet."""
-        self.beside = b""
+        self.replacement = b""
         """What a crash left of a file that was to take this one's place."""
 
     @property
@@ -126,7 +126,7 @@ class PlatterFile:
                 if isinstance(write, Persist):
                     self.image().extend(piece[:keep])
                 else:
-                    self.beside = piece[:keep]
+                    self.replacement = piece[:keep]
                 return whole
             keep -= len(piece)
             self.apply(write)
@@ -153,7 +153,7 @@ class PlatterFile:
     def settle(self, reading: Reading) -> None:
         """Cuts the file to what was read of it, and moves the mark to its end."""
         generation = self.mark.generation
-        self._mark, self.beside = None, b""
+        self._mark, self.replacement = None, b""
         if not reading.generation:
             self.replace(generation + 1)
             return

@@ -6,6 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from chainsim.simulation.disk import Survival
+from chainsim.simulation.standing import is_changing
 from chainsim.simulation.windows import Window
 from nodes.host import Write
 from nodes.touched import STARTED
@@ -31,8 +32,6 @@ class ProcessFaults:
         self._active: Final = active
         self._recovered = 0
         """Whose turn of proactive recovery comes next, in order of id."""
-        self.closed = False
-        """No power cut strikes any more."""
 
     def strike(self, now_us: int, window: Window) -> None:
         """A fault begins."""
@@ -85,7 +84,7 @@ class ProcessFaults:
         members = [h for h in world.validators if committee is not None and h.id in committee]
         if committee is None or world.council is None:
             return "nobody could order the new key"
-        if world.is_changing():
+        if is_changing(world):
             return "put off: another change of the committee was under way"
         down = sum(1 for host in members if not host.up or host.paused)
         if down >= committee.n - committee.quorum:
@@ -139,7 +138,7 @@ class ProcessFaults:
 
     def reaches(self, now_us: int, host: Host, boundary: str) -> None:
         """A disk has ``written`` or ``synced`` something: a power cut may have waited for that."""
-        for window in () if self.closed else self._active:
+        for window in () if self._world.closed else self._active:
             for cut in window.of(PowerCut):
                 if window.struck or cut.boundary != boundary or host not in window.hit(cut.nodes):
                     continue

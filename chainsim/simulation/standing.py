@@ -145,10 +145,9 @@ def messages(world: World) -> MessageCounts:
     flying = [message for inbox in inboxes for message in inbox.flying(world.now_us)]
     sent = {kind.TYPE: count for kind, count in network.sent.items()}
     dropped: dict[str, int] = {}
-    causes: dict[str, int] = {}
-    for (kind, cause), count in network.dropped.items():
+    _, causes = world.traffic()
+    for (kind, _), count in network.dropped.items():
         dropped[kind.TYPE] = dropped.get(kind.TYPE, 0) + count
-        causes[cause] = causes.get(cause, 0) + count
     delivered = dict(sent)
     for kind, count in network.transmission.duplicated.items():
         delivered[kind.TYPE] += count

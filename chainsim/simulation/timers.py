@@ -16,40 +16,35 @@ if TYPE_CHECKING:
 class Timers(nodes.host.Timers):
     """The running timers by key; each has an event of its own."""
 
-    __slots__ = ("_host", "_ids")
+    __slots__ = ("_host", "ids")
 
     def __init__(self, host: Host) -> None:
         super().__init__()
         self._host = host
-        self._ids: Final[dict[TimerKey, int]] = {}
+        self.ids: Final[dict[TimerKey, int]] = {}
         """The ids of their events."""
-
-    @property
-    def ids(self) -> dict[TimerKey, int]:
-        """Timers that run, with the ids of their events."""
-        return dict(self._ids)
 
     def set(self, now_us: int, key: TimerKey, delay_us: int) -> None:
         """(Re)arms ``key`` to expire after ``delay_us`` of the node's local clock."""
         host = self._host
         if host.clock is not None:
-            delay_us = host.clock.delay(now_us, delay_us)
+            delay_us = host.clock.delay(delay_us)
         at_us = self.due_us[key] = now_us + delay_us
-        self._ids[key] = host.push(at_us, TIMER, host.timer_expires, key)
+        self.ids[key] = host.push(at_us, TIMER, host.timer_expires, key)
 
     def forget(self, key: TimerKey) -> None:
         """``key`` doesn't run any more, if it did."""
-        self._ids.pop(key, None)
+        self.ids.pop(key, None)
         self.due_us.pop(key, None)
 
     def runs(self, key: TimerKey, event_id: int) -> bool:
         """Whether ``key`` runs and ``event_id`` is its event: it wasn't cancelled or armed anew,
         and the process is the same."""
-        return self._ids.get(key) == event_id
+        return self.ids.get(key) == event_id
 
     def clear(self) -> None:
         """The process is gone."""
-        self._ids.clear()
+        self.ids.clear()
         self.due_us.clear()
 
     def discard(self) -> None:
@@ -64,7 +59,7 @@ class Timers(nodes.host.Timers):
         if before.rate_ppm == after.rate_ppm and not unnoticed_us:
             return
         due = {entry[2]: entry[0] for entry in self._host.events()}
-        for key, event_id in self.ids.items():
+        for key, event_id in list(self.ids.items()):
             if event_id in due:  # else it has run out, and waits for the CPU
                 left_us = before.elapses(due[event_id] - now_us) - unnoticed_us
                 self.set(now_us, key, max(0, left_us))

@@ -7,16 +7,17 @@ draws of another one.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 from heapq import heappush
 from typing import TYPE_CHECKING, Final
 
 from chainsim.simulation import draws
 from chainsim.simulation.draws import Draws
-from chainsim.simulation.flight import CHANCE_MASK, LOSS_SHIFT, Flight, Identity, under
+from chainsim.simulation.flight import CHANCE_MASK, LOSS_SHIFT, Flight, Identity, flight_of
 from chainsim.simulation.latency import Line, fixed_line
 from chainsim.simulation.lines import Target, chance
-from chainsim.simulation.mangling import Arrival, Clogged
+from chainsim.simulation.mangling import Clogged
 from chainsim.simulation.scheduler import COPIES, MESSAGE, Entry
 from chainsim.simulation.settings import NetworkSettings
 from consensus.messages import Message
@@ -53,7 +54,7 @@ class Transmission:
         self._line_free_ns: dict[tuple[int, int], int] = {}
         self.clogs: list[Clogged] = []
         """Those that hold messages back."""
-        self.duplicated: dict[type[Message], int] = {}
+        self.duplicated: dict[type[Message], int] = defaultdict(int)
         self.struck: Callable[[int], None] = lambda _now_us: None
         """Called with ``now_us`` when a fault has an effect on its first message."""
 
@@ -75,7 +76,7 @@ class Transmission:
         rules = sender.rules.get(target.instance)
         flight = None
         if rules:
-            flight = under(rules, identity, message, now_us, self._draws)
+            flight = flight_of(rules, identity, message, now_us, self._draws)
             if flight.cause:
                 if flight.strikes:
                     self.struck(now_us)
@@ -123,8 +124,7 @@ class Transmission:
     ) -> None:
         """Schedule the arrival of each copy, or let a clog hold them all."""
         if len(times_us) > 1:
-            extra = len(times_us) - 1
-            self.duplicated[type(message)] = self.duplicated.get(type(message), 0) + extra
+            self.duplicated[type(message)] += len(times_us) - 1
         if flight is not None:
             message = flight.message
             if flight.clog is not None:
@@ -140,11 +140,6 @@ class Transmission:
             heappush(self._heap, (at_us, MESSAGE, event_id, target.arrive, message))
         else:
             target.inbox.add(at_us, event_id, message)
-
-    def release(self, clog: Clogged) -> list[Arrival]:
-        """A clog ends. Held messages go on now, or at their own time if that is later."""
-        self.clogs.remove(clog)
-        return clog.held
 
     # What faults do to a line
 

@@ -9,8 +9,16 @@ from __future__ import annotations
 
 from typing import Final
 
+import msgspec
+
+from chainsim.trace import records
+from consensus.types import NodeId
+from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
+
 Order = tuple[bytes, tuple[str, ...]]
 """(operation, who countersigns)"""
+Answer = RequestSigned | RequestFinal | SubmissionRefused
+"""What a client tells its user."""
 
 
 class User:
@@ -36,10 +44,31 @@ class User:
         self.wanted[self._tickets] = order
         return self._tickets
 
-    def signed(self, now_us: int, ticket: int, number: int) -> bool:
-        """The client signed what has this ticket as request ``number``; False if it said so
-        before. Ticket 0 is of a client that doesn't count them."""
-        if ticket and self.wanted.pop(ticket, None) is None:
-            return False
-        self.signed_us[number] = now_us
-        return True
+    def record(self, now_us: int, node: NodeId, answer: Answer) -> records.Record | None:
+        """Takes an answer of the client ``node``, and returns its record. None: the client
+        repeats it after a restart."""
+        if isinstance(answer, RequestSigned):
+            # Ticket 0 is of a client that doesn't count them.
+            if answer.ticket and self.wanted.pop(answer.ticket, None) is None:
+                return None
+            self.signed_us[answer.request.number] = now_us
+            return records.Submitted(now_us, node, answer.request.number, answer.request.digest)
+        since_us = self.signed_us.pop(answer.number, None)
+        if isinstance(answer, SubmissionRefused):
+            self.wanted.pop(answer.ticket, None)
+            return records.Refused(now_us, node, answer.ticket, answer.number, answer.reason)
+        if since_us is None:
+            return None
+        code = code_of(answer.result)
+        return records.Final(now_us, node, answer.number, code, now_us - since_us, answer.result)
+
+
+def code_of(result: bytes) -> str:
+    """The receipt's code, first in ``Reply.result``; empty if the bytes hold none."""
+    try:
+        fields = msgspec.msgpack.decode(result)
+    except msgspec.DecodeError:
+        return ""
+    if isinstance(fields, list) and fields and isinstance(fields[0], str):
+        return fields[0]
+    return ""

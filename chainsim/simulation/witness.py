@@ -8,21 +8,15 @@ vote log leads to the same one again.)
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
-from chainsim.simulation import effect_records
-from chainsim.simulation.effect_records import SignedMessages
+from chainsim.simulation.effect_records import PROVEN, RECORDS, SignedMessages
+from chainsim.simulation.user import Answer
 from chainsim.trace.records import Proposed
 from consensus.declaration import Declaration
 from consensus.effects import Effect, Milestone, Report, TimerKey
 from consensus.messages import Message, Request
-from nodes.effects import (
-    BlockExecuted,
-    RequestFinal,
-    RequestSigned,
-    StateInstalled,
-    SubmissionRefused,
-)
+from nodes.effects import BlockExecuted, StateInstalled
 
 if TYPE_CHECKING:
     from chainsim.simulation.host import Host
@@ -42,12 +36,10 @@ class Witness:
         self.effects: dict[type[Effect], Callable[[int, Host, Any], None]] = {
             Milestone: self._milestone,
             BlockExecuted: self._block,
-            StateInstalled: self._state,
-            RequestSigned: self._submitted,
-            RequestFinal: self._final,
-            SubmissionRefused: self._refused,
-            Report: self._report,
-            **dict.fromkeys(effect_records.PROVEN, self._proven),
+            StateInstalled: self._once_durable,
+            Report: self._once_durable,
+            **dict.fromkeys(get_args(Answer), self.answered),
+            **dict.fromkeys(PROVEN, self.tell),
         }
 
     def signed(self, now_us: int, host: Host, message: Message) -> None:
@@ -63,12 +55,20 @@ class Witness:
         if shown is not None:
             self._detail(shown)
 
-    def timer_expired(self, now_us: int, host: Host, key: TimerKey) -> None:
-        """A timer of the node ran out."""
-        self._record(effect_records.timer_expired(now_us, host.id, key))
+    def tell(self, now_us: int, host: Host, what: Effect | TimerKey) -> None:
+        """Records an effect, or that a timer ran out; no crash can undo it any more."""
+        self._record(RECORDS[type(what)](now_us, host.id, what))
+        if type(what) is Report:
+            self._world.accused(now_us, what.misbehaviour)
+
+    def answered(self, now_us: int, host: Host, effect: Answer) -> None:
+        """Records what a client tells its user."""
+        record = host.user.record(now_us, host.id, effect)
+        if record is not None:
+            self._world.recorder.take(record)
 
     def _milestone(self, now_us: int, host: Host, effect: Milestone) -> None:
-        host.tell(now_us, self._tell_reached, effect)
+        host.outbox.tell(now_us, effect)
         event, view, sequence = effect.event, effect.view, effect.sequence
         if event == "checkpoint-stable":
             host.occurrences.stable(sequence)
@@ -84,11 +84,8 @@ class Witness:
         if event in director.awaited:
             director.happened(now_us, event, host, view, sequence)
 
-    def _tell_reached(self, now_us: int, host: Host, effect: Milestone) -> None:
-        self._record(effect_records.reached(now_us, host.id, effect))
-
     def _block(self, now_us: int, host: Host, effect: BlockExecuted) -> None:
-        host.tell(now_us, self._tell_executed, effect)
+        host.outbox.tell(now_us, effect)
         if effect.replayed:
             return
         director = self._world.director
@@ -99,34 +96,5 @@ class Witness:
             if event in director.awaited and host.incarnation == incarnation:
                 director.happened(now_us, event, host, block.certificate.view, block.header.height)
 
-    def _tell_executed(self, now_us: int, host: Host, effect: BlockExecuted) -> None:
-        self._record(effect_records.executed(now_us, host.id, effect))
-
-    def _state(self, now_us: int, host: Host, effect: StateInstalled) -> None:
-        host.tell(now_us, self._tell_installed, effect)
-
-    def _tell_installed(self, now_us: int, host: Host, effect: StateInstalled) -> None:
-        self._record(effect_records.installed(now_us, host.id, effect))
-
-    def _submitted(self, now_us: int, host: Host, effect: RequestSigned) -> None:
-        record = effect_records.submitted(now_us, host.id, host.user, effect)
-        if record is not None:
-            self._record(record)
-
-    def _final(self, now_us: int, host: Host, effect: RequestFinal) -> None:
-        record = effect_records.final(now_us, host.id, host.user, effect)
-        if record is not None:
-            self._record(record)
-
-    def _refused(self, now_us: int, host: Host, effect: SubmissionRefused) -> None:
-        self._world.recorder.note(effect_records.refused(now_us, host.id, host.user, effect))
-
-    def _proven(self, now_us: int, host: Host, effect: Effect) -> None:
-        self._record(effect_records.PROVEN[type(effect)](now_us, host.id, effect))
-
-    def _report(self, now_us: int, host: Host, effect: Report) -> None:
-        host.tell(now_us, self._tell_accused, effect)
-
-    def _tell_accused(self, now_us: int, host: Host, effect: Report) -> None:
-        self._record(effect_records.accused(now_us, host.id, effect))
-        self._world.accused(now_us, effect.misbehaviour)
+    def _once_durable(self, now_us: int, host: Host, effect: Effect) -> None:
+        host.outbox.tell(now_us, effect)

@@ -14,7 +14,7 @@ One seed gives one run: see the parts, ``scheduler`` (the order of events), ``dr
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, ClassVar, Final
+from typing import ClassVar, Final, cast
 
 from chainsim.simulation import standing
 from chainsim.simulation.director import Director
@@ -23,22 +23,13 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.network import Network
 from chainsim.simulation.place import NodeSpec
-from chainsim.simulation.scheduler import (
-    FAULT,
-    INSTANCE_SHIFT,
-    INSTANCES,
-    KERNEL,
-    RECEIVER_SHIFT,
-    Scheduler,
-)
+from chainsim.simulation.scheduler import FAULT, INSTANCES, KERNEL, Scheduler
 from chainsim.simulation.settings import SimulationError, WorldSettings
 from chainsim.simulation.standing import MessageCounts, Progress, WorldKind
 from chainsim.simulation.witness import Witness
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import MessageMoved
 from consensus.declaration import Declaration
-from consensus.effects import Effect, TimerKey
-from consensus.messages import Message
+from consensus.effects import TimerKey
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import Committee, NodeId
@@ -92,15 +83,9 @@ class World:
         self.network: Final = Network(self.scheduler, settings.network, self.draws, recorder)
         self.director: Final = Director(self)
         self.witness: Final = Witness(self, protocol or declaration_of(DEFAULT))
-        self.announce: Final = self.witness.signed
-        """(now_us, host, message): tells that a message leaves the node."""
-        self.effects: Final[dict[type[Effect], Callable[[int, Host, Any], None]]] = (
-            self.witness.effects
-        )
-        """What is only for the record, by type of effect."""
         self.plain = False
         """Whether to use no short paths: runs are the same, only slower."""
-        self.hosts: Final[list[Host]] = [_no_host()]
+        self.hosts: Final[list[Host]] = [cast("Host", None)]
         """By instance; 0 is the world itself, and no host."""
         self.validators: Final[list[Host]] = []
         """All who keep the ledger: the first committee in proposer order, then observers."""
@@ -124,12 +109,6 @@ class World:
 
     # Building
 
-    @property
-    def routes(self) -> dict[str, NodeId]:
-        """Every name that a ``Send`` may use (node ids, and parties that clients speak for), with
-        the node that it leads to."""
-        return {name: host.id for name, host in self.network.hosts.items()}
-
     def add_node(self, spec: NodeSpec) -> None:
         """Adds a node. Raises ``SimulationError`` if it fits nowhere."""
         id_, kind, party, city = spec.id, spec.kind, spec.party, spec.city
@@ -141,12 +120,8 @@ class World:
         if kind == "validator" and len(self.validators) < len(self.hosts) - 1:
             raise SimulationError(f'validator "{id_}" comes after nodes of other kinds')
         host = self._host(spec)
-        host.role, host.city, host.party, host.house = spec.role, city, party, spec.house
-        host.keys = spec.keys
         if not self.settings.network.latency.knows(city):
             raise SimulationError(f'node "{id_}": the latency matrix knows no city "{city}"')
-        if kind == "client" and party:
-            host.signs_as = party
         self.hosts.append(host)
         self.network.hosts[id_] = host
         if party in self.network.hosts and party != id_:
@@ -158,7 +133,7 @@ class World:
             self.seats += spec.seat
 
     def _host(self, spec: NodeSpec) -> Host:
-        return Host(self, len(self.hosts), spec.id, spec.kind, spec.factory, spec.formats)
+        return Host(self, spec)
 
     def add_faults(self, faults: Sequence[Fault]) -> None:
         """The scenario's faults, in file order. Raises ``SimulationError`` for an unknown node."""
@@ -208,10 +183,10 @@ class World:
             or not self.settings.cpu.verify_us
         ):
             return
-        if len(self.validators) >= AHEAD_FROM and self.director.foreseen:
+        if len(self.validators) >= AHEAD_FROM and not self.director.awaited:
             for host in self.validators:
                 host.inbox = Inbox(self, host)
-            self.director.set_reach()
+            self.director.interpreter.set_reach()
 
     def run(
         self,
@@ -239,7 +214,8 @@ class World:
         it between two ``run``."""
         self.reseeded = f"/reseeded/{name}"
         self.draws.reseed(self.settings.seed, self.reseeded)
-        self.director.reseed()
+        for window in self.director.active:
+            window.reseed()
 
     def step(self) -> bool:
         """Runs the next event; False if that was only the question whether to stop, which goes
@@ -292,10 +268,6 @@ class World:
         """The newest that a running validator knows; None if none of them tells."""
         return standing.committee(self)
 
-    def is_changing(self) -> bool:
-        """Whether somewhere a change of the committee is ordered and not in force yet."""
-        return standing.is_changing(self)
-
     def settled(self) -> bool:
         """No work is left: see ``standing``."""
         return standing.settled(self)
@@ -323,7 +295,7 @@ class World:
         self.submissions_ahead = 0
         self.director.close()
         for host in self.validators:
-            host.tell_all(self.now_us)
+            host.outbox.tell_all(self.now_us)
         self.tell_faults()
 
     def tell_faults(self) -> None:
@@ -339,7 +311,7 @@ class World:
         self.hosts.clear()
         self.validators.clear()
         self.network.discard()
-        self.effects.clear()
+        self.witness.effects.clear()
         self.adversary = self.intruder = self.council = self._stop = None
 
     # For the parts
@@ -353,28 +325,3 @@ class World:
         for touched in host.fsyncs_slowed_by:
             touched.add(SLOW_FSYNCS)
         return time_us * host.fsync_factor_ppm // PPM
-
-    def trace_arrival(self, now_us: int, event_id: int, node: NodeId, message: Message) -> None:
-        """Records a delivery."""
-        view, sequence = message.slot()
-        sender = self.hosts[event_id >> INSTANCE_SHIFT].id
-        self.recorder.message(
-            MessageMoved(
-                now_us,
-                node,
-                "delivered",
-                message.TYPE,
-                sender,
-                view,
-                sequence,
-                message.wire_size,
-                "",
-                event_id >> RECEIVER_SHIFT,
-                message,
-            )
-        )
-
-
-def _no_host() -> Any:
-    """Holds the place of instance 0."""
-    return None

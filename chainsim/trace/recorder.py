@@ -157,7 +157,7 @@ class Recorder:
             subscriber(record)
 
     def take(self, record: Any) -> None:
-        """Takes a milestone, a note or a detail that was made in another process."""
+        """Takes a milestone, a note or a detail of whatever type."""
         if isinstance(record, MILESTONES):
             self.record(record)
         elif type(record) in NOTES:
@@ -172,13 +172,8 @@ class Recorder:
         for subscriber in self._subscribers.get(MessageMoved, ()):
             subscriber(record)
 
-    def worked(self, record: Worked) -> None:
-        """Takes a record of CPU work, which is for subscribers alone."""
-        for subscriber in self._subscribers.get(Worked, ()):
-            subscriber(record)
-
     def detail(
-        self, record: CertificatesShown | FaultTouched | Hindered | Proposed | Withheld
+        self, record: CertificatesShown | FaultTouched | Hindered | Proposed | Withheld | Worked
     ) -> None:
         """Takes what the milestones around it don't say: for subscribers alone."""
         for subscriber in self._subscribers.get(type(record), ()):
@@ -195,10 +190,6 @@ class Recorder:
             self._write(record)
         for subscriber in self._subscribers.get(type(record), ()):
             subscriber(record)
-
-    def violation(self, record: Violation) -> None:
-        """Takes a check's finding."""
-        self.note(record)
 
     def digest(self) -> str:
         """SHA-256 over all milestones so far, in hexadecimal."""

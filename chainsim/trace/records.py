@@ -7,6 +7,8 @@ nothing else, so watching can't change a run (law 4). Records come in execution 
 
 from __future__ import annotations
 
+from typing import get_args
+
 import msgspec
 
 from consensus.messages import Message, Proposal
@@ -271,28 +273,7 @@ class Worked(Record, frozen=True, tag="work"):
     transactions: int
 
 
-MILESTONES: tuple[type[Record], ...] = (
-    Signed,
-    Reached,
-    Executed,
-    Installed,
-    TimerExpired,
-    Persisted,
-    Submitted,
-    Final,
-    Proven,
-    FaultChanged,
-    NodeChanged,
-    Accused,
-)
-"""What the digest is taken over (law 3)."""
-
-
-NOTES: tuple[type[Record], ...] = (Offered, Refused, Violation)
-"""In files, and not in the digest: what is known of a run beyond what its nodes did."""
-
-
-AnyRecord = (
+_Milestone = (
     Signed
     | Reached
     | Executed
@@ -305,8 +286,11 @@ AnyRecord = (
     | FaultChanged
     | NodeChanged
     | Accused
-    | Offered
-    | Refused
-    | Violation
-    | MessageMoved
 )
+_Note = Offered | Refused | Violation
+AnyRecord = _Milestone | _Note | MessageMoved
+
+MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)
+"""What the digest is taken over (law 3)."""
+NOTES: tuple[type[Record], ...] = get_args(_Note)
+"""In files, and not in the digest: what is known of a run beyond what its nodes did."""

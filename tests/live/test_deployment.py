@@ -46,15 +46,15 @@ def test_the_walk_of_the_page(tmp_path: Path) -> None:
         start_new_session=True,
     ) as shell:
         try:
-            said, _ = shell.communicate(timeout=120)
-            assert (shell.returncode, left(tmp_path / "tmp")) == (0, []), said
+            output, _ = shell.communicate(timeout=120)
+            assert (shell.returncode, left(tmp_path / "tmp")) == (0, []), output
         finally:
             with suppress(OSError):
                 os.killpg(shell.pid, signal.SIGKILL)
-    assert re.findall(r"OK: .* is final in block (\d)", said) == ["1", "2", "3"]
-    hashes = re.findall(r"at height 3, block (\w+)", said)
+    assert re.findall(r"OK: .* is final in block (\d)", output) == ["1", "2", "3"]
+    hashes = re.findall(r"at height 3, block (\w+)", output)
     assert hashes == hashes[:1] * 4
-    assert "everything holds" in said
+    assert "everything holds" in output
     for log in tmp_path.glob("*.log"):
         assert log.read_text().endswith("stopped signal=SIGTERM height=3\n")
     (balances,) = tmp_path.glob("runs/*/export/balances.csv")

@@ -54,7 +54,7 @@ def _machine(world: World, host: Host) -> Iterator[Row]:
 
 
 def _timers(world: World, host: Host) -> Iterator[Row]:
-    armed = {event_id: key for key, event_id in host.armed.items()}
+    armed = {event_id: key for key, event_id in host.timers.ids.items()}
     due = sorted((at, armed[id_]) for at, _, id_, _, _ in world.scheduler.heap if id_ in armed)
     words = [f"{':'.join(key)} in {clock(max(0, at - world.now_us))} s" for at, key in due]
     yield row(span(" timers    ", "head"), ", ".join(words) or span("none armed", "dim"))

@@ -109,7 +109,7 @@ class Collection:
         if judge.suite.is_waiting() and not judge.suite.is_decided(last.at_us):
             instead.append(CheckResult("liveness", "liveness", False, OPEN))
         for violation in ordered.violations():
-            judge.recorder.violation(violation)
+            judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
         result = judge.judge(ended, last, last, instead=instead)
         return Played(scenario, judge, result, wall_clock.seconds_since(start_ns))

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Final
 import h11
 import trio
 
+from chainsim.processes import loop
+
 if TYPE_CHECKING:
     from chainsim.processes.deployed.service import Service
 
@@ -85,20 +87,15 @@ class Monitor:
 
     def __init__(self, service: Service) -> None:
         self._service: Final = service
-        self._open: Final[dict[trio.CancelScope, None]] = {}
+        self._open: Final[list[trio.CancelScope]] = []
 
     async def answer(self, stream: trio.abc.Stream) -> None:
         """Whatever comes, it only ends this connection."""
-        if len(self._open) >= MOST_CONNECTIONS:
-            oldest = next(iter(self._open))
-            del self._open[oldest]
-            oldest.cancel()
         http = h11.Connection(h11.SERVER, MOST_REQUEST_BYTES)
         with (
-            trio.move_on_after(ANSWER_S) as scope,
+            loop.limited(ANSWER_S, self._open, MOST_CONNECTIONS),
             suppress(h11.ProtocolError, trio.BrokenResourceError),
         ):
-            self._open[scope] = None
             while (request := http.next_event()) is h11.NEED_DATA:
                 http.receive_data(bytes(await stream.receive_some(MOST_REQUEST_BYTES)))
             if isinstance(request, h11.Request):
@@ -108,7 +105,6 @@ class Monitor:
                 headers.append(("Connection", "close"))
                 head = h11.Response(status_code=status, headers=headers, reason=status.phrase)
                 await stream.send_all(http.send(head) + body * (request.method != b"HEAD"))
-        self._open.pop(scope, None)
 
     def _page(self, path: bytes) -> tuple[HTTPStatus, str, str]:
         plain, node = "text/plain; charset=utf-8", self._service.validator

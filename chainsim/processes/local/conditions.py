@@ -12,7 +12,6 @@ from typing import Final
 from chainsim.processes.journal import Effects, Traffic
 from chainsim.processes.local.commands import ActiveFault
 from chainsim.simulation.host import Host
-from chainsim.simulation.interpreter import Interpreter
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
 from chainsim.simulation.settings import WorldSettings
@@ -48,15 +47,15 @@ class Conditions(World):
     def __init__(self, settings: WorldSettings, recorder: Recorder, protocol: Declaration) -> None:
         super().__init__(settings, recorder, protocol)
         self.sites: Final[dict[NodeId, Site]] = {}
-        self._active: Final[list[Window]] = []
+        self._active: Final = self.director.active
         self._ended: Final[list[Window]] = []
         """Whose last effects aren't told yet."""
         self._told: Final[dict[tuple[int, int], dict[str, int]]] = {}
-        self.interpreter: Final = Interpreter(self, self._active)
+        self.interpreter: Final = self.director.interpreter
         self._primary: NodeId = ""
 
     def _host(self, spec: NodeSpec) -> Host:
-        site = self.sites[spec.id] = Site(self, len(self.hosts), spec.id, spec.kind, spec.factory)
+        site = self.sites[spec.id] = Site(self, spec)
         site.busy_until_us = 0
         return site
 

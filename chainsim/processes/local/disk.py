@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.processes.files import Files
-from chainsim.simulation.disk import Contents, Disk, Survival
+from chainsim.simulation.disk import Disk, Survival
 from consensus.effects import Area
 from consensus.types import NodeId
 from nodes import durable, wal
@@ -81,11 +81,11 @@ class RealDisk(Disk):
                 file.write(bytes([data[bit // 8] ^ 1 << bit % 8]))
                 self._rotten.append((area, generation, because or Touched()))
 
-    def open(self) -> Contents:
+    def open(self) -> durable.Found:
         """Only whether a process can boot from it; that one reads the records itself."""
         for area, generation, touched in self._rotten:
             if generation == self._generation(area):
                 touched.add(ROTTEN_RECORDS)
         self._rotten.clear()
         binding = {area: each for area, each in self._formats.items() if each.binds}
-        return Contents({}, durable.find(self._real.image(), self._owner, binding).forgotten)
+        return durable.find(self._real.image(), self._owner, binding)

@@ -67,7 +67,7 @@ class FaultyDriver(Driver):
 
     def _announce(self, now_us: int, message: Message) -> None:
         super()._announce(now_us, message)
-        if isinstance(message, Proposal) and self._conditions.interpreter.is_hostile(self._site):
+        if isinstance(message, Proposal) and self._conditions.director.is_hostile(self._site):
             self._record(Proposed(now_us, self.id, message))
 
     # A slow machine waits for the rest of what its work should have taken.

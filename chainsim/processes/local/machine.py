@@ -9,7 +9,7 @@ from chainsim.processes.journal import Standing
 from chainsim.processes.local.commands import Order, Orders
 from chainsim.processes.local.disk import RealDisk
 from chainsim.simulation import user
-from chainsim.simulation.disk import Contents, Survival
+from chainsim.simulation.disk import Survival
 from chainsim.simulation.host import Host
 from chainsim.simulation.place import NodeSpec
 from chainsim.trace import records
@@ -17,6 +17,7 @@ from chainsim.trace.records import NodeChanged, Offered, Record, Refused, Submit
 from consensus.effects import Effect
 from consensus.events import Event
 from consensus.types import Committee, NodeId, Sequence, View
+from nodes.durable import Found
 
 if TYPE_CHECKING:
     from chainsim.processes.local.world import RealWorld
@@ -61,7 +62,7 @@ class Machine(Host):
     disk: RealDisk
 
     def __init__(self, world: RealWorld, spec: NodeSpec) -> None:
-        super().__init__(world, len(world.hosts), spec.id, spec.kind, spec.factory, spec.formats)
+        super().__init__(world, spec)
         self._real: Final = world
         self.disk = RealDisk(world.folder / spec.id, spec.id, spec.formats)
         self.busy_until_us = 0
@@ -73,7 +74,7 @@ class Machine(Host):
 
     # The process
 
-    def _start(self, now_us: int, contents: Contents) -> None:
+    def _start(self, now_us: int, contents: Found) -> None:
         """The process records that it is up, once it is."""
         self.node = Remote(self.id, BOOTING, self._real.first)
 

@@ -106,9 +106,9 @@ class RealRun:
             yield from self._until(self._is_decided)
         last = yield from self._read(last=True)
         world.processes.close()
-        beside = None if self._interrupted else (yield from self._beside())
+        baseline = None if self._interrupted else (yield from self._baseline())
         ended = "interrupted" if self._interrupted else ended
-        self.result = simulation.judge(ended, closing or last, last, beside)
+        self.result = simulation.judge(ended, closing or last, last, baseline)
 
     def _connect(self) -> Steps[None]:
         since_ns = wall_clock.now_ns()
@@ -173,7 +173,7 @@ class RealRun:
             self._record(now_us + 1)
         return Reading(now_us, end, world.messages())
 
-    def _beside(self) -> Steps[Baseline | None]:
+    def _baseline(self) -> Steps[Baseline | None]:
         """The same scenario without faults, if it asks for that."""
         scenario = self.simulation.scenario
         if scenario.expect.beside is None:

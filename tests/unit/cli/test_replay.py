@@ -33,7 +33,7 @@ def recorded(path: Path, records: Sequence[Record] = RUN) -> Path:
     for record in records:
         recorder.message(MessageMoved(1, "sbp", "delivered", "prepare", "mof", 0, 1, 100))
         recorder.record(record)
-    recorder.violation(Violation(9, "sbp", "agreement", "…"))
+    recorder.note(Violation(9, "sbp", "agreement", "…"))
     recorder.close()
     return path
 

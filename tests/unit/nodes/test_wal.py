@@ -17,7 +17,7 @@ from consensus.encoding import encode
 from consensus.records import EpochRecord, HaltedRecord, LogRecord, MutedRecord, StableRecord
 from nodes import durable, wal
 from nodes.block import Block
-from nodes.durable import BESIDE, FORMATS, SUPERBLOCK, Superblock
+from nodes.durable import FORMATS, NEW_SUFFIX, SUPERBLOCK, Superblock
 from nodes.wal import FileId, Mark, Reading
 from tests.unit.pbft.bench import Bench, Host
 
@@ -224,7 +224,7 @@ def test_arbitrary_bytes_never_raise(data: bytes, generation: int, records: int,
     assert wal.read(data, "r1", "log", Mark(generation, records, n), LOG).records == ()
     assert durable.read_superblock(data, "r1") is None
     assert durable.read_superblock(wal.MAGIC + data, "r1") is None
-    files = {SUPERBLOCK: data, "log": data, "blocks": data, "log" + BESIDE: data}
+    files = {SUPERBLOCK: data, "log": data, "blocks": data, "log" + NEW_SUFFIX: data}
     assert durable.find(files, "r1", FORMATS).forgotten
 
 
@@ -328,7 +328,7 @@ def test_rule_25_damage_in_the_vote_log_is_amnesia_and_elsewhere_is_cut_off() ->
 @given(st.binary(max_size=30))
 def test_what_lies_beside_a_file_is_never_read(data: bytes) -> None:
     _, log, mark = small()
-    image = {SUPERBLOCK: superblock(log=mark), "log": log, "log" + BESIDE: data}
+    image = {SUPERBLOCK: superblock(log=mark), "log": log, "log" + NEW_SUFFIX: data}
     found = durable.find(image, "r1", FORMATS)
     assert found.files["log"] == read(log, mark)
     assert bool(found.repaired) == bool(data)

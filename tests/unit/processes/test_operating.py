@@ -73,8 +73,8 @@ def test_keys_are_new_and_private_and_nodes_listen_on_loopback(chainsim) -> None
     ],
 )
 def test_a_wrong_command_is_told_its_remedy(chainsim, command: str, words: str) -> None:
-    code, said = chainsim(*command.split())
-    assert (code, words in said) == (2, True), said
+    code, output = chainsim(*command.split())
+    assert (code, words in output) == (2, True), output
 
 
 @pytest.mark.parametrize(
@@ -91,8 +91,8 @@ def test_a_wrong_command_is_told_its_remedy(chainsim, command: str, words: str) 
 )
 def test_a_wrong_folder_is_told_its_remedy(chainsim, spoil, words: str) -> None:
     spoil()
-    code, said = chainsim("node", "net/mof")
-    assert (code, words in said) == (2, True), said
+    code, output = chainsim("node", "net/mof")
+    assert (code, words in output) == (2, True), output
 
 
 def test_a_folder_or_port_that_is_taken(chainsim) -> None:
@@ -178,5 +178,5 @@ def test_a_disk_that_fails_hides_no_payment(chainsim, monkeypatch, code, told) -
         raise OSError(5, "Input/output error", "log")
 
     monkeypatch.setattr(Desk, "serve", serve)
-    exit_code, said = chainsim("submit", "net/mof", "REGULATIONS_COMMENCE")
-    assert (exit_code, told[1] in said) == (told[0], True)
+    exit_code, output = chainsim("submit", "net/mof", "REGULATIONS_COMMENCE")
+    assert (exit_code, told[1] in output) == (told[0], True)

@@ -61,8 +61,8 @@ def test_what_needs_a_simulation_is_named_by_show_and_run(fault: str, why: str, 
     for command, code in ((["show"], 0), (["run", "--real"], 2)):
         with pytest.raises(SystemExit) as end:
             main([*command, "quick", "--set", f'faults=[{{{fault}, at="1s"}}]'])
-        said = " ".join("".join(capsys.readouterr()).split())
-        assert (end.value.code, why in said, "faults[0]" in said) == (code, True, True), said
+        output = " ".join("".join(capsys.readouterr()).split())
+        assert (end.value.code, why in output, "faults[0]" in output) == (code, True, True), output
 
 
 def test_one_machine_takes_no_hundred_validators() -> None:

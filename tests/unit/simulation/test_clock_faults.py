@@ -79,11 +79,11 @@ def test_wrong_clocks_add_up_outlive_a_crash_and_end_one_by_one() -> None:
 
 def test_delays_are_whole_and_never_too_short() -> None:
     clock = Clock(paces=(Pace(0, 3_000_000),))
-    assert [clock.delay(0, local_us) for local_us in (0, 1, 3, 4)] == [0, 1, 1, 2]
+    assert [clock.delay(local_us) for local_us in (0, 1, 3, 4)] == [0, 1, 1, 2]
     assert clock.read(10) == 30
     slow = Clock(paces=(Pace(0, 10_000), Pace(0, 10_000)))
-    assert slow.delay(0, 1) == 1000  # two at once would stop it for good
-    assert Clock(-7).delay(5, 9) == 9
+    assert slow.delay(1) == 1000  # two at once would stop it for good
+    assert Clock(-7).delay(9) == 9
 
 
 def test_time_that_passed_is_never_taken_back() -> None:

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from chainsim.simulation.disk import Contents, Disk
+from chainsim.simulation.disk import Disk
 from consensus.effects import Area, Compact, Persist
 from nodes import wal
-from nodes.durable import BESIDE, SUPERBLOCK, read_superblock
+from nodes.durable import NEW_SUFFIX, SUPERBLOCK, Found, read_superblock
 from scenarios.rng import Stream
 from tests.unit.simulation.dummies import ANYTHING
 
@@ -34,7 +34,7 @@ class Keep(Stream):
 def booted() -> Disk:
     """A disk on which a process runs."""
     disk = Disk("a", ANYTHING)
-    assert disk.open() == Contents({})
+    assert disk.open() == Found({})
     return disk
 
 
@@ -48,8 +48,13 @@ def log(*records: Any) -> list[Persist]:
     return [Persist("log", record) for record in records]
 
 
-def found(log: tuple[Any, ...] = (), blocks: tuple[Any, ...] = (), **more: str) -> Contents:
-    return Contents({"log": log, "blocks": blocks}, **more)
+def found(log: Any = (), blocks: Any = (), forgotten: str = "", repaired: str = "") -> object:
+    return log, blocks, forgotten, repaired
+
+
+def contents_of(disk: Disk) -> object:
+    contents = disk.open()
+    return found(contents.log, contents.blocks, contents.forgotten, contents.repaired)
 
 
 # Late is the same as early
@@ -124,14 +129,14 @@ def test_what_was_synced_is_found_whatever_else_was_written(
         assert (contents.forgotten, contents.repaired) == ("", "")
     for area in AREAS:
         wanted = tuple(word for group in groups for where, word in group if where == area)
-        assert disk.open().records[area] == wanted
+        assert disk.open().files[area].records == wanted
 
 
 def test_a_disk_that_nobody_wrote_to_needs_no_look() -> None:
     """The short cut finds what the long way finds."""
     assert booted().image()[SUPERBLOCK] != Disk("a", ANYTHING).image()[SUPERBLOCK]
     disk = booted()
-    assert disk.open() == found()
+    assert contents_of(disk) == found()
     untouched = Disk("a", ANYTHING)
     assert untouched.open().log == ()
     assert untouched.image() == disk.image()
@@ -173,7 +178,7 @@ def test_rule_25_the_marks_say_how_far_the_last_fsync_came() -> None:
     image = disk.image()
     assert read_superblock(image[SUPERBLOCK], "a") == superblock  # the third is beyond it
     assert len(image["log"]) > superblock.marks["log"].length
-    assert disk.open() == found((1, 2, 3), (1,))
+    assert contents_of(disk) == found((1, 2, 3), (1,))
     after = read_superblock(disk.image()[SUPERBLOCK], "a")
     assert after is not None
     assert after.marks["log"].records == 3  # who acts on it has synced it
@@ -199,9 +204,9 @@ def test_rule_25_a_torn_write_keeps_any_number_of_bytes_of_each_file() -> None:
             assert contents.log == (1, 2, 3)[: 1 + kept_log // frame]
             assert contents.blocks == (2, 3)[: kept_blocks // frame]
             torn = kept_log % frame or kept_blocks % frame
-            said = "a torn tail beyond the durable mark is cut off" if torn else ""
-            assert (contents.repaired, contents.forgotten) == (said, "")
-            assert disk.open() == found(contents.log, contents.blocks)  # cut, and synced
+            repair = "a torn tail beyond the durable mark is cut off" if torn else ""
+            assert (contents.repaired, contents.forgotten) == (repair, "")
+            assert contents_of(disk) == found(contents.log, contents.blocks)  # cut, and synced
             sync(disk, *log("after"))
             assert disk.open().log == (*contents.log, "after")
 
@@ -214,11 +219,10 @@ def test_a_torn_tail_that_rots_is_no_amnesia() -> None:
     disk.tears = Keep(2 * (wal.OVERHEAD + 1))
     disk.crash("synced")
     disk.rot("log", 1, Stream(1, "rot"))
-    contents = disk.open()
-    assert contents in (
+    assert contents_of(disk) in (
         found((1,), repaired="a torn tail beyond the durable mark is cut off"),
         found((1, 2), repaired="a torn tail beyond the durable mark is cut off"),
-        Contents({}, "its vote log is damaged: record 0 can't be read"),
+        found(forgotten="its vote log is damaged: record 0 can't be read"),
     )
 
 
@@ -238,14 +242,14 @@ def test_rule_23_compaction_leaves_the_old_log_or_the_new_never_a_mix(times: int
         disk.append(Persist("log", "after"))
         keep = disk.tears = Keep(kept)
         disk.crash("synced")
-        beside = "log" + BESIDE in disk.image()
+        is_unfinished = "log" + NEW_SUFFIX in disk.image()
         contents = disk.open()
         assert not contents.forgotten
         seen.add(contents.log)
-        if beside:
+        if is_unfinished:
             assert contents.repaired
-            assert "log" + BESIDE not in disk.image()
-        assert disk.open() == found(contents.log)
+            assert "log" + NEW_SUFFIX not in disk.image()
+        assert contents_of(disk) == found(contents.log)
         if kept == keep.limits[0] - 1:
             break
         kept += 1
@@ -271,13 +275,13 @@ def test_compaction_writes_rot_away() -> None:
     disk.rot("log", 5, Stream(1, "rot"))
     assert disk.open().forgotten
     sync(disk, Compact(("short",)))
-    assert disk.open() == found(("short",))
+    assert contents_of(disk) == found(("short",))
 
 
 def test_other_files_can_be_compacted_too() -> None:
     disk = booted()
     sync(disk, Persist("blocks", 1), *log(1), Compact((2, 3), "blocks"))
-    assert disk.open() == found((1,), (2, 3))
+    assert contents_of(disk) == found((1,), (2, 3))
 
 
 # Rot
@@ -311,14 +315,14 @@ def test_rule_25_rot_flips_a_bit_of_a_durable_record(area: Area) -> None:
                 contents.repaired == f"blocks from {record + 1} on are damaged, and fetched again"
             )
             sync(disk, Persist(area, "fetched"))
-            assert disk.open() == found((), (*range(record), "fetched"))
+            assert contents_of(disk) == found((), (*range(record), "fetched"))
     assert hit == {0, 1, 2, 3}
 
 
 def test_an_empty_file_can_not_rot() -> None:
     disk = booted()
     disk.rot("log", 3, Stream(1, "rot"))
-    assert disk.open() == found()
+    assert contents_of(disk) == found()
 
 
 # Amnesia
@@ -341,7 +345,7 @@ def test_rule_25_only_an_operator_can_say_that_an_empty_disk_is_a_new_one() -> N
     disk = booted()
     sync(disk, *log(1), Persist("blocks", 1))
     disk.crash("unnoticed")
-    assert disk.open() == found()
+    assert contents_of(disk) == found()
     disk.append(Persist("log", 2))
     disk.complete(disk.start())
     assert disk.open().log == (2,)

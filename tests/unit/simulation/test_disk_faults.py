@@ -50,7 +50,7 @@ def told(stage: Stage) -> list[tuple[str, int]]:
     return sorted((sender, number) for _, sender, number in stage.received("z"))
 
 
-def said(stage: Stage, event: str) -> list[str]:
+def causes(stage: Stage, event: str) -> list[str]:
     return [r.cause for r in stage.records if isinstance(r, Reached) and r.event == event]
 
 
@@ -68,7 +68,7 @@ def test_a_lying_disk_acknowledges_what_a_crash_then_loses() -> None:
     assert told(stage) == [("a", 1), ("a", 2)]
     assert stage.boots("a")[1].log == (1,)
     assert stage.boots("a")[1].blocks == ("block 1",)
-    assert not said(stage, "halted")
+    assert not causes(stage, "halted")
 
 
 def test_a_restart_of_the_process_or_an_honest_fsync_saves_what_was_in_the_cache() -> None:
@@ -100,8 +100,8 @@ def test_rule_25_a_rotten_vote_log_keeps_a_validator_down() -> None:
     rot = BitRot(at=1500 * MS, node="a")
     stage = writers("a", [rot, Restart(at=3 * SECOND, node="a", downtime=MS)])
     assert len(stage.boots("a")) == 1
-    assert "its vote log is damaged: record 0 can't be read" in said(stage, "halted")[0]
-    assert "rule 25" in said(stage, "halted")[0]
+    assert "its vote log is damaged: record 0 can't be read" in causes(stage, "halted")[0]
+    assert "rule 25" in causes(stage, "halted")[0]
     assert states(stage, "a") == [(0, "up"), (3000, "down"), (3001, "up"), (3001, "down")]
 
 
@@ -110,7 +110,7 @@ def test_rule_25_rotten_blocks_are_cut_off_with_all_after_them() -> None:
     stage = writers("a", [rot, Restart(at=3 * SECOND, node="a")])
     boot = stage.boots("a")[1]
     assert (boot.log, boot.blocks) == ((1, 2), ())
-    assert said(stage, "disk-repaired") == ["blocks from 1 on are damaged, and fetched again"]
+    assert causes(stage, "disk-repaired") == ["blocks from 1 on are damaged, and fetched again"]
 
 
 # amnesia
@@ -120,8 +120,8 @@ def test_rule_25_an_amnesiac_stays_down_unless_an_operator_says_that_its_disk_is
     crash = Crash(at=3 * SECOND, for_=MS, node="a", mode="amnesia")
     stage = writers("a", [crash, Restart(at=4 * SECOND, node="a")])
     assert len(stage.boots("a")) == 1
-    assert len(said(stage, "halted")) == 2
-    assert "its disk is empty, and it isn't new here" in said(stage, "halted")[0]
+    assert len(causes(stage, "halted")) == 2
+    assert "its disk is empty, and it isn't new here" in causes(stage, "halted")[0]
     assert not stage.world.hosts[1].up
     again = Crash(at=3 * SECOND, for_=MS, node="a", mode="amnesia", rejoins=True)
     assert [boot.log for boot in writers("a", [again]).boots("a")] == [(), ()]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.simulation.disk import Contents, Disk
+from chainsim.simulation.disk import Disk
 from chainsim.simulation.settings import CpuPrices
 from chainsim.trace.records import (
     Final,
@@ -510,7 +510,8 @@ def test_a_disk_survives_two_crashes_with_its_counts() -> None:
     disk.append(Persist("log", 2))
     assert disk.complete(disk.start()) == 1
     disk.crash("synced")
-    assert disk.open() == Contents({"log": (1, 2), "blocks": ()})
+    found = disk.open()
+    assert (found.log, found.blocks, found.forgotten, found.repaired) == ((1, 2), (), "", "")
 
 
 def test_timers_die_with_the_process() -> None:

@@ -102,7 +102,7 @@ def test_level_file_and_listeners_change_no_digest(level: Level, tmp_path: Path)
     for record in RECORDS:
         recorder.record(record)
     recorder.message(MOVED)
-    recorder.violation(Violation(9, "a", "agreement", "broken"))
+    recorder.note(Violation(9, "a", "agreement", "broken"))
     recorder.close()
     assert recorder.digest() == GOLDEN
     assert heard == [RECORDS[4], MOVED]

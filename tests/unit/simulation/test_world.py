@@ -52,7 +52,7 @@ def test_a_party_is_a_route_to_its_client() -> None:
             NodeSpec(name, partial(Dummy, name, quiet, memory), kind="client", party=party)
         )
     stage.world.run(SECOND)
-    assert stage.world.routes == {
+    assert {name: host.id for name, host in stage.world.network.hosts.items()} == {
         "bank": "bank",  # a node's own name comes before a party's
         "firm.desk": "firm.desk",
         "firm": "firm.desk",
