@@ -13,8 +13,8 @@ from chainsim.cli.entry import keep_traceback
 from chainsim.cli.progress import watching
 from chainsim.exit_codes import ExitCode
 from chainsim.processes.local.child import ProcessFailed
-from chainsim.processes.local.possible import possible as playable
-from chainsim.processes.local.possible import simulated_only
+from chainsim.processes.local.feasibility import possible as playable
+from chainsim.processes.local.feasibility import simulated_only
 from chainsim.processes.local.run import started
 from chainsim.results.summary import RunSummary
 from chainsim.runs.recorded import Played, RunFailed, run_recorded

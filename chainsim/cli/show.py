@@ -20,7 +20,7 @@ def command(scenario: str, overrides: tuple[str, ...], toml: bool) -> None:
 
         output.write(resolved_toml(loaded))
         return
-    from chainsim.processes.local.possible import simulated_only
+    from chainsim.processes.local.feasibility import simulated_only
     from chainsim.terminal.scenario import ScenarioView
 
     output.console().print(ScenarioView(loaded, simulated_only(loaded)))

@@ -33,7 +33,7 @@ from chainsim.processes.local.commands import (
     Start,
 )
 from chainsim.processes.local.conditions import Conditions
-from chainsim.processes.local.faulty import FaultyDriver
+from chainsim.processes.local.faulty_driver import FaultyDriver
 from chainsim.processes.standing import reading, standings
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder

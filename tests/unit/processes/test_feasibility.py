@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.cli import main
-from chainsim.processes.local.possible import Impossible, possible
+from chainsim.processes.local.feasibility import Impossible, possible
 from scenarios.faults.crash import Crash
 from scenarios.loader import load, load_text
 
