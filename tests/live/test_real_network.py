@@ -17,6 +17,8 @@ from pathlib import Path
 import psutil
 import pytest
 
+from chainsim import wall_clock
+from chainsim.cli.entry import main
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import NodeChanged
 from tests.live.leftovers import left
@@ -43,6 +45,8 @@ count = 20
 """
 ENDLESS = SCENARIO.replace('stop = "1s"', 'stop = "60s"').replace("count = 20", "min = 1")
 ENDLESS += '[[faults]]\nkind = "pause"\nnode = "v3"\nat = "100ms"\n'
+PAIR = ENDLESS.replace("validators = 4", "validators = 2").replace('"v3"', '"v1"')
+"""Enough to see how processes end: one validator that runs, and one that is stopped."""
 FAULTS = """
 faults = [
   { kind = "byzantine", node = "v3", behaviour = "conflicting-votes" },
@@ -66,6 +70,7 @@ def begin(tmp_path: Path):
     (tmp_path / "tmp").mkdir()
     (tmp_path / "small.toml").write_text(SCENARIO)
     (tmp_path / "endless.toml").write_text(ENDLESS)
+    (tmp_path / "pair.toml").write_text(PAIR)
     begun: list[subprocess.Popen[str]] = []
 
     def start(*arguments: str) -> subprocess.Popen[str]:
@@ -93,7 +98,7 @@ def begin(tmp_path: Path):
 
 
 def children(process: subprocess.Popen[str]) -> list[psutil.Process]:
-    """The processes of its network, once the fault of ``ENDLESS`` has stopped one."""
+    """The processes of its network, once the fault of ``PAIR`` has stopped one."""
     parent = psutil.Process(process.pid)
     for _ in range(10 * DEADLINE_S):
         found = parent.children()
@@ -102,6 +107,16 @@ def children(process: subprocess.Popen[str]) -> list[psutil.Process]:
         with suppress(subprocess.TimeoutExpired):
             process.wait(0.1)
     raise AssertionError("the network doesn't start")
+
+
+def until_ended(processes: list[psutil.Process]) -> None:
+    """An orphan has ended once it is a zombie; the system may take seconds to reap it."""
+    start_ns = wall_clock.now_ns()
+    for process in processes:
+        with suppress(psutil.NoSuchProcess):
+            while process.status() != psutil.STATUS_ZOMBIE:
+                assert wall_clock.seconds_since(start_ns) < DEADLINE_S, f"{process} goes on"
+                wall_clock.sleep(0.01)
 
 
 def until_it_works(process: subprocess.Popen[str]) -> None:
@@ -113,7 +128,9 @@ def until_it_works(process: subprocess.Popen[str]) -> None:
     raise AssertionError("no block is decided")
 
 
-def test_a_real_run_is_judged_like_any_other_and_leaves_only_its_folder(begin, tmp_path) -> None:
+def test_a_real_run_is_judged_like_any_other_and_leaves_only_its_folder(
+    begin, tmp_path, capsys
+) -> None:
     run = begin("run", "./small.toml", "--real", "--json")
     output, errors = run.communicate(timeout=DEADLINE_S)
     summary = json.loads(output)
@@ -128,44 +145,41 @@ def test_a_real_run_is_judged_like_any_other_and_leaves_only_its_folder(begin, t
     names = {path.name for path in folder.iterdir()}
     assert names >= {"scenario.toml", "summary.json", "trace.jsonl.gz", "chain.sqlite"}
 
-    replay = begin("replay", summary["run_dir"], "--verify")
-    _, errors = replay.communicate(timeout=DEADLINE_S)
-    assert replay.returncode == 2
-    assert "can't be repeated" in errors
-
-    report = begin("report", summary["run_dir"])
-    _, errors = report.communicate(timeout=DEADLINE_S)
-    assert report.returncode == 0, errors
-    assert "Drawn from the recording: real processes made the run" in errors
+    for command, code, words in (
+        (("replay", "--verify"), 2, "can't be repeated"),
+        (("report",), 0, "Drawn from the recording: real processes made the run"),
+    ):
+        with pytest.raises(SystemExit) as end:
+            main([*command, str(folder)])
+        errors = capsys.readouterr().err
+        assert (end.value.code, words in errors) == (code, True), errors
 
 
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGKILL, -9)])
 def test_the_processes_end_with_their_parent(begin, tmp_path, number: int, code: int) -> None:
-    run = begin("run", "./endless.toml", "--real", "--json")
+    run = begin("run", "./pair.toml", "--real", "--json")
     network = children(run)
     run.send_signal(number)
     _, errors = run.communicate(timeout=DEADLINE_S)
     assert run.returncode == code, errors
-    _, alive = psutil.wait_procs(network, timeout=DEADLINE_S)
-    assert alive == []
+    until_ended(network)
     assert left(tmp_path / "tmp") == []
 
 
 def test_a_process_that_dies_ends_the_run(begin, tmp_path) -> None:
-    run = begin("run", "./endless.toml", "--real")
+    run = begin("run", "./pair.toml", "--real")
     network = children(run)
     network[0].kill()
     _, errors = run.communicate(timeout=DEADLINE_S)
     assert run.returncode == 70
     assert "the process of v0 ended with code -9" in errors
-    _, alive = psutil.wait_procs(network, timeout=DEADLINE_S)
-    assert alive == []
+    until_ended(network)
     assert left(tmp_path / "tmp") == []
 
 
 @pytest.mark.skipif(not hasattr(psutil, "RLIMIT_FSIZE"), reason="needs Linux")
 def test_a_disk_that_takes_nothing_more_is_named(begin, tmp_path) -> None:
-    run = begin("run", "./endless.toml", "--real")
+    run = begin("run", "./pair.toml", "--real")
     children(run)[0].rlimit(psutil.RLIMIT_FSIZE, (4_000, 4_000))
     _, errors = run.communicate(timeout=DEADLINE_S)
     assert run.returncode == 70

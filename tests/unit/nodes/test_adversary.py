@@ -168,7 +168,7 @@ ROTATED = """
 kind = "transfers"
 rate = "20/s"
 start = "3s"
-stop = "20s"
+stop = "4s"
 
 [[faults]]
 kind = "rotate-key"

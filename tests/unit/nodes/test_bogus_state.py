@@ -59,15 +59,15 @@ def test_rule_22_lies_are_refused_and_the_honest_asked(monkeypatch: pytest.Monke
 def test_rule_22_believed_lies_do_damage(monkeypatch: pytest.MonkeyPatch) -> None:
     """Liars against a protocol without the check (MUTANTS 27)."""
     monkeypatch.setattr(tree_pieces, "is_right", lambda found, wanted: True)
-    wrong = 0
     for seed in range(4):
         bench = TransferBench()
         for name in ("r0", "r1", "r2"):
             hire(bench, name, BogusState, seed)
         lagging(bench)
         bench.run_for(10 * SECOND)
-        wrong += bench["r3"].roots[1:] != bench["r0"].roots[1:]
-    assert wrong
+        if bench["r3"].roots[1:] != bench["r0"].roots[1:]:
+            return
+    pytest.fail("no lie changed the state")
 
 
 def test_every_lie_has_the_form_of_a_piece_or_none() -> None:

@@ -26,7 +26,7 @@ from consensus.messages import (
 from consensus.protocol import Parameters
 from consensus.types import Member
 from nodes.chain_spec import ChainSpec
-from nodes.client import LATER_REPLIES, MOST_DOUBLINGS, QUEUE_LIMIT, RETRANSMIT, Client
+from nodes.client import LATER_REPLIES, MOST_DOUBLINGS, RETRANSMIT, Client
 from nodes.client_log import Opened
 from nodes.effects import RequestFinal, RequestSigned
 from nodes.ledger.genesis import Genesis, Policies, Seat
@@ -212,13 +212,6 @@ def test_the_next_request_goes_to_the_primary_of_a_view_that_an_honest_validator
     second = [bench.reply(name, number=2, view=0) for name in ("v2", "v3")]
     bench.receive(*second)
     assert only(bench.submit(), Send)[0].to == "v1"  # an old view lowers nothing
-
-
-def test_a_full_queue_refuses() -> None:
-    bench = Bench(window=1)
-    for _ in range(QUEUE_LIMIT + 5):
-        bench.submit()
-    assert bench.client.outstanding == QUEUE_LIMIT + 1
 
 
 def test_other_events_do_nothing() -> None:

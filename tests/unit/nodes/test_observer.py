@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -327,13 +329,20 @@ def test_rule_29_two_certified_histories_stop_it() -> None:
 # Whatever comes
 
 
+@cache
+def grown() -> World:
+    world = World()
+    world.grow()
+    return world
+
+
 @settings(max_examples=300, deadline=None)
 @given(st.data())
 def test_rule_29_whatever_comes_nothing_raises_and_nothing_is_believed(data: st.DataObject) -> None:
     """At each step of a round any message at all, in the name of the one that was asked."""
-    world = World()
-    world.grow()
-    observer = world.observer
+    world = grown()
+    world.now_us += 1_000_000  # or validators would refuse the same questions
+    observer = world.new_observer((ACCOUNT,))
     effects = observer.handle(TimerFired(0, ("poll",)))
     for _ in range(data.draw(st.integers(0, 3))):
         sends = [e for e in effects if isinstance(e, Send)]

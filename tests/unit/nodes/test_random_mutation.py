@@ -152,8 +152,8 @@ def test_alone_it_does_harm_where_its_guard_is_broken(mutation: str) -> None:
     guard, node, besides = ALONE[mutation]
     fault = hostile("random-mutation", node, "chance = 1.0") + besides
     with guard(), only(mutation):
-        broken = {name for seed in (1, 2, 3) for name in Run(fault, seed=seed).broken()}
-    assert broken & {"agreement", "true-votes", "chain-integrity"}, broken
+        broken = (name for seed in (1, 2, 3) for name in Run(fault, seed=seed).broken())
+        assert any(name in ("agreement", "true-votes", "chain-integrity") for name in broken)
 
 
 @pytest.mark.parametrize("mutation", ALONE)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
 
 import trio
@@ -23,6 +24,8 @@ genesis = { include = "cash" }
 consensus = { checkpoint_interval = 2, window = 4 }
 """
 VALIDATORS = ("v0", "v1", "v2", "v3")
+parsed = cache(load_text)
+"""Every folder of every test holds the same scenario."""
 
 
 class Network:
@@ -45,7 +48,8 @@ class Network:
         monkeypatch.setattr("os.fsync", lambda _: None)
         monkeypatch.setattr(wall_clock, "common_ns", now_ns)
         monkeypatch.setattr(wall_clock, "calendar_us", lambda: 18 * 10**14 + now_ns() // 1000)
-        deploy(load_text(SCENARIO), root, (), 7000)
+        monkeypatch.setattr("scenarios.loader.load", lambda path: parsed(Path(path).read_text()))
+        deploy(parsed(SCENARIO), root, (), 7000)
         self.folders = {path.name: Folder(path) for path in root.iterdir()}
         clock.jump(10)
 

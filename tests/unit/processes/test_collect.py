@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 import shutil
+from pathlib import Path
 
 import msgspec
 import pytest
 import trio
+import trio.testing
 
 from chainsim.processes.deployed.collect import ORDERED, Collection
-from chainsim.processes.deployed.folder import Unusable
+from chainsim.processes.deployed.folder import Folder, Unusable
+from chainsim.processes.deployed.history import History
 from chainsim.processes.journal import Journal, Reader
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Signed
+from tests.unit.processes.network import VALIDATORS, Network
+
+ACTORS = (*VALIDATORS, "dealer-a", "dealer-b")
 
 
-def judged(network, error_ms: int = 100):
-    found = Collection([network.root], error_ms * 1000)
+def judged(*paths: Path, error_ms: int = 100):
+    found = Collection(paths, error_ms * 1000)
     return found.play(found.scenario, Recorder).result
 
 
@@ -28,6 +34,25 @@ async def trade(network) -> None:
     for party in ("dealer-a", "dealer-b", "dealer-a", "dealer-b"):
         assert (await network.pay(party)).code == "OK"
     await trio.sleep(2)
+
+
+@pytest.fixture(scope="module")
+def copies(tmp_path_factory) -> Path:
+    """The folders of one network: in ``old`` after four payments, in ``new`` after eight."""
+    root, clock = tmp_path_factory.mktemp("copies"), trio.testing.MockClock(autojump_threshold=0)
+
+    async def play(monkeypatch) -> None:
+        async with trio.open_nursery() as nursery:
+            network = Network(root / "new", nursery, clock, monkeypatch)
+            await network.start()
+            await trade(network)
+            shutil.copytree(network.root, root / "old")
+            await trade(network)
+            nursery.cancel_scope.cancel()
+
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        trio.run(play, monkeypatch, clock=clock)
+    return root
 
 
 def rewrite(network, name: str, change) -> None:
@@ -49,7 +74,7 @@ async def test_kills_and_a_call_that_timed_out_are_no_violation(network, autojum
     await network.start("v0", "v1")
     await network.submit("dealer-a", None)
     await trio.sleep(3)
-    result = judged(network)
+    result = judged(network.root)
     assert (result.exit_code, result.height, result.measures.transactions.final) == (0, 5, 5)
     assert {*ORDERED, "liveness"} <= {check.name for check in result.checks if check.judged}
     assert {(node.up, node.executed) for node in result.end.nodes.values()} == {(True, 5)}
@@ -59,7 +84,7 @@ async def test_kills_and_a_call_that_timed_out_are_no_violation(network, autojum
 async def test_an_open_request_is_no_success(network, autojump_clock, wait_s: float) -> None:
     await network.start("v0", "v1")
     await network.pay(wait_s=wait_s)
-    assert judged(network).exit_code == 4
+    assert judged(network.root).exit_code == 4
 
 
 @pytest.mark.parametrize("name", ["v0", "v2", "dealer-a"])
@@ -70,16 +95,16 @@ async def test_order_counts_only_beyond_the_error_of_clocks(
     network.set_clock(name, by_s)
     await network.start("v0", "v1", "v2")
     await trade(network)
-    assert broken(judged(network, 400)) == []
+    assert broken(judged(network.root, error_ms=400)) == []
     with pytest.raises(Unusable, match=f"of {name}.*--clock-error"):
-        judged(network, 100)
+        judged(network.root, error_ms=100)
 
 
 async def test_a_clock_that_is_set_back_disorders_nothing(network, autojump_clock) -> None:
     await network.start()
     network.set_clock("v2", -3600)
     await trade(network)
-    assert broken(judged(network)) == []
+    assert broken(judged(network.root)) == []
 
 
 @pytest.mark.parametrize(
@@ -97,7 +122,7 @@ async def test_what_is_wrong_is_found(
         return msgspec.structs.replace(entry, **{field: bytes(32)}) if is_hit else entry
 
     rewrite(network, "v1", change)
-    result = judged(network)
+    result = judged(network.root)
     assert (check in broken(result), result.exit_code) == (True, 3)
 
 
@@ -110,43 +135,34 @@ async def test_what_is_wrong_is_found(
         ("v0 v1 v2 v3", "no whole trace has block 5"),
     ],
 )
-async def test_old_copies(network, autojump_clock, tmp_path, old: str, refusal: str) -> None:
-    await network.start()
-    await trade(network)
-    shutil.copytree(network.root, tmp_path / "old")
-    await trade(network)
-    for name in old.split():
-        shutil.rmtree(network.root / name)
-        (tmp_path / "old" / name).rename(network.root / name)
+def test_old_copies(copies: Path, old: str, refusal: str) -> None:
+    paths = [copies / ("old" if name in old.split() else "new") / name for name in ACTORS]
     if refusal:
         with pytest.raises(Unusable, match=refusal):
-            judged(network)
+            judged(*paths)
     else:
-        assert broken(judged(network)) == []
+        assert broken(judged(*paths)) == []
 
 
-async def test_missing_folders_are_named_and_not_blamed(network, autojump_clock) -> None:
-    await network.start()
-    await trade(network)
-    for name in ("v0", "v1", "dealer-a"):
-        shutil.rmtree(network.root / name)
-    found = Collection([network.root], 0)
+def test_missing_folders_are_named_and_not_blamed(copies: Path) -> None:
+    paths = [copies / "old" / name for name in ("v2", "v3", "dealer-b")]
+    found = Collection(paths, 0)
     assert (found.absent, found.unknown) == (["v0", "v1"], ["dealer-a"])
-    assert broken(judged(network)) == []
+    assert broken(judged(*paths)) == []
 
 
-async def test_a_torn_journal_is_read_and_a_damaged_one_refused(network, autojump_clock) -> None:
-    await network.start()
-    await trade(network)
-    (path,) = network.folders["v1"].journals("v1")
+def test_a_torn_journal_is_read_and_a_damaged_one_refused(copies: Path, tmp_path: Path) -> None:
+    folder = Folder(shutil.copytree(copies / "old/v1", tmp_path / "v1"))
+    paths = [folder.path if name == "v1" else copies / "old" / name for name in ACTORS]
+    *_, last = (r for r in History(folder, "v1").records() if isinstance(r, Executed))
+    (path,) = folder.journals("v1")
     data = path.read_bytes()
     for torn in (data[:-3], data[:-9] + bytes(4096)):
         path.write_bytes(torn)
-        assert broken(judged(network)) == []
-    root = network.services["v1"].validator.ledger.state_root
-    path.write_bytes(data.replace(root, root[::-1]))
+        assert broken(judged(*paths)) == []
+    path.write_bytes(data.replace(last.state_root, last.state_root[::-1]))
     with pytest.raises(Unusable, match=r"00000001\.journal is damaged"):
-        judged(network)
+        judged(*paths)
 
 
 @pytest.mark.parametrize("pattern", ["trace/*/*", "**/*.[jl]o*"], ids=["journals", "and the count"])
@@ -159,4 +175,4 @@ async def test_a_trace_that_was_deleted_is_not_judged(network, autojump_clock, p
     await network.start("v2", "v3")
     await trade(network)
     assert Collection([network.root], 0).absent == ["v2"]
-    assert broken(judged(network)) == []
+    assert broken(judged(network.root)) == []

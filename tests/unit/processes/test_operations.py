@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import logging
 import os
 import shutil
 import socket
@@ -26,6 +27,7 @@ from scenarios.loader import load, load_text
 def chainsim(tmp_path, monkeypatch, capsys, logged):
     """Runs a command beside a deployed ``net``: (exit code, what it said)."""
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("os.fsync", lambda _: None)
 
     def run(*arguments: str) -> tuple[int, str]:
         with pytest.raises(SystemExit) as end:
@@ -110,7 +112,7 @@ def test_a_body_is_toml_or_json() -> None:
 
 
 def test_an_event_is_one_line_whatever_a_peer_says(logged) -> None:
-    log.debug("detail")
+    log.event(logging.DEBUG, "detail")
     log.warning("refused", peer="a\nb\x1b[2J", count=3)
     assert logged.getvalue().partition("Z ")[2] == (
         'warning node refused peer="a\\nb\\u001b[2J" count=3\n'

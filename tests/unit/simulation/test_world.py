@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 import pytest
@@ -241,19 +241,19 @@ def lively(seed: int = 1, recorder: Recorder | None = None) -> Stage:
     return stage
 
 
+@cache
 def digest_of(seed: int) -> str:
     stage = lively(seed)
     stage.world.run(SECOND)
     return stage.recorder.digest()
 
 
-def test_a_seed_gives_one_digest_and_another_seed_another() -> None:
-    assert digest_of(1) == digest_of(1)
+def test_another_seed_gives_another_digest() -> None:
     assert digest_of(1) != digest_of(2)
 
 
 def test_the_digest_is_the_same_under_any_hash_seed() -> None:
-    script = "from tests.unit.simulation.test_world import digest_of; print(digest_of(3))"
+    script = "from tests.unit.simulation.test_world import digest_of; print(digest_of(1))"
     root = Path(__file__).parents[3]
     outputs = {
         subprocess.run(
@@ -266,7 +266,7 @@ def test_the_digest_is_the_same_under_any_hash_seed() -> None:
         ).stdout
         for seed in ("0", "4242")
     }
-    assert outputs == {digest_of(3) + "\n"}
+    assert outputs == {digest_of(1) + "\n"}
 
 
 def test_a_run_in_steps_is_the_same_run() -> None:
