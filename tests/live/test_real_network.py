@@ -236,3 +236,26 @@ def test_a_machine_that_sleeps_is_no_fault_of_the_network(begin) -> None:
     stood_s = re.search(r"Processes stood still for ([\d.]+) s", errors)
     assert stood_s is not None, errors
     assert 2.5 < float(stood_s[1]) < DEADLINE_S
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
+def test_a_stopped_process_that_job_control_misses_ends_with_its_parent() -> None:
+    """It misses one that is in an fsync; here, one that has a session of its own."""
+    script = """
+import signal, subprocess, sys
+from chainsim.processes.frames import frame
+command = [sys.executable, "-m", "chainsim.processes.local"]
+child = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=sys.stderr, start_new_session=True)
+child.stdin.write(frame(bytes(1 << 22))[:-1])  # returns once the child reads
+child.stdin.flush()
+child.send_signal(signal.SIGSTOP)
+print(child.pid)
+"""
+    pid = int(subprocess.check_output([sys.executable, "-c", script], cwd=ROOT, timeout=DEADLINE_S))
+    with suppress(psutil.NoSuchProcess):
+        orphan = psutil.Process(pid)
+        try:
+            until_ended([orphan])
+        finally:
+            with suppress(psutil.NoSuchProcess):
+                orphan.kill()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import signal
 import sys
 
@@ -9,9 +10,13 @@ from chainsim.processes import loop
 from chainsim.processes.local.commands import UNABLE
 from chainsim.processes.local.member import serve
 
+PR_SET_PDEATHSIG = 1
+
 if __name__ == "__main__":
     # A stopped process whose parent dies gets SIGHUP and SIGCONT; it still has files to remove.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
+    if sys.platform == "linux":  # it gets neither while a thread in an fsync hasn't stopped yet
+        ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGCONT))
     try:
         loop.run(serve)
     except OSError as error:
