@@ -38,7 +38,7 @@ ORACLES = {
         "the State Bank's log: 14 of 14 rows in every column, and the tied cut-off",
         (f"{_UNIT}/test_auction.py", "-k", "real_auction or tied_cut_off or holder_pays_once"),
     ),
-    "rfc9162": ("RFC 9162: roots, inclusion", (f"{_UNIT}/test_merkle.py",)),
+    "rfc9162": ("RFC 9162: roots, inclusion, consistency", (f"{_UNIT}/test_merkle.py",)),
     "stdnum": ("python-stdnum: LEI and ISIN", (f"{_UNIT}/test_identifiers.py",)),
     "beancount": (
         "bean-check accepts the journal, and not one paisa more",

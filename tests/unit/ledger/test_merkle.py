@@ -38,6 +38,7 @@ B = "5f083f0a1a33ca076a95279832580db3e0ef4584bdff1f54c8a360f50de3031e"
 C = "6b47aaf29ee3c2af9af889bc1fb9254dabd31177f16232dd6aab035ca39bf6e4"
 D = "bc1a0643b12e4d2d7c77918f44e0f4f79a838b6cf9ec5b5c283e1f4d88599e6b"
 E = "ca854ea128ed050b41b35ffc1b87b8eb2bde461e9e3b5596ece6b9d5975a0ae0"
+F = "0ebc5d3437fbe2db158b9f126a1d118e308181031d0a949f8dededebc558ef6a"
 
 
 @pytest.mark.parametrize("size", range(9))
@@ -59,6 +60,14 @@ def test_known_inclusion_proofs(index: int, size: int, path: list[str]) -> None:
     assert [item.hex() for item in merkle.inclusion_proof(index, LEAVES[:size])] == path
 
 
+@pytest.mark.parametrize(
+    ("first", "second", "path"),
+    [(1, 1, []), (1, 8, [A, B, C]), (6, 8, [F, E, ROOTS[4]]), (2, 5, [B, D])],
+)
+def test_known_consistency_proofs(first: int, second: int, path: list[str]) -> None:
+    assert [item.hex() for item in merkle.consistency_proof(first, LEAVES[:second])] == path
+
+
 def test_example_of_rfc_9162() -> None:
     """Section 2.1.5: the proofs in the tree of seven leaves, by the names drawn there."""
     data = [bytes([i]) for i in range(7)]
@@ -70,12 +79,18 @@ def test_example_of_rfc_9162() -> None:
     assert merkle.inclusion_proof(3, data) == (c, g, l_)
     assert merkle.inclusion_proof(4, data) == (f, j, k)
     assert merkle.inclusion_proof(6, data) == (i, k)
+    assert merkle.consistency_proof(3, data) == (c, d, g, l_)
+    assert merkle.consistency_proof(4, data) == (l_,)
+    assert merkle.consistency_proof(6, data) == (i, j, k)
 
 
 def test_out_of_range() -> None:
     with pytest.raises(IndexError):
         merkle.inclusion_proof(2, LEAVES[:2])
+    with pytest.raises(ValueError, match="no prefix of 0"):
+        merkle.consistency_proof(0, LEAVES)
     assert not merkle.verify_inclusion(b"", 1, 1, [], merkle.root([b""]))
+    assert not merkle.verify_consistency(0, 1, merkle.root([]), merkle.root([b""]), [])
 
 
 leaves = st.lists(st.binary(max_size=3), min_size=1, max_size=40)
@@ -94,3 +109,17 @@ def test_inclusion(data: list[bytes], draw: st.DataObject) -> None:
     for other in range(len(data)):
         if data[other] != data[index]:
             assert not merkle.verify_inclusion(data[index], other, len(data), proof, root)
+
+
+@given(leaves, st.data())
+def test_consistency(data: list[bytes], draw: st.DataObject) -> None:
+    first = draw.draw(st.integers(1, len(data)))
+    proof = merkle.consistency_proof(first, data)
+    old, new = merkle.root(data[:first]), merkle.root(data)
+    assert merkle.verify_consistency(first, len(data), old, new, proof)
+    forged = merkle.root([*data[: first - 1], data[first - 1] + b"x"])
+    assert not merkle.verify_consistency(first, len(data), forged, new, proof)
+    assert not merkle.verify_consistency(first, len(data), old, forged, proof)
+    assert not merkle.verify_consistency(first, len(data), old, new, (*proof, new))
+    if proof:
+        assert not merkle.verify_consistency(first, len(data), old, new, proof[1:])
