@@ -104,7 +104,7 @@ def print_events(simulation: Simulation) -> None:
     from chainsim.dashboard.wording import clock, worded
     from chainsim.trace.records import Executed, Record
 
-    cast = cast_of(simulation.scenario, simulation, len(simulation.scenario.faults))
+    cast = cast_of(simulation, len(simulation.scenario.faults))
     model = ViewModel(cast, simulation.context.honest)
 
     def on_record(record: Record) -> None:
@@ -126,10 +126,9 @@ def replay_live(
     from chainsim.dashboard.held_against import HeldAgainst
     from chainsim.dashboard.live import watch
     from chainsim.dashboard.live_run import LiveRun
-    from chainsim.trace.recorder import Recorder
 
     held = HeldAgainst(folder)
-    run = LiveRun(scenario, Recorder, held.attach)
+    run = LiveRun(scenario, held.recorder)
     app = App(run, speed, recorded=True, equal=lambda: held.words(run))
     if at_us is not None:
         app.player.playing = False

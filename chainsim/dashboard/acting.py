@@ -6,9 +6,10 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.live_faults import CRASH, ISOLATE, LiveFault, hits_alone, same_kind
+from chainsim.dashboard.live_faults import CRASH, ISOLATE, LiveFault
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.wording import clock
+from chainsim.trace.records import Reached
 from consensus.types import NodeId, max_faulty
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
@@ -60,45 +61,35 @@ class Actor:
         for index in range(len(run.scenario.faults) - 1, len(run.given) - 1, -1):
             known = run.scenario.faults[index]
             endless = known.until is None and known.length_us() is None
-            if endless and hits_alone(known, node) and same_kind(known, fault):
+            if endless and known.selectors() == (node,) and type(known) is type(fault):
                 return index
         return None
 
     def _start(self, node: NodeId, at_us: int) -> str:
         """A validator that the scenario (or a full disk) took down boots."""
-        if node in self._amnesiacs():
+        log = self._run.model.log
+        if any(type(r) is Reached and r.event == "halted" and r.node == node for r in log):
             raise Refused(f"{node} lost its disk: it can't vote again with its key (rule 25)")
         self._run.inject(FAULTS["restart"](node=node, at=at_us))  # type: ignore[call-arg]
         return f"{node} boots at {clock(at_us, 6)} s"
 
-    def _amnesiacs(self) -> list[str]:
-        return [
-            record.node
-            for record in self._run.model.log
-            if getattr(record, "event", "") == "halted"
-        ]
-
     def _healed(self, node: NodeId, at_us: int) -> bool:
         """Ends what the scenario does to the node's lines; False if it does nothing."""
         run = self._run
-        acting = [row.index for row in run.model.faults if row.until_us is None]
+        if not run.simulation.world.network.hosts[node].rules:
+            return False
+        hitting = {row.index for row in run.model.faults if node in row.nodes}
         faults = list(run.scenario.faults)
         healed = False
-        for index in acting:
-            fault = faults[index]
-            if isinstance(fault, CUTTING) and fault.every is None:
-                cut = run.simulation.world.network.hosts[node].rules
-                if cut and self._concerns(index, node):
-                    faults[index] = msgspec.structs.replace(fault, for_=None, until=at_us)
-                    healed = True
+        for row in run.model.faults:
+            fault = faults[row.index]
+            cuts = row.until_us is None and isinstance(fault, CUTTING) and fault.every is None
+            if cuts and (row.index in hitting or isinstance(fault, Partition)):
+                faults[row.index] = msgspec.structs.replace(fault, for_=None, until=at_us)
+                healed = True
         if healed:
             run.amend(tuple(faults))
         return healed
-
-    def _concerns(self, index: int, node: NodeId) -> bool:
-        rows = [row for row in self._run.model.faults if row.index == index]
-        fault = self._run.scenario.faults[index]
-        return isinstance(fault, Partition) or any(node in row.nodes for row in rows)
 
     def _warning(self, fault: Fault) -> str:
         if not fault.makes_hostile():

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from chainsim import wall_clock
 from chainsim.dashboard import layout, panels, saving
@@ -19,10 +19,12 @@ from chainsim.dashboard.asking import Question
 from chainsim.dashboard.collector import Collector, properties
 from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_BEHAVIOURS, LIVE_FAULTS, LiveFault
 from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.margin import cut_off, groups
 from chainsim.dashboard.pacing import show_speed
 from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import REAL_LACKS, footer, help_rows, menu_rows
 from chainsim.dashboard.player import Player
+from chainsim.dashboard.probe import look
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.screen import Cell
@@ -51,13 +53,11 @@ class App:
         folder: Path = Path(),
         equal: Callable[[], str] = str,
     ) -> None:
-        """``recorded``: a run is replayed, and can't be prodded; ``equal`` says whether it is
+        """``recorded``: a run is replayed, and takes no faults; ``equal`` says whether it is
         like its recording so far. ``folder``: where ``w`` writes to."""
         self.run: Final = run
         self.player: Final = Player(run, speed, self.say)
         self.leaving = False
-        self.interrupted = False
-        """A signal or Ctrl-C ended it."""
         self.gone = False
         """The terminal was closed: nothing can be told any more."""
         self.recorded: Final = recorded
@@ -95,14 +95,13 @@ class App:
     def press(self, key: str) -> None:
         """Takes one key. While the run is on its way to a goal, what is typed waits for it."""
         if key == "ctrl-c":
-            self.leaving = self.interrupted = True
+            self.leaving = True
         elif self.run.goal is not None and (self._typed_ahead or key not in AT_ONCE):
             self._typed_ahead.append(key)
             if key == "escape":
                 self._escape()
         elif self._question is not None:
-            question = self._question
-            if not question.press(key) and self._question is question:
+            if not self._question.press(key):
                 self._question = None
         elif self._overlay in ("menu", "help") and key in TURNS:
             self._page += TURNS[key]
@@ -132,29 +131,17 @@ class App:
         else:
             self.leaving = True
 
-    def select_next(self) -> None:
-        """The next validator."""
-        self._selected = (self._selected + 1) % len(self.run.model.cast.seats)
+    def select(self, step: int) -> None:
+        """The next validator (1), or the one before (-1)."""
+        self._selected = (self._selected + step) % len(self.run.model.cast.seats)
 
-    def select_previous(self) -> None:
-        """The validator before."""
-        self._selected = (self._selected - 1) % len(self.run.model.cast.seats)
+    def scroll(self, lines: int) -> None:
+        """Back to older events; if negative, on to newer ones."""
+        self._log_back = max(0, self._log_back + lines)
 
-    def log_up(self) -> None:
-        """Older events."""
-        self._log_back += LOG_STEP
-
-    def log_down(self) -> None:
-        """Newer events."""
-        self._log_back = max(0, self._log_back - LOG_STEP)
-
-    def open_detail(self) -> None:
-        """The selected validator from inside; again: back."""
-        self._overlay = "" if self._overlay == "detail" else "detail"
-
-    def open_help(self) -> None:
-        """What the keys do; again: back."""
-        self._overlay, self._page = "" if self._overlay == "help" else "help", 0
+    def toggle(self, overlay: str) -> None:
+        """Opens ``help`` or ``detail``; again: back."""
+        self._overlay, self._page = "" if self._overlay == overlay else overlay, 0
 
     def ask_time(self) -> None:
         """Go to which time?"""
@@ -172,25 +159,10 @@ class App:
         words = "stop when (prepared at sbp, height 40, refused)"
         self._question = Question(words, self.player.stop_when, self.player.breakpoint)
 
-    # Prodding
+    # Live faults
 
-    def crash(self) -> None:
-        """Crashes the selected validator, or starts it again."""
-        self._switch(CRASH)
-
-    def isolate(self) -> None:
-        """Cuts the selected validator off, or heals its lines."""
-        self._switch(ISOLATE)
-
-    def open_byzantine(self) -> None:
-        """A menu of hostile behaviours."""
-        self._open_menu(LIVE_BEHAVIOURS)
-
-    def open_faults(self) -> None:
-        """A menu of faults."""
-        self._open_menu(LIVE_FAULTS)
-
-    def _open_menu(self, live_faults: tuple[LiveFault, ...]) -> None:
+    def open_menu(self, live_faults: tuple[LiveFault, ...]) -> None:
+        """Offers faults for the selected validator."""
         if not self._forbidden():
             self._menu, self._overlay, self._page = live_faults, "menu", 0
 
@@ -198,9 +170,10 @@ class App:
         self._overlay = ""
         for choice in self._menu:
             if choice.key == key:
-                self._switch(choice)
+                self.switch(choice)
 
-    def _switch(self, choice: LiveFault) -> None:
+    def switch(self, choice: LiveFault) -> None:
+        """Begins a fault of the selected validator, or ends it."""
         if self._forbidden():
             return
         self._album.forget(self.run.now_us + 1)
@@ -291,8 +264,10 @@ class App:
     def scene(self) -> Scene:
         """This moment."""
         run, player = self.run, self.player
-        probe = self._collector.probe(run)
-        groups, cut_off = self._collector.sides(run, probe)
+        probe = look(run.simulation.world)
+        sides = groups(
+            [node.id for node in probe.nodes if node.up], probe.cut(), run.model.committee
+        )
         verdict, bad = self._verdict()
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
         return Scene(
@@ -300,8 +275,8 @@ class App:
             model=run.model,
             probe=probe,
             margin=self._collector.margin(run, probe),
-            groups=groups,
-            cut_off=cut_off,
+            groups=sides,
+            cut_off=cut_off(sides, run.model.committee),
             glance=self._collector.glance(run),
             properties=properties(run),
             now_us=run.now_us,
@@ -333,43 +308,43 @@ class App:
         return f"{equal}; {text}" if equal else text, not result.ok or "DIFFERS" in equal
 
 
-class Key:
+class Key(NamedTuple):
     """What a key does, and what the help says of it."""
 
-    def __init__(self, act: Callable[[App], None], help_: str) -> None:
-        self.act: Final = act
-        self.help: Final = help_
-
-
-def _playing(act: Callable[[Player], None]) -> Callable[[App], None]:
-    return lambda app: act(app.player)
+    act: Callable[[App], None]
+    help: str
 
 
 KEYS: Final[dict[str, Key]] = {
-    " ": Key(_playing(Player.toggle_pause), "pause or continue"),
-    ".": Key(_playing(Player.step_event), "one event"),
-    ">": Key(_playing(Player.step_block), "run to the next block"),
-    "+": Key(_playing(Player.faster), "faster"),
-    "-": Key(_playing(Player.slower), "slower"),
+    " ": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
+    ".": Key(lambda app: app.player.step_event(), "one event"),
+    ">": Key(lambda app: app.player.step_block(), "run to the next block"),
+    "+": Key(lambda app: app.player.change_speed(1), "faster"),
+    "-": Key(lambda app: app.player.change_speed(-1), "slower"),
     "g": Key(App.ask_time, "go to a time; going back executes the run again"),
-    "n": Key(_playing(Player.next_notable), "run to the next fault, view change or violation"),
-    "p": Key(_playing(Player.previous_notable), "go back to the previous one"),
+    "n": Key(
+        lambda app: app.player.next_notable(), "run to the next fault, view change or violation"
+    ),
+    "p": Key(lambda app: app.player.previous_notable(), "go back to the previous one"),
     "k": Key(App.ask_breakpoint, "breakpoint: stop when something happens (empty: never)"),
-    "up": Key(App.select_previous, "select the previous validator"),
-    "down": Key(App.select_next, "select the next validator"),
-    "left": Key(App.select_previous, "select the previous validator"),
-    "right": Key(App.select_next, "select the next validator"),
-    "enter": Key(App.open_detail, "log, certificates, timers and mempool of the selected one"),
-    "c": Key(App.crash, "crash the selected validator, or restart it"),
-    "i": Key(App.isolate, "isolate it, or reconnect it"),
-    "b": Key(App.open_byzantine, "make it hostile (menu)"),
-    "f": Key(App.open_faults, "other faults (menu)"),
+    "up": Key(lambda app: app.select(-1), "select the previous validator"),
+    "down": Key(lambda app: app.select(1), "select the next validator"),
+    "left": Key(lambda app: app.select(-1), "select the previous validator"),
+    "right": Key(lambda app: app.select(1), "select the next validator"),
+    "enter": Key(
+        lambda app: app.toggle("detail"),
+        "log, certificates, timers and mempool of the selected one",
+    ),
+    "c": Key(lambda app: app.switch(CRASH), "crash the selected validator, or restart it"),
+    "i": Key(lambda app: app.switch(ISOLATE), "isolate it, or reconnect it"),
+    "b": Key(lambda app: app.open_menu(LIVE_BEHAVIOURS), "make it hostile (menu)"),
+    "f": Key(lambda app: app.open_menu(LIVE_FAULTS), "other faults (menu)"),
     "u": Key(App.undo, "undo the last of these"),
     "w": Key(App.write, "write the run, with your faults, as a scenario file"),
     "/": Key(App.ask_filter, "filter the events (empty: the important ones)"),
-    "page-up": Key(App.log_up, "older events"),
-    "page-down": Key(App.log_down, "newer events"),
-    "?": Key(App.open_help, "this page"),
+    "page-up": Key(lambda app: app.scroll(LOG_STEP), "older events"),
+    "page-down": Key(lambda app: app.scroll(-LOG_STEP), "newer events"),
+    "?": Key(lambda app: app.toggle("help"), "this page"),
     "q": Key(App.quit, "leave"),
 }
 """By the names of ``keys``."""

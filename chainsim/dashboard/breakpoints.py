@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from difflib import get_close_matches
-from typing import Any, Final
+from typing import Final
 
 from chainsim.dashboard.live_run import Condition
 from chainsim.trace import records
@@ -20,7 +20,13 @@ REACHED: Final = (
     "halted",
 )
 
-_OTHERS: Final[dict[str, Callable[[Any], bool]]] = {
+
+def _reached(event: str) -> Condition:
+    return lambda r: type(r) is Reached and r.event == event
+
+
+EVENTS: Final[dict[str, Condition]] = {
+    **{event: _reached(event) for event in REACHED},
     "executed": lambda r: type(r) is Executed and not r.replayed,
     "height": lambda r: type(r) is Executed and not r.replayed,
     "timer-fired": lambda r: type(r) is records.TimerExpired,
@@ -30,10 +36,9 @@ _OTHERS: Final[dict[str, Callable[[Any], bool]]] = {
     "down": lambda r: type(r) is NodeChanged and r.state == "down",
     "up": lambda r: type(r) is NodeChanged and r.state == "up",
     "accused": lambda r: type(r) is Accused,
-    "view-change": lambda r: type(r) is Reached and r.event == "view-change-started",
+    "view-change": _reached("view-change-started"),
 }
 
-EVENTS: Final = (*REACHED, *_OTHERS)
 EXAMPLE: Final = "prepared at sbp, height 40, view-change, new-view-entered view 2, refused"
 
 
@@ -69,15 +74,9 @@ def parse(text: str, nodes: Collection[str]) -> Condition:
 
 
 def _condition(event: str, node: str, numbers: dict[str, int]) -> Condition:
-    wanted = _OTHERS.get(event)
 
     def holds(record: Record) -> bool:
-        if wanted is not None:
-            if not wanted(record):
-                return False
-        elif type(record) is not Reached or record.event != event:
-            return False
-        if node and record.node != node:
+        if not EVENTS[event](record) or (node and record.node != node):
             return False
         for field, number in numbers.items():
             value = getattr(record, field, None)

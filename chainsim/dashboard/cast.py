@@ -7,14 +7,14 @@ from chainsim.runs.build import Simulation
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.partition import Partition
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.schema import ledger_nodes
 
 
-def cast_of(scenario: Scenario, simulation: Simulation, given: int) -> Cast:
+def cast_of(simulation: Simulation, given: int) -> Cast:
     """``given``: how many faults the file had before anybody did anything live."""
+    scenario = simulation.scenario
     return Cast(
         scenario=scenario.name,
-        title=scenario.title,
         seed=scenario.seed,
         duration_us=scenario.duration,
         seats=tuple(Seat(v.id, v.role, v.city) for v in ledger_nodes(scenario)),

@@ -6,10 +6,9 @@ import msgspec
 
 from chainsim.dashboard.glance import Glance, glance
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.margin import Margin, cut_off, groups, margin
-from chainsim.dashboard.probe import NodeProbe, Probe, look
+from chainsim.dashboard.margin import Margin, margin
+from chainsim.dashboard.probe import Probe
 from chainsim.dashboard.scene import Property
-from consensus.types import NodeId
 
 
 class Collector:
@@ -21,13 +20,10 @@ class Collector:
         self._margin_of: tuple[object, ...] = ()
         self._margin: Margin | None = None
 
-    def probe(self, run: LiveRun) -> Probe:
-        """The machines now."""
-        return look(run.simulation.world)
-
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
-        """The quorum margin, of those that can be counted on."""
-        running = tuple(n.id for n in probe.nodes if counts(n))
+        """The quorum margin, of those that run and are honest."""
+        working = [node for node in probe.nodes if node.up and not (node.paused or node.halted)]
+        running = tuple(node.id for node in working if not node.hostile)
         committee = run.model.committee
         key = (running, probe.lines, committee)
         if self._margin is None or key != self._margin_of:
@@ -35,19 +31,11 @@ class Collector:
             roles = {id_: known.get(id_, "") for id_ in committee.ids}
             found = margin(roles, running, probe.cut())
             if found.halted:
-                anybody = [n.id for n in probe.nodes if works(n)]
+                anybody = [node.id for node in working]
                 mercy = not margin(roles, anybody, probe.cut()).halted
                 found = msgspec.structs.replace(found, at_mercy=mercy)
             self._margin, self._margin_of = found, key
         return self._margin
-
-    def sides(
-        self, run: LiveRun, probe: Probe
-    ) -> tuple[tuple[tuple[NodeId, ...], ...], frozenset[NodeId]]:
-        """(groups that can talk, who is cut off)."""
-        voters = run.model.committee
-        found = groups([node.id for node in probe.nodes if node.up], probe.cut(), voters)
-        return found, cut_off(found, voters)
 
     def glance(self, run: LiveRun) -> Glance:
         """The ledger's state, read anew only when the chain grew."""
@@ -57,16 +45,6 @@ class Collector:
             self._glanced_at = key
             self._glance = glance(run.ledger(), run.model.money.issued, before)
         return self._glance
-
-
-def counts(node: NodeProbe) -> bool:
-    """Whether a validator can be counted on: it runs, and is in nobody's hands."""
-    return works(node) and not node.hostile
-
-
-def works(node: NodeProbe) -> bool:
-    """Whether a validator votes, or could if it wanted to."""
-    return node.up and not (node.paused or node.halted)
 
 
 def properties(run: LiveRun) -> tuple[Property, ...]:

@@ -26,7 +26,6 @@ class Cast(msgspec.Struct, frozen=True, kw_only=True):
     """What is known before the first event."""
 
     scenario: str
-    title: str
     seed: int
     duration_us: int
     seats: tuple[Seat, ...]
@@ -56,34 +55,20 @@ class Planned(msgspec.Struct, frozen=True, kw_only=True):
     """Somebody at the dashboard did it."""
 
 
-class Slot:
+class Slot(msgspec.Struct):
     """One sequence number on its way to a block."""
 
-    __slots__ = (
-        "at_us",
-        "commits",
-        "digest",
-        "executed",
-        "leader",
-        "prepares",
-        "rivals",
-        "stage",
-        "view",
-    )
-
-    def __init__(self, at_us: int, view: View, digest: Digest, leader: NodeId) -> None:
-        self.at_us = at_us
-        self.view = view
-        self.digest = digest
-        self.leader = leader
-        self.rivals: dict[Digest, None] = {}
-        """Other digests that somebody signed for it in this view: somebody lies."""
-        self.prepares = 0
-        """Who signed a PREPARE for ``digest``: bits by position."""
-        self.commits = 0
-        self.stage: dict[str, int] = dict.fromkeys(MILESTONES, 0)
-        """Who got as far as each milestone, as bits."""
-        self.executed = 0
+    view: View
+    digest: Digest
+    leader: NodeId
+    rivals: dict[Digest, None] = {}
+    """Other digests that somebody signed for it in this view: somebody lies."""
+    prepares: int = 0
+    """Who signed a PREPARE for ``digest``: bits by position."""
+    commits: int = 0
+    stage: dict[str, int] = msgspec.field(default_factory=lambda: dict.fromkeys(MILESTONES, 0))
+    """Who got as far as each milestone, as bits."""
+    executed: int = 0
 
 
 class BlockRow(msgspec.Struct):
@@ -95,7 +80,7 @@ class BlockRow(msgspec.Struct):
     hash: Digest
     transactions: int
     refused: int
-    executed: int
+    executed: int = 0
 
 
 class ViewChange(msgspec.Struct):
@@ -127,6 +112,10 @@ class ViewChange(msgspec.Struct):
             return self.trouble
         words = f"{self.before} {self.trouble}"
         return words.replace(" is ", " was ").replace(" has ", " had ") if past else words
+
+    def causes(self, *, past: bool = False) -> str:
+        """The same, and what the first caller says."""
+        return "; ".join(filter(None, (self.why(past=past), f"{self.node} says: {self.cause}")))
 
 
 class FaultRow(msgspec.Struct):

@@ -38,7 +38,6 @@ class Glance(msgspec.Struct, frozen=True):
     licences: tuple[tuple[str, str], ...] = ()
     """(firm, state) of all that need one, in order of genesis."""
     series: tuple[SeriesGlance, ...] = ()
-    paused: bool = False
 
     @property
     def coupons_due(self) -> int:
@@ -54,10 +53,9 @@ def glance(ledger: Ledger | None, assets: Iterable[str], before: Glance) -> Glan
     day = ledger.get("day")
     programme = ledger.get("programme")
     parties: list[Party | None] = [ledger.get("party", p.id) for p in ledger.genesis.parties]
-    today = None if day is None else day.date
     return Glance(
         height=ledger.height,
-        day=today,
+        day=None if day is None else day.date,
         cap_used_cents=0 if programme is None else programme.locked_cents,
         cap_cents=ledger.genesis.policies.programme_cap_cents,
         licences=tuple((p.id, p.licence) for p in parties if p is not None and p.role == "vasp"),
@@ -66,7 +64,6 @@ def glance(ledger: Ledger | None, assets: Iterable[str], before: Glance) -> Glan
             for series in (ledger.get("series", asset) for asset in sorted(assets))
             if series is not None
         ),
-        paused=ledger.get("paused") is not None,
     )
 
 

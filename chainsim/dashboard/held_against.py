@@ -7,7 +7,7 @@ from typing import Final
 
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results import run_folder
-from chainsim.runs.replay import Comparison, Recorded, recorded_of
+from chainsim.runs.replay import Comparison, recorded_of
 from chainsim.trace.recorder import Recorder
 
 
@@ -16,25 +16,27 @@ class HeldAgainst:
 
     def __init__(self, folder: Path) -> None:
         self._trace: Final = folder / run_folder.TRACE
-        self._recorded: Final[Recorded | None] = recorded_of(folder / run_folder.SUMMARY)
+        recorded = recorded_of(folder / run_folder.SUMMARY)
+        self._digest: Final = (
+            recorded.digest if recorded and recorded.ended != "interrupted" else None
+        )
+        """None if the recorded run was cut short."""
         self._comparison: Comparison | None = None
 
-    def attach(self, recorder: Recorder) -> None:
-        """A new execution begins."""
+    def recorder(self) -> Recorder:
+        """For a new execution."""
+        recorder = Recorder()
         self._comparison = None
         if self._trace.exists():
-            self._comparison = Comparison(self._trace, prefix=self._cut_short())
+            self._comparison = Comparison(self._trace, prefix=self._digest is None)
             self._comparison.listen_to(recorder)
-
-    def _cut_short(self) -> bool:
-        return self._recorded is None or self._recorded.ended == "interrupted"
+        return recorder
 
     def equal(self, run: LiveRun) -> bool:
         """Nothing differs so far; once the run is over, the digest is the recorded one."""
         if self._comparison is not None and self._comparison.difference is not None:
             return False
-        whole = self._recorded if not self._cut_short() else None
-        return run.result is None or whole is None or whole.digest == run.result.digest
+        return run.result is None or self._digest in (None, run.result.digest)
 
     def words(self, run: LiveRun) -> str:
         """For the dashboard: equal so far, or where it differs."""

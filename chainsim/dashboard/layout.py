@@ -62,34 +62,22 @@ def arrange(width: int, height: int, scene: Scene, overlay: str = "") -> list[Pl
 
 def _column(wishes: list[Wish], x: int, y: int, width: int, rows: int) -> list[Place]:
     """One panel below the other, as long as there is room."""
-    found: list[Place] = []
-    fixed = 0
-    shown: list[Wish] = []
-    for panel, wanted, least in wishes:
-        if fixed + least <= rows:
-            shown.append((panel, wanted, least))
-            fixed += least
-    spare = rows - fixed
-    growing = [panel for panel, wanted, _ in shown if wanted == GROWS]
+    heights: dict[str, int] = {}
+    for panel, _, least in wishes:
+        if sum(heights.values()) + least <= rows:
+            heights[panel] = least
+    shown = [wish for wish in wishes if wish[0] in heights]
     for panel, wanted, least in shown:
-        height = least
         if wanted != GROWS:
-            more = min(spare, wanted - least)
-            height += more
-            spare -= more
-        found.append(Place(panel, x, 0, width, height))
-    grown = growing[-1] if growing else found[-1].panel if found else ""
-    placed = []
-    for each in found:
-        extra = spare if each.panel == grown else 0
-        placed.append(msgspec.structs.replace(each, y=y, height=each.height + extra))
-        y += each.height + extra
-    return placed
-
-
-def _validators(scene: Scene, most: int = 14) -> Wish:
-    n = len(scene.cast.seats)
-    return "validators", 2 + n, min(2 + n, most)
+            heights[panel] += min(rows - sum(heights.values()), wanted - least)
+    if shown:
+        growing = next((panel for panel, wanted, _ in shown if wanted == GROWS), shown[-1][0])
+        heights[growing] += rows - sum(heights.values())
+    places = []
+    for panel, height in heights.items():
+        places.append(Place(panel, x, y, width, height))
+        y += height
+    return places
 
 
 def _single(scene: Scene, rows: int) -> list[Wish]:
@@ -108,8 +96,9 @@ def _single(scene: Scene, rows: int) -> list[Wish]:
 
 
 def _left(scene: Scene) -> list[Wish]:
+    n = len(scene.cast.seats)
     return [
-        _validators(scene),
+        ("validators", 2 + n, min(2 + n, 14)),
         ("slots", 12, 5),
         ("views", 1 + max(2, min(6, 2 * len(scene.model.view_changes))), 3),
         ("log", GROWS, 5),

@@ -9,7 +9,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
 from typing import Final
 
@@ -66,7 +66,6 @@ class Watcher:
         self._terminal: Final = terminal
         self._screen: Final = Screen(Painter(color=color_system(), unicode=shows_unicode()))
         self._wake = trio.Event()
-        self.frames = 0
 
     async def run(self) -> None:
         """Until the app is left."""
@@ -105,20 +104,15 @@ class Watcher:
     def _draw(self) -> None:
         try:
             width, height = self._terminal.size()
-            text = self._screen.update(width, height, self._app.frame(width, height))
-            if text:
-                self.frames += 1
-                self._terminal.write(text)
+            frame = self._app.frame(width, height)
+            self._terminal.write(self._screen.update(width, height, frame))
         except OSError:
             self._gone()
 
     def _gone(self) -> None:
         """Nobody is there any more."""
         self._app.gone = True
-        self._leave()
-
-    def _leave(self) -> None:
-        self._app.leaving = self._app.interrupted = True
+        self._app.leaving = True
 
     async def _keys(self) -> None:
         reader = KeyReader()
@@ -146,12 +140,12 @@ class Watcher:
             if self._app.leaving:
                 return
 
-    async def _signals(self, signals: object) -> None:
-        async for number in signals:  # type: ignore[attr-defined]
+    async def _signals(self, signals: AsyncIterator[int]) -> None:
+        async for number in signals:
             if number == signal.SIGHUP:
                 self._gone()
             elif number in LEAVING:
-                self._leave()
+                self._app.leaving = True
             elif number == signal.SIGTSTP:
                 self._suspend()
             elif number == signal.SIGCONT:

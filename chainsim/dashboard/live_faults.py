@@ -14,7 +14,6 @@ import msgspec
 
 from nodes.byzantine import BEHAVIOURS, COALITION, Twins
 from scenarios.faults import FAULTS, Fault
-from scenarios.faults.crash import Crash
 from scenarios.rng import PPM
 
 Make = Callable[[str, int], Fault]
@@ -67,15 +66,3 @@ ALONE: Final = tuple(name for name in (*sorted(BEHAVIOURS), "twins") if name != 
 LIVE_BEHAVIOURS: Final[tuple[LiveFault, ...]] = tuple(
     _behaviour(letter, name) for letter, name in zip(ascii_lowercase, ALONE, strict=False)
 )
-
-
-def hits_alone(fault: Fault, node: str) -> bool:
-    """Whether this fault hits exactly that validator."""
-    return fault.selectors() == (node,)
-
-
-def same_kind(fault: Fault, other: Fault) -> bool:
-    """Whether doing ``other`` again ends ``fault``."""
-    if isinstance(fault, Crash) and isinstance(other, Crash):
-        return True
-    return type(fault) is type(other)

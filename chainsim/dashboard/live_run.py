@@ -49,24 +49,17 @@ class Goal(msgspec.Struct, frozen=True):
 class LiveRun:
     """One scenario being run, and what somebody did to it.
 
-    ``make_recorder`` gives a recorder for each execution (the trace file starts anew with it);
-    ``attach`` is told of each new simulation before it runs.
+    ``make_recorder`` gives a recorder for each execution (the trace file starts anew with it).
     """
 
     REAL: ClassVar[bool] = False
     """Whether real processes run it, whose time can't be stopped."""
 
-    def __init__(
-        self,
-        scenario: Scenario,
-        make_recorder: Callable[[], Recorder],
-        attach: Callable[[Recorder], None] = lambda recorder: None,
-    ) -> None:
+    def __init__(self, scenario: Scenario, make_recorder: Callable[[], Recorder]) -> None:
         self.scenario = scenario
         """With all that was done live."""
         self.given: Final = scenario.faults
         self._make_recorder: Final = make_recorder
-        self._attach: Final = attach
         self._hostile: frozenset[str] | None = None
         self._judged_for: tuple[Fault, ...] = ()
         """The faults for which ``_hostile`` holds."""
@@ -79,8 +72,6 @@ class LiveRun:
         self.halted_by: Record | None = None
         """What ``stop_when`` found, until the run goes on."""
         self.executions = 0
-        self.wall_ns = 0
-        """Spent on simulating this execution."""
         self.simulation: Simulation
         self.model: ViewModel
         self._build()
@@ -145,7 +136,6 @@ class LiveRun:
         return happened
 
     def _after(self, took_ns: int, slice_us: int) -> None:
-        self.wall_ns += took_ns
         if slice_us == self._rate_us or took_ns > SLICE_NS:
             wanted_us = self._rate_us * SLICE_NS // max(1, took_ns)
             near = min(max(wanted_us, self._rate_us // 4), self._rate_us * 2)
@@ -196,7 +186,7 @@ class LiveRun:
             self._build()
         self.goal = Goal(at_us, back=back)
 
-    # Prodding
+    # Live faults
 
     def inject(self, fault: Fault) -> None:
         """A fault that begins ahead of now joins the scenario and the run."""
@@ -254,7 +244,6 @@ class LiveRun:
 
     def _build(self) -> None:
         recorder = self._make_recorder()
-        self._attach(recorder)
         if self._judged_for != self.scenario.faults:
             self._hostile = None
         self.simulation = Simulation(self.scenario, recorder, self._hostile)
@@ -266,15 +255,12 @@ class LiveRun:
         self.result = self.halted_by = self.goal = None
         self._settled = self._misjudged = False
         self.executions += 1
-        self.wall_ns = 0
         # Nothing runs yet; from now on the kernel asks whether it may stop, as in any run.
         self.simulation.world.run(-1, stop=self._stop)
 
     def _follow(self) -> None:
-        self.model = ViewModel(
-            cast_of(self.scenario, self.simulation, len(self.given)),
-            self.simulation.context.honest,
-        )
+        cast = cast_of(self.simulation, len(self.given))
+        self.model = ViewModel(cast, self.simulation.context.honest)
         for kind, read in self.model.readers.items():
             self.simulation.recorder.subscribe(kind, read)
             self.simulation.recorder.subscribe(kind, self._watch)

@@ -24,8 +24,6 @@ class Money:
         """Asset -> what all accounts hold."""
         self.issued: Final[dict[str, int]] = {}
         """Asset -> what was ever minted, less what was burned."""
-        self.reserved = 0
-        """Postings to reserved less those from it: legs that wait."""
         self.dvp: Final[dict[str, int]] = dict.fromkeys(DVP_STEPS.values(), 0)
         self.half_settled = 0
         """DvPs of which only one asset moved: must stay 0."""

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from decimal import Decimal
 from typing import Final
 
-SPEEDS: Final[tuple[int | None, ...]] = (
-    1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, None,
+SPEEDS: Final = (
+    1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000,
 )  # fmt: skip
-"""Thousandths of virtual seconds per second of wall time; None: as fast as can be."""
+"""Thousandths of virtual seconds per second of wall time; above them is None: as fast as can be."""
 NORMAL: Final = 1_000
 PATIENCE_NS: Final = 500_000_000
 """How far the simulation may fall behind before it is no longer expected to catch up."""
@@ -22,12 +24,10 @@ def parse_speed(text: str) -> int | None:
     if text.strip().lower() == "max":
         return None
     plain = text.strip().lower().removeprefix("x").removesuffix("x")
-    whole, dot, part = plain.partition(".")
-    digits = (whole or "0") + part.ljust(3, "0")[:3]
-    good = (whole or part) and digits.isdecimal() and digits.isascii() and len(part) <= 3
-    if not good or (dot and not part) or not 0 < int(digits) <= 10**9:
+    speed = int(Decimal(plain) * 1_000) if re.fullmatch(r"[0-9]+|[0-9]*\.[0-9]{1,3}", plain) else 0
+    if not 0 < speed <= 10**9:
         raise BadSpeed(f'wanted a number of virtual seconds per second, or max; got "{text}"')
-    return int(digits)
+    return speed
 
 
 def show_speed(speed: int | None) -> str:
@@ -66,10 +66,9 @@ class Pace:
 
     def step(self, direction: int) -> None:
         """The next higher (1) or lower (-1) speed of ``SPEEDS``."""
-        known = [speed for speed in SPEEDS if speed is not None]
         if self.speed is None:
-            self.speed = known[-1] if direction < 0 else None
+            self.speed = SPEEDS[-1] if direction < 0 else None
         elif direction > 0:
-            self.speed = next((speed for speed in known if speed > self.speed), None)
+            self.speed = next((speed for speed in SPEEDS if speed > self.speed), None)
         else:
-            self.speed = next((s for s in reversed(known) if s < self.speed), known[0])
+            self.speed = next((s for s in reversed(SPEEDS) if s < self.speed), SPEEDS[0])

@@ -148,15 +148,8 @@ class Player:
         self._stop_once(condition)
         self.run.goal = Goal(self.run.scenario.duration)
 
-    def faster(self) -> None:
-        """The next higher speed."""
-        self._change_speed(1)
-
-    def slower(self) -> None:
-        """The next lower speed."""
-        self._change_speed(-1)
-
-    def _change_speed(self, direction: int) -> None:
+    def change_speed(self, direction: int) -> None:
+        """The next higher (1) or lower (-1) speed."""
         self.pace.step(direction)
         self.start()
         self._say(f"speed {show_speed(self.pace.speed)}: virtual seconds per second")

@@ -42,11 +42,8 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     active: bool
     """False during a view change."""
     executed: int
-    stable: int
     cpu_queue: int
     """Events that wait for its CPU."""
-    cpu_busy_us: int
-    """For how long it is busy yet."""
     disk_queue: int
     """Writes that no fsync has made durable yet."""
 
@@ -90,7 +87,7 @@ def look(world: World) -> Probe:
 
 def _node(world: World, host: Host) -> NodeProbe:
     node = host.node
-    view, active, executed, stable = (0, True, 0, 0) if node is None else node.status()  # type: ignore[attr-defined]
+    view, active, executed, _ = (0, True, 0, 0) if node is None else node.status()  # type: ignore[attr-defined]
     return NodeProbe(
         id=host.id,
         up=host.up,
@@ -104,22 +101,16 @@ def _node(world: World, host: Host) -> NodeProbe:
         view=view,
         active=active,
         executed=executed,
-        stable=stable,
         cpu_queue=host.ingress.waiting,
-        cpu_busy_us=max(0, host.busy_until_us - world.now_us) if host.up and not host.paused else 0,
         disk_queue=host.disk.appended - host.disk.synced if host.up else 0,
     )
 
 
 def _line(world: World, host: Host) -> str:
-    marks = []
-    for other in world.validators:
-        if other is host:
-            marks.append(" ")
-        else:
-            rules = host.rules.get(other.instance, ())
-            marks.append(_mark(world.now_us, rules) if rules else OPEN)
-    return "".join(marks)
+    return "".join(
+        " " if other is host else _mark(world.now_us, host.rules.get(other.instance, ()))
+        for other in world.validators
+    )
 
 
 def _mark(now_us: int, rules: tuple[LinkRule, ...]) -> str:
@@ -128,4 +119,4 @@ def _mark(now_us: int, rules: tuple[LinkRule, ...]) -> str:
         down = flapping is not None and flapping.is_down(now_us)
         if rule.cut or rule.clog is not None or down or rule.loss >> CHANCE_BITS:
             return CUT
-    return IMPAIRED
+    return IMPAIRED if rules else OPEN

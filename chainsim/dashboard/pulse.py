@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import deque
 from typing import Final
 
+import msgspec
+
 from chainsim.results.measures import percentile
 
 SLICE_US: Final = 1_000_000
@@ -13,18 +15,14 @@ RECENT: Final = 10
 """Slices that "now" means."""
 
 
-class Slice:
+class Slice(msgspec.Struct):
     """What happened in one slice of virtual time."""
 
-    __slots__ = ("blocks", "latencies_us", "number", "transactions")
-
-    def __init__(self, number: int) -> None:
-        self.number: Final = number
-        self.blocks = 0
-        self.transactions = 0
-        """Executed."""
-        self.latencies_us: list[int] = []
-        """Of what became final."""
+    number: int
+    transactions: int = 0
+    """Executed."""
+    latencies_us: list[int] = []
+    """Of what became final."""
 
 
 class Pulse:
@@ -42,9 +40,7 @@ class Pulse:
 
     def block(self, at_us: int, transactions: int) -> None:
         """A block was executed for the first time."""
-        now = self._slice(at_us)
-        now.blocks += 1
-        now.transactions += transactions
+        self._slice(at_us).transactions += transactions
 
     def final(self, at_us: int, latency_us: int) -> None:
         """A client holds enough equal replies."""
@@ -53,21 +49,19 @@ class Pulse:
 
     def throughput(self, now_us: int, count: int) -> list[int]:
         """Transactions executed in each of the last ``count`` slices, the latest last."""
-        return [0 if s is None else s.transactions for s in self._last(now_us, count)]
+        return [s.transactions for s in self._last(now_us, count)]
 
     def percentiles(self, now_us: int, count: int, percent: int) -> list[int | None]:
         """A percentile of finality in each of the last slices; None where nothing became final."""
         return [
-            percentile(sorted(s.latencies_us), percent)
-            if s is not None and s.latencies_us
-            else None
+            percentile(sorted(s.latencies_us), percent) if s.latencies_us else None
             for s in self._last(now_us, count)
         ]
 
     def recent(self, now_us: int) -> tuple[int | None, int | None, int]:
         """(p50, p99 of finality, transactions executed per 1,000 s) of the last ``RECENT`` slices,
         or since the beginning, if that is less."""
-        last = [s for s in self._last(now_us, RECENT) if s is not None]
+        last = self._last(now_us, RECENT)
         latencies = sorted(value for s in last for value in s.latencies_us)
         since_us = max(0, (now_us // SLICE_US - RECENT + 1) * SLICE_US)
         transactions = sum(s.transactions for s in last)
@@ -76,7 +70,7 @@ class Pulse:
             return None, None, rate
         return percentile(latencies, 50), percentile(latencies, 99), rate
 
-    def _last(self, now_us: int, count: int) -> list[Slice | None]:
+    def _last(self, now_us: int, count: int) -> list[Slice]:
         latest = now_us // SLICE_US
         known = {s.number: s for s in self.slices}
-        return [known.get(number) for number in range(latest - count + 1, latest + 1)]
+        return [known.get(n) or Slice(n) for n in range(latest - count + 1, latest + 1)]

@@ -7,7 +7,6 @@ colour alone.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from functools import lru_cache
 from io import StringIO
 from typing import Final
@@ -84,23 +83,18 @@ def row(*spans: Span | str) -> Row:
     return tuple((each, "") if isinstance(each, str) else each for each in spans)
 
 
-def cells(text: object, width: int, *, right: bool = False) -> str:
+def cells(text: str, width: int) -> str:
     """``text`` in exactly ``width`` cells, cut with … if need be."""
-    text = str(text)
     length = cell_len(text)
     if length > width:
         return set_cell_size(text, max(0, width - 1)) + "…" if width else ""
-    return " " * (width - length) + text if right else text + " " * (width - length)
+    return text + " " * (width - length)
 
 
-def joined(parts: Iterable[Row], between: str = "") -> Row:
-    """Rows one after the other, as one."""
-    found: list[Span] = []
-    for part in parts:
-        if found and between:
-            found.append((between, "dim"))
-        found.extend(part)
-    return tuple(found)
+def heading(text: str, width: int) -> Row:
+    """A title in a rule across ``width``."""
+    head = f"─ {text} "
+    return row(span(head, "title"), span("─" * max(0, width - len(head)), "rule"))
 
 
 def wrapped(text: str, width: int, most: int) -> list[str]:
@@ -116,11 +110,6 @@ def wrapped(text: str, width: int, most: int) -> list[str]:
         lines.append(rest[:place])
         rest = rest[place:].lstrip()
     return lines
-
-
-def plain(one: Row) -> str:
-    """The text of a row."""
-    return "".join(text for text, _ in one)
 
 
 class Painter:
@@ -142,13 +131,10 @@ class Painter:
             emoji=False,
         )
         self._unicode = unicode
-        self.rendered = 0
-        """Rows that weren't remembered."""
         self.paint = lru_cache(maxsize=4096)(self._paint)
 
     def _paint(self, one: Row, width: int) -> str:
         """A row as text with escape sequences, exactly ``width`` cells wide."""
-        self.rendered += 1
         texts = [(harmless(words), style) for words, style in one]
         text = Text.assemble(*texts, no_wrap=True, end="")
         text.truncate(width, overflow="ellipsis" if text.cell_len > width else None, pad=True)

@@ -1,7 +1,7 @@
 """The terminal in raw mode, and back as it was on every way out.
 
 A context manager: whatever leaves the ``with`` block (an exception, a signal that became one, the
-end) finds the terminal restored. ``suspended`` gives it back for a while, for Ctrl-Z.
+end) finds the terminal restored. ``leave`` gives it back for a while, for Ctrl-Z.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import sys
 import termios
 import tty
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from chainsim.dashboard.screen import ENTER, LEAVE
@@ -81,10 +81,8 @@ def opened() -> Iterator[Terminal]:
     try:
         yield terminal
     finally:
-        try:
+        with suppress(*GONE):  # nothing is left to restore
             terminal.leave()
-        except GONE:
-            pass  # nothing is left to restore
 
 
 def usable() -> bool:

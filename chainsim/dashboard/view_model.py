@@ -6,8 +6,8 @@ wording and sorting to whoever draws a frame.
 
 from __future__ import annotations
 
-from collections import Counter, deque
-from collections.abc import Callable, Mapping
+from collections import deque
+from collections.abc import Callable
 from typing import Any, Final
 
 from chainsim.checks.epochs import Epochs
@@ -65,7 +65,7 @@ TROUBLES: Final = {
 class ViewModel:
     """Listens to one execution from its first record on."""
 
-    def __init__(self, cast: Cast, honest: frozenset[NodeId] | None = None) -> None:
+    def __init__(self, cast: Cast, honest: frozenset[NodeId]) -> None:
         self.cast: Final = cast
         agreement = (*cast.protocol.votes, cast.protocol.proposal)
         self._agreement: Final = frozenset(kind.TYPE for kind in agreement)
@@ -98,7 +98,6 @@ class ViewModel:
         self.money: Final = Money(cast.opening)
         self.demand: Final = Demand()
         self.pulse: Final = Pulse()
-        self.codes: Final[Counter[str]] = Counter()
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
@@ -107,18 +106,18 @@ class ViewModel:
         """How often something was added to the log, executed, said about views: whoever drew any
         of these knows by them whether it changed."""
         self._bit: Final = {id_: 1 << place for place, id_ in enumerate(cast.ids)}
-        self._honest: Final = frozenset(cast.ids) if honest is None else honest
+        self._honest: Final = honest
         self._up_us: Final[dict[NodeId, int]] = {}
         """When each process started last."""
         self._follows: Final[dict[NodeId, Committee]] = dict.fromkeys(cast.ids, cast.committee)
         """The committee that each node knows as the newest."""
         self._changes: Final[dict[tuple[int, Sequence, View], ViewChange]] = {}
         """By epoch, height (where views are rounds) and view."""
-        self._readers: Final[dict[type[Record], Callable[[Any], None]]] = {
+        self.readers: Final[dict[type[Record], Callable[[Any], None]]] = {
             Signed: self._on_signed,
             Reached: self._on_reached,
             Executed: self._on_executed,
-            TimerExpired: self._on_timer,
+            TimerExpired: self._log,
             Offered: self.demand.on_offered,
             Submitted: self.demand.on_submitted,
             Refused: self.demand.on_refused,
@@ -128,17 +127,11 @@ class ViewModel:
             NodeChanged: self._on_node,
             Accused: self._on_accused,
         }
-
-    @property
-    def readers(self) -> Mapping[type[Record], Callable[[Any], None]]:
         """Whom to tell of which type of record, in trace order."""
-        return self._readers
 
     def on_record(self, record: Record) -> None:
-        """Takes one record of any type."""
-        read = self._readers.get(type(record))
-        if read is not None:
-            read(record)
+        """Takes one record of a type in ``readers``."""
+        self.readers[type(record)](record)
 
     def among(self, committee: Committee, bits: int) -> tuple[bool, ...]:
         """Which members, in proposer order, are among ``bits`` by position in the cast."""
@@ -182,12 +175,11 @@ class ViewModel:
 
     def _opened(self, record: Signed | Reached) -> Slot:
         leader = self.leader(self.epochs.at(record.sequence), record.view)
-        return Slot(record.at_us, record.view, record.digest, leader)
+        return Slot(record.view, record.digest, leader)
 
     def _on_reached(self, record: Reached) -> None:
         event = record.event
-        self.log.append(record)
-        self.told += 1
+        self._log(record)
         if event in MILESTONES:
             self.phase[record.node] = (event, record.sequence)
             slot = self._slot(record)
@@ -274,7 +266,6 @@ class ViewModel:
     def _on_executed(self, record: Executed) -> None:
         bit = self._bit.get(record.node, 0)
         self.executions += 1
-        self.told += 1
         if record.node in self.phase and not record.replayed:
             self.phase[record.node] = ("executed", record.sequence)
         if record.sequence > self.height and record.node in self._honest and not record.replayed:
@@ -299,17 +290,11 @@ class ViewModel:
             self.money.on_block(block)
             self.epochs.learn(block)
         row = BlockRow(
-            record.sequence,
-            record.at_us,
-            view,
-            record.header_hash,
-            record.transactions,
-            refused,
-            0,
+            record.sequence, record.at_us, view, record.header_hash, record.transactions, refused
         )
         self.blocks.append(row)
         self.pulse.block(record.at_us, record.transactions)
-        self.log.append(record)
+        self._log(record)
         self.slots.pop(record.sequence - SLOTS_KEPT, None)
 
     # Clients
@@ -318,17 +303,11 @@ class ViewModel:
         order = self.demand.on_final(record)
         waited_us = record.latency_us if order is None else self.demand.waited_us(order)
         self.pulse.final(record.at_us, waited_us)
-        self.codes[record.code] += 1
-        self.told += 1
-        self.log.append(record)
+        self._log(record)
         if record.code != "OK":
             self.news.append(record)
 
     # What goes wrong
-
-    def _on_timer(self, record: TimerExpired) -> None:
-        self.told += 1
-        self.log.append(record)
 
     def _on_fault(self, record: FaultChanged) -> None:
         if record.active:
@@ -354,14 +333,12 @@ class ViewModel:
         elif record.state == "up":
             self.down.pop(record.node, None)
             self._up_us[record.node] = record.at_us or -RECENT_US
-        self.told += 1
         if record.at_us or record.state != "up":  # not: everybody boots
-            self.log.append(record)
+            self._log(record)
             self.news.append(record)
 
     def _on_accused(self, record: Accused) -> None:
-        self.told += 1
-        self.log.append(record)
+        self._log(record)
         key = (record.culprit, record.kind)
         if record.node in self._honest and key not in self.accused:
             self.accused[key] = None
@@ -374,11 +351,14 @@ class ViewModel:
             self.violated[record.check] = None
             self._tell(record)
 
+    def _log(self, record: Record) -> None:
+        self.told += 1
+        self.log.append(record)
+
     def _tell(self, record: Record) -> None:
         """News, and a place to jump to."""
         if not self.log or self.log[-1] is not record:
-            self.log.append(record)
-        self.told += 1
+            self._log(record)
         self.news.append(record)
         if not self.notable or self.notable[-1] != record.at_us:
             self.notable.append(record.at_us)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from chainsim.trace import records
@@ -111,7 +111,7 @@ def amount(minor: int) -> str:
     return f"{sign}{units:,}.{abs(minor) % 100:02d}"
 
 
-def sparkline(values: list[int | None]) -> str:
+def sparkline(values: Sequence[int | None]) -> str:
     """One character per value, by the largest; a gap for None."""
     top = max((value for value in values if value is not None), default=0)
     bars = "▁▂▃▄▅▆▇█"

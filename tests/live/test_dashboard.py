@@ -278,7 +278,7 @@ def test_who_is_woken_to_find_no_terminal_leaves() -> None:
     trio.run(Watcher(app, terminal)._signals, woken())
     os.close(slave)
     assert app.gone
-    assert app.interrupted
+    assert app.leaving
 
 
 def test_a_bug_restores_the_terminal(tmp_path: Path) -> None:

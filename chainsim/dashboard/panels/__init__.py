@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.panels import agreement, events, flow, headline, money, network, validators
-from chainsim.dashboard.rows import Row, in_words, row, span
+from chainsim.dashboard.rows import Row, heading, in_words
 from chainsim.dashboard.scene import Scene
 
 Draw = Callable[[Scene, int, int], list[Row]]
@@ -16,7 +16,7 @@ Key = Callable[[Scene], object]
 
 
 class Panel(msgspec.Struct, frozen=True):
-    """``draw(scene, width, height)`` gives at most ``height`` rows; no title, no title row.
+    """``draw(scene, width, height)`` gives rows, cut at ``height``; no title, no title row.
 
     ``key``: what the rows depend on besides the size; while it is equal, they aren't drawn again.
     """
@@ -30,21 +30,9 @@ def _of_log(scene: Scene) -> object:
     return scene.model.told, scene.filter, scene.log_back
 
 
-def _of_chain(scene: Scene) -> object:
-    return scene.model.executions
-
-
-def _of_views(scene: Scene) -> object:
-    return scene.model.moves
-
-
 def _of_network(scene: Scene) -> object:
     probe = scene.probe
     return probe.lines, probe.messages, probe.dropped, scene.groups
-
-
-def _of_money(scene: Scene) -> object:
-    return scene.model.height, scene.glance
 
 
 def _of_faults(scene: Scene) -> object:
@@ -58,10 +46,10 @@ PANELS: Final[dict[str, Panel]] = {
     "answers": Panel("", headline.answers),
     "validators": Panel("Validators", validators.validators),
     "slots": Panel("Slots: votes towards the quorum", agreement.slots),
-    "chain": Panel("Chain", agreement.chain, _of_chain),
-    "views": Panel("View changes", agreement.views, _of_views),
+    "chain": Panel("Chain", agreement.chain, lambda scene: scene.model.executions),
+    "views": Panel("View changes", agreement.views, lambda scene: scene.model.moves),
     "network": Panel("Network", network.network, _of_network),
-    "money": Panel("Money", money.money, _of_money),
+    "money": Panel("Money", money.money, lambda scene: (scene.model.height, scene.glance)),
     "finality": Panel("Finality and throughput", flow.finality),
     "timeline": Panel("Faults", flow.timeline, _of_faults),
     "log": Panel("Events", events.log, _of_log),
@@ -75,8 +63,6 @@ class Drawn:
 
     def __init__(self) -> None:
         self._known: dict[tuple[str, int, int], tuple[object, list[Row]]] = {}
-        self.draws = 0
-        """Panels that had to be drawn."""
 
     def draw(self, name: str, scene: Scene, width: int, height: int) -> list[Row]:
         """A panel with its title row, in exactly ``height`` rows."""
@@ -92,7 +78,6 @@ class Drawn:
         return known[1]
 
     def _draw(self, name: str, scene: Scene, width: int, height: int) -> list[Row]:
-        self.draws += 1
         panel = PANELS[name]
         rows: list[Row] = []
         if panel.title:
@@ -112,5 +97,4 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         broken = sum(1 for each in scene.properties if each.breaches)
         judged = sum(1 for each in scene.properties if not each.unjudged)
         note = f": {broken} VIOLATED" if broken else f": {judged} hold so far"
-    text = f"─ {title}{note} "
-    return row(span(text, "title"), span("─" * max(0, width - len(text)), "rule"))
+    return heading(title + note, width)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from chainsim.dashboard.facts import MILESTONES, BlockRow, Slot, ViewChange
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
@@ -35,24 +37,16 @@ def _slot(
     scene: Scene, sequence: int, slot: Slot, committee: Committee, form: tuple[int, int]
 ) -> Row:
     n, quorum, primary = committee.n, committee.quorum, committee.position(slot.leader)
-    accepted, prepares, prepared, commits, committed, executed = (
-        scene.model.among(committee, bits)
-        for bits in (
-            slot.stage[MILESTONES[0]],
-            slot.prepares,
-            slot.stage["prepared"],
-            slot.commits,
-            slot.stage["committed"],
-            slot.executed,
-        )
-    )
+    among = partial(scene.model.among, committee)
+    accepted, prepared, committed = (among(slot.stage[event]) for event in MILESTONES)
+    executed = among(slot.executed)
     wanted = quorum - 1 if scene.cast.protocol.proposal_votes else quorum
     done = sequence <= scene.model.height
     spans = [
         span(f" {sequence:>5} {slot.view:>4} ", "dim" if done else "strong"),
         span(cells(f"{sum(accepted)}/{n}", 11)),
-        *_votes(prepares, any(prepared), wanted, (*form, primary)),
-        *_votes(commits, any(committed), quorum, (*form, -1)),
+        *_votes(among(slot.prepares), any(prepared), wanted, (*form, primary)),
+        *_votes(among(slot.commits), any(committed), quorum, (*form, -1)),
         span(f" {sum(executed)}/{n}", "ok" if all(executed) else ""),
     ]
     if slot.rivals:
@@ -80,7 +74,7 @@ def _votes(
     return spans
 
 
-def chain(scene: Scene, width: int, height: int) -> list[Row]:
+def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     """The last blocks, the newest first."""
     model = scene.model
     rows = [row(span(" height     at s view hash     txs refused executed", "head"))]
@@ -88,7 +82,6 @@ def chain(scene: Scene, width: int, height: int) -> list[Row]:
         rows.append(_block(block, model.among(model.epochs.at(block.height), block.executed)))
     if len(rows) == 1:
         rows.append(row(span("  no block yet", "dim")))
-    del width
     return rows
 
 
@@ -108,12 +101,7 @@ def views(scene: Scene, width: int, height: int) -> list[Row]:
     changes = scene.model.view_changes
     if not changes:
         return [row(span(" none: view 0 since the start", "dim"))]
-    rows: list[Row] = []
-    for change in reversed(changes):
-        rows.extend(_view(scene, change, width))
-        if len(rows) >= height:
-            break
-    return rows[:height]
+    return [one for change in reversed(changes[-height:]) for one in _view(scene, change, width)]
 
 
 def _view(scene: Scene, change: ViewChange, width: int) -> list[Row]:
@@ -124,8 +112,4 @@ def _view(scene: Scene, change: ViewChange, width: int) -> list[Row]:
     head = f" ⟳ {clock(change.started_us, 2):>7} s to view {change.view}"
     head += f" ({change.primary}), {where}"
     first = row(span(head, "" if entered else "warn"))
-    why = f"{change.node} says: {change.cause}"
-    trouble = change.why(past=True)
-    if trouble:
-        why = f"{trouble}; {why}"
-    return [first, row(span(cells(f"     why: {why}", width), "dim"))]
+    return [first, row(span(cells(f"     why: {change.causes(past=True)}", width), "dim"))]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.dashboard.rows import Row, cells, row, span
+from chainsim.dashboard.rows import Row, cells, heading, row, span
 from chainsim.dashboard.wording import clock
 from chainsim.simulation.host import Host
 from chainsim.simulation.world import World
@@ -12,32 +12,27 @@ from nodes.validator import Validator
 
 
 def detail(world: World, id_: str, width: int, height: int) -> list[Row]:
-    """At most ``height`` rows about a validator."""
+    """Rows about a validator; its log and chain fill what is left of ``height``."""
     host = world.network.hosts[id_]
-    rows = [_title(f"{id_}, {host.role} in {host.city}", width)]
+    rows = [heading(f"{id_}, {host.role} in {host.city}", width)]
     node = host.node
     if node is None:
         disk = host.disk
         rows.append(row(span(" the process is down; its disk keeps what it had synced", "bad")))
         rows.append(row(f" {disk.synced:,} writes were durable"))
-        return rows[:height]
+        return rows
     wait = node.waits_for()  # type: ignore[attr-defined]
     if wait:
         rows.append(row(span(" waits for ", "head"), cells(wait, width - 12)))
     rows += _machine(world, host)
     if not isinstance(node, Validator):
         rows.append(row(span(" a real process doesn't show its timers, mempool and log", "dim")))
-        return rows[:height]
+        return rows
     rows += _timers(world, host)
     rows += _mempool(node, width)
     rows += _replica(node, height - len(rows) - 3)
     rows += _chain(node, height - len(rows))
-    return rows[:height]
-
-
-def _title(text: str, width: int) -> Row:
-    head = f"─ {text} "
-    return row(span(head, "title"), span("─" * max(0, width - len(head)), "rule"))
+    return rows
 
 
 def _machine(world: World, host: Host) -> Iterator[Row]:

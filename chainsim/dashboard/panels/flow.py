@@ -21,11 +21,7 @@ def finality(scene: Scene, width: int, height: int) -> list[Row]:
     lines = [
         ("finality p50", shown(p50), sparkline(pulse.percentiles(now_us, count, 50))),
         ("finality p99", shown(p99), sparkline(pulse.percentiles(now_us, count, 99))),
-        (
-            "transactions",
-            f"{rate / 1000:.1f}/s",
-            sparkline([*pulse.throughput(now_us, count)]),
-        ),
+        ("transactions", f"{rate / 1000:.1f}/s", sparkline(pulse.throughput(now_us, count))),
     ]
     rows = [row(f" {name} {value:>8} ", span(drawn, "spark")) for name, value, drawn in lines]
     rows.append(
@@ -76,17 +72,14 @@ def _fault(scene: Scene, fault: Planned, acted: list[FaultRow], form: tuple[int,
         for cell in range(place(from_us), place(max(from_us, until_us - 1)) + 1):
             marks[cell] = mark
 
-    if fault.from_us is not None:
-        until_us = duration_us if fault.until_us is None else fault.until_us
+    until_us = duration_us if fault.until_us is None else fault.until_us
+    if fault.from_us is not None and scene.now_us <= until_us:
         draw(max(fault.from_us, scene.now_us), max(until_us, fault.from_us), "░")
-        if scene.now_us > until_us:
-            marks = ["·"] * chart
     for each in acted:
         draw(each.from_us, each.until_us or scene.now_us, "█")
     active = _active(acted)
     now = place(scene.now_us)
-    whom = fault.what
-    name = cells(f"{'*' if fault.live else ''}{fault.kind} {whom}", label)
+    name = cells(f"{'*' if fault.live else ''}{fault.kind} {fault.what}", label)
     style = "live" if fault.live else "fault"
     return row(
         span("!" if active else " ", "bad"),

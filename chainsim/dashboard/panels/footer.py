@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.dashboard.live_faults import LiveFault
-from chainsim.dashboard.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from consensus.declaration import Declaration
 
@@ -60,7 +60,7 @@ def help_rows(
     say = protocol.say
     parts = [_item(f"{' '.join(same):>11} ", say(what), width) for what, same in named.items()]
     reading = [_item("  ", say(text), width) for text in (*MARKS, _votes(protocol), *READING)]
-    parts += [[_title("Reading", width), *reading[0]], *reading[1:]]
+    parts += [[heading("Reading", width), *reading[0]], *reading[1:]]
     return _paged("Keys (? or Escape goes back)", parts, width, height, page)
 
 
@@ -101,7 +101,7 @@ def _item(key: str, text: str, width: int) -> list[Row]:
 def _paged(title: str, parts: list[list[Row]], width: int, height: int, page: int) -> list[Row]:
     """What fits below the title; if that isn't all, a page of it, and which one. After the last
     page comes the first. A part is on one page, unless it is longer than that."""
-    head = _title(title, width)
+    head = heading(title, width)
     if 1 + sum(map(len, parts)) <= height:
         return [head, *(one for part in parts for one in part)]
     room = max(1, height - 2)
@@ -117,8 +117,3 @@ def _paged(title: str, parts: list[list[Row]], width: int, height: int, page: in
     rows = [head, *pages[page]]
     rows += [()] * (height - 1 - len(rows))
     return [*rows, row(span(f"  page {page + 1} of {len(pages)}: ↑↓ turns it", "strong"))]
-
-
-def _title(text: str, width: int) -> Row:
-    head = f"─ {text} "
-    return row(span(head, "title"), span("─" * max(0, width - len(head)), "rule"))

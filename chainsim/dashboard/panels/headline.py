@@ -58,9 +58,7 @@ def answers(scene: Scene, width: int, height: int) -> list[Row]:
     """Who leads, who is out, how many more failures halt the network, is money safe."""
     rows = [_leading(scene), _quorum(scene, width), _out(scene), _money(scene)]
     if scene.verdict:
-        label = "RESULT"
-        style = "alarm" if scene.bad else "calm"
-        rows.append(_answer(label, style, scene.verdict))
+        rows.append(_answer("RESULT", "alarm" if scene.bad else "calm", scene.verdict))
     return rows[:height]
 
 
@@ -74,7 +72,7 @@ def _leading(scene: Scene) -> Row:
     primary = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
     wrong = "DOWN"  # the ledger gives seats to parties, also to one without a machine
     if primary is not None:
-        wrong = state_of(scene, primary)[1] if _troubled(scene, primary) else ""
+        wrong = _troubles(scene, primary)
     words = f" leads view {scene.view}; height {scene.model.height + 1} is next"
     if wrong:
         follows = next((what for state, what in FOLLOWS.items() if state in wrong), "")
@@ -123,12 +121,8 @@ def _view_change(scene: Scene) -> Row:
     words = f"⟳ changing to view {wanted}: "
     count = f". {calling} want it, {committee.quorum} needed"
     count += f"; {scene.model.leader(committee, wanted)} would lead"
-    why = ""
-    if change is not None:
-        trouble = change.why()
-        words_of = f"{change.node} says: {change.cause}"
-        why = f"{trouble}; {words_of}" if trouble else words_of
-    return _answer("VIEWS", "alarm", span(words, "warn"), why or "no cause given", count)
+    why = "no cause given" if change is None else change.causes()
+    return _answer("VIEWS", "alarm", span(words, "warn"), why, count)
 
 
 def _quorum(scene: Scene, width: int) -> Row:
@@ -195,9 +189,9 @@ def briefly(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
 def _out(scene: Scene) -> Row:
     found: dict[str, list[str]] = {}
     for node in scene.probe.nodes:
-        if _troubled(scene, node):
+        if troubles := _troubles(scene, node):
             name = node.id if node.id in scene.committee else f"{node.id} (no seat)"
-            found.setdefault(state_of(scene, node)[1], []).append(name)
+            found.setdefault(troubles, []).append(name)
     if not found:
         return _answer("OUT", "calm", "nobody: all run and are connected")
     words = "; ".join(f"{', '.join(ids)} {what}" for what, ids in found.items())
@@ -227,42 +221,30 @@ def _money(scene: Scene) -> Row:
 # How a validator is
 
 
-def _troubled(scene: Scene, node: NodeProbe) -> bool:
-    return (
-        not node.up
-        or node.paused
-        or node.hostile
-        or node.halted
-        or node.lying_disk
-        or node.id in scene.cut_off
-        or node.slow > 1
-        or node.slow_disk > 1
-    )
+def _troubles(scene: Scene, node: NodeProbe) -> str:
+    """What is wrong with a validator, the worst first; empty if nothing is."""
+    if not node.up:
+        return "DOWN"
+    states = {
+        "HALTED": node.halted,
+        "HOSTILE": node.hostile,
+        "DISK LIES": node.lying_disk,
+        "CUT OFF": node.id in scene.cut_off,
+        "FROZEN": node.paused,
+        f"SLOW x{node.slow}": node.slow > 1,
+        f"SLOW DISK x{node.slow_disk}": node.slow_disk > 1 and node.slow <= 1,
+    }
+    return " ".join(words for words, holds in states.items() if holds)
 
 
 def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str, str]:
     """(mark, words, style) of a validator's state; the worst first."""
     if not node.up:
         return "✗", "DOWN", "alarm"
-    words = []
-    if node.halted:
-        words.append("HALTED")
-    if node.hostile:
-        words.append("HOSTILE")
-    if node.lying_disk:
-        words.append("DISK LIES")
-    if node.id in scene.cut_off:
-        words.append("CUT OFF")
-    if node.paused:
-        words.append("FROZEN")
-    if node.slow > 1:
-        words.append(f"SLOW x{node.slow}")
-    elif node.slow_disk > 1:
-        words.append(f"SLOW DISK x{node.slow_disk}")
-    if words:
+    if troubles := _troubles(scene, node):
         bad = node.hostile or node.halted or node.lying_disk
         mark = "!" if bad else "≠" if node.id in scene.cut_off else "‖"
-        return mark, " ".join(words), "bad" if bad else "fault"
+        return mark, troubles, "bad" if bad else "fault"
     if not node.active and node.epoch == scene.committee.epoch and node.view > scene.view:
         return "⟳", "changing view", "warn"
     if node.id not in scene.committee:  # it follows from checkpoint to checkpoint: never behind

@@ -12,7 +12,7 @@ from chainsim.dashboard.wording import amount, bar
 FREE_TO_TRADE: Final = "LICENSED"
 
 
-def money(scene: Scene, width: int, height: int) -> list[Row]:
+def money(scene: Scene, _width: int, height: int) -> list[Row]:
     """Supply of each asset, DvPs, the cap, then series, licences and the largest accounts."""
     books, glance = scene.model.money, scene.glance
     rows: list[Row] = []
@@ -38,7 +38,6 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
             for (account, asset), held in ranked[: room - 1]
             if held
         ]
-    del width
     return rows[:height]
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.rows import Row, cells, joined, row, span, wrapped
+from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 
 MOST_IN_MATRIX: Final = 24
@@ -36,8 +36,8 @@ def _matrix(scene: Scene, step: int) -> list[Row]:
         if not node.up:
             rows.append((*name, span("  down", "bad")))
             continue
-        line = joined(row(" " * (step - 1), span(mark, STYLES[mark])) for mark in marks)
-        rows.append((*name, *line))
+        line = [part for mark in marks for part in (" " * (step - 1), span(mark, STYLES[mark]))]
+        rows.append(row(*name, *line))
     return rows
 
 

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.facts import Seat
 from chainsim.dashboard.panels.headline import state_of
-from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 
@@ -35,18 +33,15 @@ def validators(scene: Scene, width: int, height: int) -> list[Row]:
         head += f"{'city':<10} "
     head += f"{'state':<16} view {'phase':<13} height  cpu disk"
     rows = [row(span(head, "head"))]
-    pairs = list(zip(seats, scene.probe.nodes, strict=True))
     for place in range(first, min(first + room, len(seats))):
-        seat, node = pairs[place]
-        chosen = place == scene.selected
-        rows.append(_validator(scene, seat, node, (name, role, wide), chosen=chosen))
+        rows.append(_validator(scene, place, name, role, wide=wide))
     return rows
 
 
-def _validator(
-    scene: Scene, seat: Seat, node: NodeProbe, form: tuple[int, int, bool], *, chosen: bool
-) -> Row:
-    name, role, wide = form
+def _validator(scene: Scene, place: int, name: int, role: int, *, wide: bool) -> Row:
+    """``name`` and ``role`` are the widths of their columns."""
+    seat, node = scene.cast.seats[place], scene.probe.nodes[place]
+    chosen = place == scene.selected
     mark, words, style = state_of(scene, node)
     leads = node.id == scene.primary
     text = [
@@ -57,9 +52,9 @@ def _validator(
     ]
     if wide:
         text.append(span(f"{cells(seat.city, 10)} ", "dim"))
-    if not node.up:
-        return row(*text, span(cells(f"{mark} {words}", 16), style))
     text.append(span(cells(f"{mark} {words}", 16), style))
+    if not node.up:
+        return row(*text)
     event, number = scene.model.phase[node.id]
     phase = f"{PHASES.get(event, event)} {number}" if event else ""
     text.append(span(f" {node.view:>4} {cells(phase, 13)} {node.executed:>6}"))

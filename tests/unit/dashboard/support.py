@@ -5,7 +5,7 @@ from __future__ import annotations
 from chainsim import wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.rows import cells, plain
+from chainsim.dashboard.rows import cells
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
@@ -85,7 +85,7 @@ def screen(app: App, width: int, height: int) -> str:
     rows = [[" "] * width for _ in range(height)]
     taken: set[tuple[int, int]] = set()
     for x, y, wide, one in app.frame(width, height):
-        text = cells(plain(one), wide)
+        text = cells("".join(words for words, _ in one), wide)
         for column, character in enumerate(text, x):
             assert (column, y) not in taken
             taken.add((column, y))

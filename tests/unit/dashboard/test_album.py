@@ -65,7 +65,7 @@ def test_it_stays_small() -> None:
     kept = Album()
     for at_us in range(3 * album.MOST):
         kept.keep(at_us, (80, 24), [(0, 0, 1, ())])
-    assert len(kept._times) == len(kept._frames) <= album.MOST
+    assert len(kept._frames) <= album.MOST
     found = kept.nearest(0, (80, 24))
     assert found is not None
     assert found[0] == 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -31,18 +32,14 @@ def app_at(at_us: int, *lines: str) -> App:
 
 def test_what_is_remembered_is_what_would_be_drawn() -> None:
     watched = App(live(small(SPLIT)), 1_000)
-    drawn = asked = 0
     for at_us in range(900_000, 4_800_000, 390_000):
         until(watched.run, at_us)
         fresh = App(watched.run, 1_000)
         assert screen(watched, 200, 60) == screen(fresh, 200, 60)
         assert watched.frame(200, 60) == watched.frame(200, 60)
-        asked += 12 * 3
-    drawn = watched._drawn.draws
-    assert drawn < asked  # some were remembered
-    before = watched._drawn.draws
-    watched.frame(200, 60)
-    assert watched._drawn.draws - before == 5  # those that are cheap to draw
+    with patch.object(watched._drawn, "_draw", wraps=watched._drawn._draw) as draw:
+        watched.frame(200, 60)
+    assert draw.call_count == 5  # those that are cheap to draw
 
 
 def test_going_back_forgets_what_was_drawn() -> None:
@@ -178,7 +175,7 @@ def test_wrong_breakpoints(text: str, message: str) -> None:
 
 
 def model() -> ViewModel:
-    return ViewModel(live().model.cast)
+    return ViewModel(live().model.cast, frozenset(NODES))
 
 
 def test_votes_fill_a_slot() -> None:

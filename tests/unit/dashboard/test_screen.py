@@ -6,7 +6,7 @@ import pytest
 
 from chainsim.dashboard.keys import KeyReader
 from chainsim.dashboard.pacing import BadSpeed, Pace, parse_speed, show_speed
-from chainsim.dashboard.rows import PLAIN, Painter, cells, plain, row, span, wrapped
+from chainsim.dashboard.rows import PLAIN, Painter, cells, row, span, wrapped
 from chainsim.dashboard.screen import BEGIN, END, Screen
 
 SECOND_NS = 10**9
@@ -36,9 +36,9 @@ def test_rows_are_as_wide_as_their_place() -> None:
     assert painter.paint(row("abc"), 5) == "abc  "
     assert painter.paint(row("abcdef"), 5) == "abcd…"
     assert "\x1b[1mab\x1b[0m" in painter.paint(row(span("ab", "strong")), 2)
-    painted = painter.rendered
+    painted = painter.paint.cache_info().misses
     painter.paint(row("abc"), 5)
-    assert painter.rendered == painted
+    assert painter.paint.cache_info().misses == painted
 
 
 def test_colours_only_if_wanted() -> None:
@@ -57,15 +57,10 @@ def test_ascii_has_a_sign_for_every_mark() -> None:
 
 
 def test_cells_and_lines() -> None:
-    assert (cells("ab", 4), cells("ab", 4, right=True), cells("abcde", 4)) == (
-        "ab  ",
-        "  ab",
-        "abc…",
-    )
+    assert (cells("ab", 4), cells("abcde", 4)) == ("ab  ", "abc…")
     assert cells("日本語", 5) == "日本…"
     assert wrapped("one two three", 7, 3) == ["one two", "three"]
     assert wrapped("one two three", 7, 1) == ["one tw…"]
-    assert plain(row("a", span("b", "bad"))) == "ab"
 
 
 @pytest.mark.parametrize(
