@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from bokeh.models import ColumnDataSource
+from typing import Any, Final
 
 from chainsim.report import style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
 from chainsim.report.timeline import Lead
 from chainsim.report.words import acted, fault_words
+
+Box = tuple[str, float, float, float, float]
+COLUMNS: Final = ("text", "left", "right", "top", "bottom")
 
 
 def lanes_of(observed: Observed) -> dict[str, int]:
@@ -27,34 +28,23 @@ def lowest(lanes: dict[str, int]) -> int:
     return max(lanes.values(), default=0) + 1
 
 
+def _draw(main: Any, name: str, boxes: list[Box], label: str = "", **look: Any) -> None:
+    """Boxes behind the messages; each shows ``label`` and its text under the pointer."""
+    source = style.table(COLUMNS, boxes)
+    quads = main.quad(*COLUMNS[1:], source=source, level="underlay", name=name, **look)
+    style.hover(main, [quads], [(label, "@text")])
+
+
 def primaries(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
     """A band on the lane of whoever leads, from the first entry into the view to the next's."""
     every = observed.timeline.leads
     ends = [*(seconds(lead.at_us) for lead in every[1:]), span_s]
-    leads = [(lead, end) for lead, end in zip(every, ends, strict=True) if lead.node in lanes]
-    lane = [lanes[lead.node] for lead, _ in leads]
-    source = ColumnDataSource(
-        {
-            "left": [seconds(lead.at_us) for lead, _ in leads],
-            "right": [end for _, end in leads],
-            "top": [y - 0.45 for y in lane],
-            "bottom": [y + 0.45 for y in lane],
-            "text": [observed.protocol.say(_led(lead)) for lead, _ in leads],
-        }
-    )
-    band = main.quad(
-        left="left",
-        right="right",
-        top="top",
-        bottom="bottom",
-        source=source,
-        fill_color="#ffd97a",
-        fill_alpha=0.55,
-        line_color=None,
-        level="underlay",
-        name="primaries",
-    )
-    style.hover(main, [band], [("", "@text")])
+    boxes = [
+        (observed.protocol.say(_led(lead)), seconds(lead.at_us), end, y - 0.45, y + 0.45)
+        for lead, end in zip(every, ends, strict=True)
+        if (y := lanes.get(lead.node)) is not None
+    ]
+    _draw(main, "primaries", boxes, fill_color="#ffd97a", fill_alpha=0.55, line_color=None)
 
 
 def _led(lead: Lead) -> str:
@@ -64,7 +54,7 @@ def _led(lead: Lead) -> str:
 
 def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
     """Faults, hatched: over all lanes where the network is hit, else on those of the nodes."""
-    boxes: list[tuple[str, float, float, float, float]] = []
+    boxes: list[Box] = []
     for fault in acted(observed.summary):
         until = span_s if fault.until_us is None else seconds(fault.until_us)
         hit = sorted(lanes[node] for node in fault.nodes if node in lanes)
@@ -72,16 +62,12 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
         if not hit or len(hit) >= len(observed.validators):
             spans = [(-1, lowest(lanes))]
         boxes += [(fault_words(fault), seconds(fault.from_us), until, *span) for span in spans]
-    rows = {
-        key: [box[place] for box in style.longest(boxes)]
-        for place, key in enumerate(("text", "left", "right", "top", "bottom"))
-    }
-    box = main.quad(
-        left="left",
-        right="right",
-        top="top",
-        bottom="bottom",
-        source=ColumnDataSource(rows),
+    boxes = style.longest(boxes)
+    _draw(
+        main,
+        "faults",
+        boxes,
+        "fault",
         fill_color=style.RED,
         fill_alpha=0.05,
         hatch_pattern="/",
@@ -90,20 +76,16 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
         hatch_scale=14,
         line_color=style.RED,
         line_alpha=0.5,
-        level="underlay",
-        name="faults",
     )
-    style.hover(main, [box], [("fault", "@text")])
-    main.text(
+    style.text(
+        main,
         "left",
         "top",
+        11,
         text="text",
-        source=ColumnDataSource(rows),
-        text_font=style.GLYPH_FONT,
-        text_font_size="11px",
+        source=style.table(COLUMNS, boxes),
         text_color=style.RED,
         text_baseline="top",
-        x_offset=4,
         y_offset=2,
         level="annotation",
     )
@@ -111,32 +93,16 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
 
 def outages(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
     """Processes that are down or stand still, in grey."""
-    found = [
-        (
-            lanes[outage.node],
-            seconds(outage.from_us),
-            seconds(outage.until_us) if outage.until_us >= 0 else span_s,
-            f"{outage.node} is {outage.state}",
-        )
-        for outage in observed.timeline.outages
-        if outage.node in lanes
-    ]
-    found = style.longest(found)
-    source = ColumnDataSource(
-        {
-            "left": [left for _, left, _, _ in found],
-            "right": [right for _, _, right, _ in found],
-            "top": [lane - 0.8 for lane, _, _, _ in found],
-            "bottom": [lane + 0.8 for lane, _, _, _ in found],
-            "text": [text for _, _, _, text in found],
-        }
-    )
-    box = main.quad(
-        left="left",
-        right="right",
-        top="top",
-        bottom="bottom",
-        source=source,
+    boxes = []
+    for outage in observed.timeline.outages:
+        if (y := lanes.get(outage.node)) is not None:
+            until = seconds(outage.until_us) if outage.until_us >= 0 else span_s
+            text = f"{outage.node} is {outage.state}"
+            boxes.append((text, seconds(outage.from_us), until, y - 0.8, y + 0.8))
+    _draw(
+        main,
+        "outages",
+        style.longest(boxes),
         fill_color=style.INK,
         fill_alpha=0.14,
         hatch_pattern="x",
@@ -144,7 +110,4 @@ def outages(main: Any, observed: Observed, lanes: dict[str, int], span_s: float)
         hatch_alpha=0.3,
         hatch_scale=10,
         line_color=style.INK,
-        level="underlay",
-        name="outages",
     )
-    style.hover(main, [box], [("", "@text")])

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
+from itertools import cycle
 from math import log10
 from typing import Any, Final
 
 import numpy as np
 from bokeh.layouts import column
-from bokeh.models import (
-    ColumnDataSource,
-    FixedTicker,
-    Range1d,
-    Span,
-)
+from bokeh.models import Range1d, Span
 
 from chainsim.report import style
 from chainsim.report.observed import Observed
@@ -33,17 +29,10 @@ def heights(observed: Observed) -> Any:
     span_s = seconds(observed.summary.virtual_time_us)
     drawn = style.timed(240, "height", span_s, name="heights")
     if len(observed.validators) <= LINES:
-        for number, (node, points) in enumerate(observed.timeline.heights.items()):
+        colours, dashes = cycle(style.SERIES), cycle(style.DASHES)
+        for node, points in observed.timeline.heights.items():
             times, values = _steps(points, observed.summary.virtual_time_us)
-            drawn.step(
-                times,
-                values,
-                mode="after",
-                legend_label=node,
-                line_color=style.SERIES[number % len(style.SERIES)],
-                line_dash=style.DASHES[number % len(style.DASHES)],
-                line_width=1.8,
-            )
+            style.steps(drawn, times, values, node, next(colours), next(dashes), line_width=1.8)
         style.legend(drawn)
     else:
         _band(drawn, observed)
@@ -77,46 +66,21 @@ def _band(drawn: Any, observed: Observed) -> None:
         fill_alpha=0.25,
         legend_label="between",
     )
-    for label, values, colour, dash in (
-        ("highest", high, style.BLUE, "solid"),
-        ("lowest", low, style.VERMILION, "dashed"),
-    ):
-        drawn.step(
-            times / 1e6,
-            values,
-            mode="after",
-            line_color=colour,
-            line_dash=dash,
-            legend_label=label,
-        )
+    style.steps(drawn, times / 1e6, high, "highest", style.BLUE, "solid")
+    style.steps(drawn, times / 1e6, low, "lowest", style.VERMILION, "dashed")
     style.legend(drawn)
-
-
-def _intervals(observed: Observed) -> list[tuple[int, int, int, int, bool]]:
-    """(lane, from, until, view, whether active in it), of every validator."""
-    found = []
-    for lane, views in enumerate(observed.timeline.views.values()):
-        ends = [*(at_us for at_us, _, _ in views[1:]), observed.summary.virtual_time_us]
-        found += [
-            (lane, at_us, end_us, view, active)
-            for (at_us, view, active), end_us in zip(views, ends, strict=True)
-        ]
-    return found
 
 
 def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
     """A row for each validator; hatched while it waits for the view."""
-    rows: dict[str, list[Any]] = {key: [] for key in ("y", "left", "right", "text", "view")}
-    say = observed.protocol.say
-    hatch, colour = [], []
-    for lane, at_us, end_us, view, active in style.longest(_intervals(observed)):
-        text = f"view {view}" if active else f"waits for view {view}"
-        values = (lane, seconds(at_us), seconds(end_us), say(text), str(view))
-        for key, value in zip(rows, values, strict=True):
-            rows[key].append(value)
-        hatch.append(" " if active else "/")
-        colour.append(style.SERIES[view % len(style.SERIES)])
-    nodes = observed.validators
+    nodes, say = observed.validators, observed.protocol.say
+    spans = list(observed.timeline.view_spans(observed.summary.virtual_time_us))
+    rows = []
+    for node, at_us, end_us, view, active in style.longest(spans):
+        place = (nodes.index(node), seconds(at_us), seconds(end_us))
+        text = say(f"view {view}" if active else f"waits for view {view}")
+        colour = style.SERIES[view % len(style.SERIES)]
+        rows.append((*place, text, str(view), " " if active else "/", colour))
     drawn = style.timed(
         min(70 + 22 * len(nodes), 600),
         say("view"),
@@ -124,7 +88,7 @@ def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
         x_range=x_range,
         y_range=Range1d(len(nodes) - 0.4, -0.6),
     )
-    source = ColumnDataSource({**rows, "hatch": hatch, "colour": colour})
+    source = style.table(("y", "left", "right", "text", "view", "hatch", "colour"), rows)
     bars = drawn.hbar(
         y="y",
         left="left",
@@ -138,21 +102,8 @@ def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
         hatch_alpha=0.6,
         line_color="white",
     )
-    drawn.text(
-        "left",
-        "y",
-        text="view",
-        source=source,
-        text_font=style.GLYPH_FONT,
-        text_font_size="11px",
-        text_color=style.INK,
-        text_baseline="middle",
-        x_offset=4,
-    )
-    step = -(-len(nodes) * 14 // 560)
-    drawn.yaxis.ticker = FixedTicker(ticks=list(range(0, len(nodes), step)))
-    drawn.yaxis.major_label_overrides = dict(enumerate(nodes))
-    drawn.grid.grid_line_color = None
+    style.text(drawn, "left", "y", 11, text="view", source=source)
+    style.name_rows(drawn, nodes)
     style.hover(drawn, [bars], [("", "@text"), ("from", "@left{0.000} s")])
     return drawn
 
@@ -182,24 +133,11 @@ def finality(observed: Observed) -> Any:
     style.hover(drawn, [quads], [("requests", "@top"), ("ms", "@left{0.0} to @right{0.0}")])
     drawn.y_range.start = 0
     for name, value, dash in (("p50", figures.p50, "solid"), ("p99", figures.p99, "dashed")):
-        drawn.add_layout(
-            Span(
-                location=value / 1000,
-                dimension="height",
-                line_color=style.VERMILION,
-                line_dash=dash,
-                line_width=2,
-            )
-        )
-        drawn.text(
-            [value / 1000],
-            [counts.max()],
-            text=[name],
-            x_offset=4,
-            text_color=style.VERMILION,
-            text_font=style.GLYPH_FONT,
-            text_font_size="12px",
-            text_baseline="top",
+        x, colour = value / 1000, style.VERMILION
+        line = Span(location=x, dimension="height", line_color=colour, line_dash=dash, line_width=2)
+        drawn.add_layout(line)
+        style.text(
+            drawn, [x], [counts.max()], 12, text=[name], text_color=colour, text_baseline="top"
         )
     return column(drawn, _requests(observed), sizing_mode="stretch_width")
 
@@ -252,15 +190,7 @@ def throughput(observed: Observed) -> Any:
             continue  # the first releases didn't record it
         rates = [sum(bins[at : at + merge]) / width for at in range(0, len(bins), merge)]
         times = [number * width for number in range(len(rates) + 1)]
-        drawn.step(
-            times,
-            [*rates, rates[-1]],
-            mode="after",
-            legend_label=label,
-            line_color=colour,
-            line_dash=dash,
-            line_width=2,
-        )
+        style.steps(drawn, times, [*rates, rates[-1]], label, colour, dash, line_width=2)
     drawn.y_range.start = 0
     style.legend(drawn)
     return drawn

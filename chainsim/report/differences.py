@@ -77,8 +77,10 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     left none."""
     summaries = [read_summary(folder) for folder in folders]
     names = tuple(labels) or names_of(folders)
-    settings = list(_scenario(folders))
-    rows = [row for rows_of in SECTIONS.values() for row in rows_of(summaries)]
+    settings = _rows("scenario", [_scenario(folder) for folder in folders])
+    rows = list(_figures(summaries))
+    for section, values_of in SECTIONS.items():
+        rows += _rows(section, [values_of(summary) for summary in summaries])
     partings = tuple(_partings(folders, summaries, names))
     compared = Comparison(names, (*settings, *rows), partings)
     if compared.equal:
@@ -116,19 +118,19 @@ def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
     return text
 
 
-def _count(value: int) -> str:
-    return f"{value:,}"
+def _rows(section: str, found: Sequence[dict[str, str]]) -> list[Row]:
+    """A row for each name that any run has."""
+    return [_row(section, name, [values.get(name) for values in found]) for name in _keys(found)]
 
 
-def _identity(summaries: Sequence[RunSummary]) -> Iterator[Row]:
+def _identity(summary: RunSummary) -> dict[str, str]:
     names = ("scenario", "seed", "version", "digest", "state_root", "ended", "exit_code", "world")
-    for name in names:
-        yield _row("run", name.replace("_", " "), [str(getattr(s, name)) for s in summaries])
+    return {name.replace("_", " "): str(getattr(summary, name)) for name in names}
 
 
 def _figures(summaries: Sequence[RunSummary]) -> Iterator[Row]:
     def counts(name: str, values: Sequence[int | None]) -> Row:
-        return _row("figures", name, values, _count)
+        return _row("figures", name, values, "{:,}".format)
 
     def times(name: str, values: Sequence[int | None]) -> Row:
         return _row("figures", name, values, seconds)
@@ -151,82 +153,49 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[Row]:
         yield counts(f"sent {name}", [s.messages.by_type.get(name) for s in summaries])
 
 
-def _checks(summaries: Sequence[RunSummary]) -> Iterator[Row]:
-    found = [
-        {
-            check.name: _verdict(check.ok, check.detail)
-            if check.judged
-            else f"not judged: {check.detail}"
-            for check in s.checks
-        }
-        for s in summaries
-    ]
-    for name in _keys(found):
-        yield _row("checks", name, [checks.get(name) for checks in found])
+def _checks(summary: RunSummary) -> dict[str, str]:
+    return {
+        line.name: _verdict(line.ok, line.detail) if line.judged else f"not judged: {line.detail}"
+        for line in summary.checks
+    }
 
 
-def _expectations(summaries: Sequence[RunSummary]) -> Iterator[Row]:
-    found = [
-        {line.name: _verdict(line.ok, f"{line.wanted}, got {line.got}") for line in s.expectations}
-        for s in summaries
-    ]
-    for name in _keys(found):
-        yield _row("expectations", name, [lines.get(name) for lines in found])
+def _expectations(summary: RunSummary) -> dict[str, str]:
+    lines = summary.expectations
+    return {line.name: _verdict(line.ok, f"{line.wanted}, got {line.got}") for line in lines}
 
 
 def _verdict(ok: bool, detail: str) -> str:
     return f"{'holds' if ok else 'FAILS'}: {detail}"
 
 
-def _misbehaviour(summaries: Sequence[RunSummary]) -> Iterator[Row]:
-    found = [{f"{line.node}: {line.kind}": "proven" for line in s.misbehaviour} for s in summaries]
-    for name in _keys(found):
-        yield _row("misbehaviour", name, [proofs.get(name) for proofs in found])
+def _validators(summary: RunSummary) -> dict[str, str]:
+    return {
+        node.id: (f"height {node.height}, view {node.view}" if node.up else "down")
+        + ("" if node.active or not node.up else ", changing view")
+        + (f", {node.came_and_went}" if node.came_and_went else "")
+        for node in summary.nodes
+    }
 
 
-def _validators(summaries: Sequence[RunSummary]) -> Iterator[Row]:
-    found = [
-        {
-            node.id: (f"height {node.height}, view {node.view}" if node.up else "down")
-            + ("" if node.active or not node.up else ", changing view")
-            + (f", {node.came_and_went}" if node.came_and_went else "")
-            for node in s.nodes
-        }
-        for s in summaries
-    ]
-    for name in _keys(found):
-        yield _row("validators", name, [nodes.get(name) for nodes in found])
-
-
-def _settlement(summaries: Sequence[RunSummary]) -> Iterator[Row]:
-    found = [dict(_flat(msgspec.to_builtins(s.settlement))) for s in summaries]
-    for name in _keys(found):
-        yield _row("settlement", name, [fields.get(name) for fields in found])
-
-
-SECTIONS: Final[dict[str, Callable[[Sequence[RunSummary]], Iterator[Row]]]] = {
-    "figures": _figures,
+SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
     "checks": _checks,
     "expectations": _expectations,
-    "misbehaviour": _misbehaviour,
+    "misbehaviour": lambda s: {f"{line.node}: {line.kind}": "proven" for line in s.misbehaviour},
     "validators": _validators,
-    "settlement": _settlement,
+    "settlement": lambda s: dict(_flat(msgspec.to_builtins(s.settlement))),
     "run": _identity,
 }
-"""Section -> its rows, in the order shown; the scenario comes first."""
+"""Section -> its values in one run, in the order shown; scenario and figures come first."""
 
 
-def _scenario(folders: Sequence[Path]) -> Iterator[Row]:
-    """Every value of the resolved scenarios, by its path."""
-    found = []
-    for folder in folders:
-        try:
-            text = (folder / run_folder.SCENARIO).read_text(encoding="utf-8")
-            found.append(dict(_flat(tomllib.loads(text))))
-        except (OSError, ValueError):
-            found.append({})
-    for name in _keys(found):
-        yield _row("scenario", name, [values.get(name) for values in found])
+def _scenario(folder: Path) -> dict[str, str]:
+    """Every value of the resolved scenario, by its path."""
+    try:
+        text = (folder / run_folder.SCENARIO).read_text(encoding="utf-8")
+        return dict(_flat(tomllib.loads(text)))
+    except (OSError, ValueError):
+        return {}
 
 
 def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:

@@ -6,14 +6,7 @@ from typing import Any, Final
 
 import numpy as np
 from bokeh.layouts import column
-from bokeh.models import (
-    BasicTicker,
-    ColorBar,
-    ColumnDataSource,
-    FixedTicker,
-    LinearColorMapper,
-    Range1d,
-)
+from bokeh.models import BasicTicker, ColorBar, LinearColorMapper, Range1d
 
 from chainsim.report import style
 from chainsim.report.observed import Observed
@@ -33,28 +26,12 @@ def traffic(observed: Observed) -> Any:
         60 + 26 * len(kinds), "", y_range=kinds[::-1], tools="", x_axis_label="messages sent"
     )
     drawn.toolbar_location = None
-    source = ColumnDataSource(
-        {
-            "type": kinds,
-            "sent": [by_type[kind] for kind in kinds],
-            "text": [f"{by_type[kind]:,}" for kind in kinds],
-            "colour": [strokes.of(kind).colour for kind in kinds],
-        }
-    )
+    rows = [(kind, by_type[kind], f"{by_type[kind]:,}", strokes.of(kind).colour) for kind in kinds]
+    source = style.table(("type", "sent", "text", "colour"), rows)
     drawn.hbar(
         y="type", right="sent", height=0.7, source=source, color="colour", alpha=0.75, name="bars"
     )
-    drawn.text(
-        "sent",
-        "type",
-        text="text",
-        source=source,
-        x_offset=5,
-        text_baseline="middle",
-        text_font=style.GLYPH_FONT,
-        text_font_size="12px",
-        text_color=style.INK,
-    )
+    style.text(drawn, "sent", "type", 12, text="text", source=source, x_offset=5)
     drawn.x_range = Range1d(0, max(by_type.values()) * 1.12)
     drawn.xaxis.formatter.use_scientific = False
     drawn.ygrid.grid_line_color = None
@@ -64,7 +41,7 @@ def traffic(observed: Observed) -> Any:
 def cpu(observed: Observed) -> Any:
     """What each validator's CPU did, by kind of work, and how busy it was over time."""
     nodes = list(observed.validators)
-    work = {node: observed.workload.work.get(node, [0, 0, 0]) for node in nodes}
+    rows = [(node, *map(seconds, observed.workload.work.get(node, [0, 0, 0]))) for node in nodes]
     drawn = style.plot(
         min(90 + 24 * len(nodes), 700),
         "",
@@ -74,14 +51,11 @@ def cpu(observed: Observed) -> Any:
         name="cpu",
     )
     drawn.toolbar_location = None
-    data: dict[str, Any] = {"node": nodes}
-    for kind, name in enumerate(WORK):
-        data[name] = [seconds(work[node][kind]) for node in nodes]
     bars = drawn.hbar_stack(
         list(WORK),
         y="node",
         height=0.7,
-        source=ColumnDataSource(data),
+        source=style.table(("node", *WORK), rows),
         color=[style.VERMILION, style.BLUE, style.GREEN],
         fill_alpha=0.65,
         hatch_pattern=["/", " ", "x"],
@@ -120,10 +94,7 @@ def _busy(observed: Observed) -> Any:
         origin="bottom_left",  # row 0 lies at the lowest y, which this axis has on top
         anchor="bottom_left",
     )
-    step = -(-len(nodes) * 14 // 560)
-    drawn.yaxis.ticker = FixedTicker(ticks=list(range(0, len(nodes), step)))
-    drawn.yaxis.major_label_overrides = dict(enumerate(nodes))
-    drawn.grid.grid_line_color = None
+    style.name_rows(drawn, nodes)
     bar = ColorBar(
         color_mapper=mapper,
         ticker=BasicTicker(desired_num_ticks=4),
@@ -139,10 +110,5 @@ def _busy(observed: Observed) -> Any:
 
 def _shades() -> list[str]:
     """White to dark blue, evenly lighter and darker, so that grey prints tell it too."""
-    steps = 64
-    light, dark = (247, 250, 252), (8, 48, 107)
-    mixed = [
-        tuple(round(a + (b - a) * step / (steps - 1)) for a, b in zip(light, dark, strict=True))
-        for step in range(steps)
-    ]
+    mixed = np.linspace((247, 250, 252), (8, 48, 107), 64).round().astype(int)
     return [f"#{red:02x}{green:02x}{blue:02x}" for red, green, blue in mixed]

@@ -55,26 +55,6 @@ class Flight(msgspec.Struct):
     """When further copies of it arrived."""
 
 
-class Thinning(msgspec.Struct, frozen=True):
-    """What was left out."""
-
-    sent: int
-    drawn: int
-    every: int
-    """One slot in so many is drawn whole."""
-
-    def __str__(self) -> str:
-        if self.drawn == self.sent:
-            return f"All {self.sent:,} messages are drawn."
-        return (
-            f"Thinned: {self.drawn:,} of {self.sent:,} messages are drawn, so that the page stays "
-            f"small: one slot in {self.every:,} (with requests, replies and status alike), and "
-            f"what was sent just before or within {NEAR_US // 1000} ms after a fault changed or a "
-            f"view change began, as far as the limit of {BUDGET:,} allows. Every figure and every "
-            "other chart counts all of them."
-        )
-
-
 class MessageLog:
     """Listens to ``MessageMoved``; keeps what is to be drawn."""
 
@@ -87,6 +67,7 @@ class MessageLog:
         self.sent = 0
         self._budget = budget
         self._every = 1 if expected <= budget else -(-2 * expected // budget)
+        """One slot in so many is drawn whole."""
         self._near = budget // 2
         """How many near moments are kept beyond the sampled ones."""
         self._moments = sorted({max(0, at_us - BEFORE_US) for at_us in moments_us})
@@ -95,9 +76,18 @@ class MessageLog:
         self._unslotted: dict[str, int] = {}
 
     @property
-    def thinning(self) -> Thinning:
-        """What was left out so far."""
-        return Thinning(self.sent, len(self.flights), self._every)
+    def thinning(self) -> str:
+        """What was left out so far, in words."""
+        drawn = len(self.flights)
+        if drawn == self.sent:
+            return f"All {self.sent:,} messages are drawn."
+        return (
+            f"Thinned: {drawn:,} of {self.sent:,} messages are drawn, so that the page stays "
+            f"small: one slot in {self._every:,} (with requests, replies and status alike), and "
+            f"what was sent just before or within {NEAR_US // 1000} ms after a fault changed or a "
+            f"view change began, as far as the limit of {BUDGET:,} allows. Every figure and every "
+            "other chart counts all of them."
+        )
 
     def keep_before(self, at_us: int) -> None:
         """Forgets what was under way at ``at_us`` or sent later."""
@@ -156,25 +146,17 @@ class MessageLog:
 
     def _content(self, record: MessageMoved) -> int:
         message = record.message
-        told = b"" if message is None else message.digest_bytes
-        key = (record.type, told, record.size)
         if message is None:  # read from a file
-            key = (
-                record.type,
-                f"{record.node} {record.view} {record.sequence}".encode(),
-                record.size,
-            )
+            identity = f"{record.node} {record.view} {record.sequence}".encode()
+        else:
+            identity = message.digest_bytes
+        key = (record.type, identity, record.size)
         index = self._indices.get(key)
         if index is None:
             index = self._indices[key] = len(self.contents)
             fields = {"type": record.type, "view": record.view, "sequence": record.sequence}
-            self.contents.append(
-                {
-                    **fields,
-                    "bytes": record.size,
-                    "content": NOT_KEPT if message is None else shown(message),
-                }
-            )
+            content = NOT_KEPT if message is None else shown(message)
+            self.contents.append({**fields, "bytes": record.size, "content": content})
         return index
 
 

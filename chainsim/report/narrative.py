@@ -126,11 +126,11 @@ def _between(summary: RunSummary, fault: FaultLine) -> str:
 
 
 def _length(summary: RunSummary, faults: list[FaultLine]) -> str:
-    if faults[0].kind in SUDDEN:
-        return f" ({len(faults)} times)" if len(faults) > 1 else ""
     if len(faults) > 1:
         return f" ({len(faults)} times)"
     (fault,) = faults
+    if fault.kind in SUDDEN:
+        return ""
     if fault.until_us is not None:
         return f" for {spoken(fault.until_us - fault.from_us)}"
     return " until the end" if fault.from_us else " all the time"

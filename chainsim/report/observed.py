@@ -9,6 +9,7 @@ everything is read from the recording instead.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -20,6 +21,7 @@ from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary, from_json
+from chainsim.runs.recorded import Interrupted
 from chainsim.runs.replay import REAL, replay
 from chainsim.simulation.standing import Progress
 from chainsim.trace.recorder import Recorder
@@ -104,16 +106,13 @@ def observe(
         return _read(observed, Recording(trace, REAL))
     observed.workload.keeps_slices = slices
     cut_short = summary.ended == "interrupted"
-    stopped = _Watch(progress)
     replayed = replay(
         scenario,
         folder,
-        stopped,
+        None if progress is None else partial(_passed_on, progress),
         listen=lambda recorder: _listen(recorder, observed),
         until_us=summary.virtual_time_us if cut_short else None,
     )
-    if stopped.interrupted:
-        raise Stopped
     if replayed.equal:
         return observed
     whole_trace = replayed.compared is not None and replayed.difference is None
@@ -157,13 +156,10 @@ def _listen(recorder: Recorder, observed: Observed) -> None:
     messages, workload = observed.messages, observed.workload
 
     def moment(record: Record) -> None:
-        if isinstance(record, FaultChanged) or (
-            isinstance(record, Reached) and record.event == "view-change-started"
-        ):
-            messages.moment(record.at_us)
+        messages.moment(record.at_us)
 
     recorder.subscribe(FaultChanged, moment)
-    recorder.subscribe(Reached, moment)
+    recorder.subscribe(Reached, moment, ["view-change-started"])
     for listener in (observed.timeline, workload):
         for kind in listener.subscribes:
             recorder.subscribe(kind, listener.on_record)
@@ -172,18 +168,9 @@ def _listen(recorder: Recorder, observed: Observed) -> None:
     recorder.subscribe(Worked, workload.on_work)
 
 
-class _Watch:
-    """Passes progress on, and remembers whether its listener wanted an end."""
-
-    def __init__(self, progress: Callable[[Progress], None] | None) -> None:
-        self._progress = progress
-        self.interrupted = False
-
-    def __call__(self, progress: Progress) -> None:
-        if self._progress is None:
-            return
-        try:
-            self._progress(progress)
-        except Exception:
-            self.interrupted = True
-            raise
+def _passed_on(progress: Callable[[Progress], None], now: Progress) -> None:
+    """A replay would take ``Interrupted`` for the end of the run, and compare what it has."""
+    try:
+        progress(now)
+    except Interrupted:
+        raise Stopped from None

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import gzip
 from base64 import b64encode
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from importlib.resources import files
 from itertools import groupby
 from operator import attrgetter
@@ -17,7 +17,7 @@ from typing import Any, Final
 import msgspec
 from bokeh.document import Document
 from bokeh.resources import Resources
-from jinja2 import Environment, StrictUndefined
+from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
 from chainsim import __version__
@@ -26,7 +26,7 @@ from chainsim.report.backdrop import lanes_of
 from chainsim.report.differences import Comparison
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
-from chainsim.report.style import Strokes
+from chainsim.report.style import DASHES, Strokes
 from chainsim.results.run_folder import SCENARIO
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import STEP, counted, fails_unasked, judges, verdict
@@ -48,6 +48,16 @@ CONTENTS_BYTES: Final = 1_200_000
 
 SCENARIO_BYTES: Final = 300_000
 """A longer scenario is cut."""
+
+TEMPLATES: Final = Environment(
+    loader=PackageLoader("chainsim.report", "assets"),
+    autoescape=True,
+    undefined=StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+    finalize=lambda value: harmless(value) if type(value) is str else value,
+)
+"""What isn't marked as safe is escaped."""
 
 
 def page(observed: Observed) -> str:
@@ -71,8 +81,7 @@ def page(observed: Observed) -> str:
     document, places = _document(drawn)
     contents, notes = _contents(observed)
     moments, left_out = tables.moments(observed)
-    return render(
-        "page.html",
+    return TEMPLATES.get_template("page.html").render(
         summary=summary,
         good=summary.exit_code == 0,
         unasked=fails_unasked(summary),
@@ -85,12 +94,15 @@ def page(observed: Observed) -> str:
         beside=tables.beside(summary),
         stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
         checks=counted(summary),
-        expectations=_expectations(observed),
+        # Script steps that went as they should are counted, not listed.
+        expectations=[e for e in summary.expectations if not (e.ok and STEP.match(e.name))],
         faults=tables.faults(summary),
         moments=moments,
         moments_left_out=left_out,
         say=observed.protocol.say,
-        types=tables.types(diagram.types, Strokes(observed.protocol)),
+        types=diagram.types,
+        strokes=Strokes(observed.protocol),
+        dashes=DASHES,
         nodes=observed.nodes,
         validators=observed.validators,
         recording=recording,
@@ -101,7 +113,7 @@ def page(observed: Observed) -> str:
         thinning=" ".join((_drawn(observed), *notes)),
         traffic=tables.traffic(observed),
         settlement=tables.settlement(summary.settlement),
-        auctions=[tables.auction(found) for found in summary.settlement.auctions],
+        figure_names=tables.figure_names,
         ledger=ledger.measures(observed.folder) or ledger.EMPTY,
         evidence=_evidence(observed),
         scenario=scenario[:SCENARIO_BYTES],
@@ -130,7 +142,7 @@ def _drawn(observed: Observed) -> str:
     """Which messages are in the diagram."""
     recording = observed.recording
     if recording is None or recording.traced:
-        return str(observed.messages.thinning)
+        return observed.messages.thinning
     words = "The recording has no messages: a dot marks what a node signed."
     if observed.messages.flights:
         until = seconds(recording.parts_us)
@@ -143,32 +155,14 @@ def comparison(
 ) -> str:
     """The page of ``chainsim compare``. ``charts`` are sentences, each with the SVG that shows it;
     ``missing`` says why there are none."""
-    return render(
-        "comparison.html",
+    return TEMPLATES.get_template("comparison.html").render(
         compared=compared,
+        sections=[(name, [*rows]) for name, rows in groupby(compared.rows, attrgetter("section"))],
         charts=[(sentence, b64encode(drawn.encode()).decode()) for sentence, drawn in charts],
         missing=missing,
         verdict=differences.verdict(compared),
         style=Markup(asset("page.css")),
     )
-
-
-def render(template: str, **values: Any) -> str:
-    """A template of ours, filled in; what isn't marked as safe is escaped."""
-    environment = Environment(
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-        finalize=lambda value: harmless(value) if type(value) is str else value,
-    )
-    environment.filters["groupby_in_order"] = _grouped
-    return environment.from_string(asset(template)).render(values)
-
-
-def _grouped(items: Iterable[Any], attribute: str) -> list[tuple[Any, list[Any]]]:
-    """Like Jinja's ``groupby``, which would sort the groups."""
-    return [(key, list(group)) for key, group in groupby(items, attrgetter(attribute))]
 
 
 def asset(name: str) -> str:
@@ -185,8 +179,9 @@ def embedded(value: Any) -> Markup:
 def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
     """BokehJS's form of the figures, and the element id for each of its roots."""
     document = Document()
-    for figure in figures.values():
-        document.add_root(figure)
+    with document.models.freeze():  # or each root has all before it searched again
+        for figure in figures.values():
+            document.add_root(figure)
     places = {figure.id: f"figure-{name}" for name, figure in figures.items()}
     return document.to_json(deferred=False), places
 
@@ -203,6 +198,7 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
     for flight in observed.messages.flights.values():
         name = f"{'lost' if flight.lost else 'messages'}/{flight.type}"
         flights.setdefault(name, []).append(flight)
+    lost = {name: row for name, row in flights.items() if name.startswith("lost/")}
     causes = sorted({flight.lost for flight in observed.messages.flights.values() if flight.lost})
     return {
         "places": places,
@@ -213,16 +209,8 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
         "nodes": list(nodes),
         "lanes": list(lanes_of(observed).values()),
         "causes": causes,
-        "lost": {
-            name: [causes.index(flight.lost) for flight in row]
-            for name, row in flights.items()
-            if name.startswith("lost/")
-        },
-        "receivers": {
-            name: [nodes[flight.receiver] for flight in row]
-            for name, row in flights.items()
-            if name.startswith("lost/")
-        },
+        "lost": {name: [causes.index(f.lost) for f in row] for name, row in lost.items()},
+        "receivers": {name: [nodes[f.receiver] for f in row] for name, row in lost.items()},
         "underway": {
             name: [number for number, flight in enumerate(row) if flight.ended_us < 0]
             for name, row in flights.items()
@@ -256,16 +244,6 @@ def _packed(value: Any) -> str:
     """Compressed, for the browser to unpack when a message is clicked for the first time."""
     text = harmless(msgspec.json.encode(value).decode())
     return b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
-
-
-def _expectations(observed: Observed) -> dict[str, Any]:
-    """Script steps that went as they should are counted, not listed."""
-    if observed.summary.ended == "interrupted":
-        return {"rows": [], "smooth": 0}
-    rows = [
-        line for line in observed.summary.expectations if not (line.ok and STEP.match(line.name))
-    ]
-    return {"rows": rows, "smooth": len(observed.summary.expectations) - len(rows)}
 
 
 def _evidence(observed: Observed) -> list[dict[str, str]]:

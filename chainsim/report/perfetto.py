@@ -40,15 +40,16 @@ Event = dict[str, Any]
 def trace(observed: Observed) -> str:
     """The whole file."""
     summary = observed.summary
+    processes = {node: pid for pid, node in enumerate(observed.nodes, FAULTS + 1)}
     events = [
-        *_names(observed),
+        *_names(observed, processes),
         *_faults(observed),
-        *_views(observed),
-        *_outages(observed),
-        *_moments(observed),
-        *_blocks(observed),
-        *_work(observed),
-        *_messages(observed),
+        *_views(observed, processes),
+        *_outages(observed, processes),
+        *_moments(observed, processes),
+        *_blocks(observed, processes),
+        *_work(observed, processes),
+        *_messages(observed, processes),
     ]
     document = {
         "displayTimeUnit": "ms",
@@ -57,21 +58,16 @@ def trace(observed: Observed) -> str:
             "seed": str(summary.seed),
             "digest": summary.digest,
             "chainsim": summary.version,
-            "messages": str(observed.messages.thinning),
+            "messages": observed.messages.thinning,
         },
         "traceEvents": events,
     }
     return msgspec.json.encode(document).decode() + "\n"
 
 
-def _processes(observed: Observed) -> dict[str, int]:
-    return {node: FAULTS + 1 + number for number, node in enumerate(observed.nodes)}
-
-
-def _names(observed: Observed) -> Iterator[Event]:
+def _names(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     roles = {node.id: node.role for node in observed.summary.nodes}
-    processes = {"": FAULTS, **_processes(observed)}
-    for node, pid in processes.items():
+    for node, pid in {"": FAULTS, **processes}.items():
         name = f"{node} ({roles[node]})" if node in roles else node or "faults"
         yield _meta(pid, 0, "process_name", name)
         yield _meta(pid, 0, "process_sort_index", pid)
@@ -85,49 +81,33 @@ def _meta(pid: int, tid: int, what: str, value: str | int) -> Event:
     return {"ph": "M", "pid": pid, "tid": tid, "name": what, "args": {argument: value}}
 
 
+def _event(phase: str, pid: int, tid: int, at_us: int, **fields: Any) -> Event:
+    return {"ph": phase, "pid": pid, "tid": tid, "ts": at_us, **fields}
+
+
 def _slice(pid: int, tid: int, at_us: int, lasts_us: int, name: str, **arguments: Any) -> Event:
-    return {
-        "ph": "X",
-        "pid": pid,
-        "tid": tid,
-        "ts": at_us,
-        "dur": max(lasts_us, 1),
-        "cat": TRACKS[tid],
-        "name": name,
-        "args": arguments,
-    }
+    lasts_us = max(lasts_us, 1)
+    return _event("X", pid, tid, at_us, dur=lasts_us, cat=TRACKS[tid], name=name, args=arguments)
 
 
 def _faults(observed: Observed) -> Iterator[Event]:
     for number, fault in enumerate(acted(observed.summary), start=1):
         until_us = fault.until_us
         end_us = observed.summary.virtual_time_us if until_us is None else until_us
+        fields = {"cat": "fault", "id": f"0x{number:x}", "name": fault_words(fault)}
         for phase, at_us in (("b", fault.from_us), ("e", max(end_us, fault.from_us + 1))):
-            yield {
-                "ph": phase,
-                "pid": FAULTS,
-                "tid": 0,
-                "ts": at_us,
-                "cat": "fault",
-                "id": f"0x{number:x}",
-                "name": fault_words(fault),
-                "args": {"nodes": list(fault.nodes)},
-            }
+            yield _event(phase, FAULTS, 0, at_us, **fields, args={"nodes": fault.nodes})
 
 
-def _views(observed: Observed) -> Iterator[Event]:
-    processes = _processes(observed)
-    for node, views in observed.timeline.views.items():
-        ends = [*(at_us for at_us, _, _ in views[1:]), observed.summary.virtual_time_us]
-        for (at_us, view, active), end_us in zip(views, ends, strict=True):
-            if end_us > at_us:
-                name = f"view {view}" if active else f"waits for view {view}"
-                said = observed.protocol.say(name)
-                yield _slice(processes[node], VIEW, at_us, end_us - at_us, said)
+def _views(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+    spans = observed.timeline.view_spans(observed.summary.virtual_time_us)
+    for node, at_us, end_us, view, active in spans:
+        if end_us > at_us:
+            name = observed.protocol.say(f"view {view}" if active else f"waits for view {view}")
+            yield _slice(processes[node], VIEW, at_us, end_us - at_us, name)
 
 
-def _outages(observed: Observed) -> Iterator[Event]:
-    processes = _processes(observed)
+def _outages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     for outage in observed.timeline.outages:
         until_us = outage.until_us if outage.until_us >= 0 else observed.summary.virtual_time_us
         if outage.node in processes:
@@ -135,8 +115,7 @@ def _outages(observed: Observed) -> Iterator[Event]:
             yield _slice(processes[outage.node], STATE, outage.from_us, lasts_us, outage.state)
 
 
-def _moments(observed: Observed) -> Iterator[Event]:
-    processes = _processes(observed)
+def _moments(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     for moment in observed.timeline.moments:
         if moment.node in processes:
             yield _instant(processes[moment.node], moment.at_us, moment.text, moment.kind)
@@ -145,37 +124,20 @@ def _moments(observed: Observed) -> Iterator[Event]:
 
 
 def _instant(pid: int, at_us: int, name: str, category: str) -> Event:
-    return {
-        "ph": "i",
-        "s": "t",
-        "pid": pid,
-        "tid": PROTOCOL if pid != FAULTS else 0,
-        "ts": at_us,
-        "cat": category,
-        "name": name,
-        "args": {},
-    }
+    tid = PROTOCOL if pid != FAULTS else 0
+    return _event("i", pid, tid, at_us, s="t", cat=category, name=name, args={})
 
 
-def _blocks(observed: Observed) -> Iterator[Event]:
+def _blocks(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     """An instant, and a counter whose curve is the height."""
-    processes = _processes(observed)
     for node, heights in observed.timeline.heights.items():
         pid = processes[node]
         for at_us, height in heights[1:]:
             yield _instant(pid, at_us, f"block {height}", "block")
-            yield {
-                "ph": "C",
-                "pid": pid,
-                "tid": 0,
-                "ts": at_us,
-                "name": "height",
-                "args": {"height": height},
-            }
+            yield _event("C", pid, 0, at_us, name="height", args={"height": height})
 
 
-def _work(observed: Observed) -> Iterator[Event]:
-    processes = _processes(observed)
+def _work(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     by_node: dict[str, list[Any]] = {}
     for record in observed.workload.slices:
         by_node.setdefault(record.node, []).append(record)
@@ -196,8 +158,7 @@ def _work(observed: Observed) -> Iterator[Event]:
             yield _slice(pid, CPU, record.at_us, lasts_us, name, **counts)
 
 
-def _messages(observed: Observed) -> Iterator[Event]:
-    processes = _processes(observed)
+def _messages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     bursts: dict[tuple[str, int, int], list[Flight]] = {}
     for flight in observed.messages.flights.values():
         bursts.setdefault((flight.sender, flight.sent_us, flight.content), []).append(flight)

@@ -7,7 +7,7 @@ playing the run again gives the same one.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from itertools import chain
 from pathlib import Path
 from typing import Final
 
@@ -17,7 +17,7 @@ from chainsim.report.workload import Workload
 from chainsim.runs.replay import CHANGED, UNREADABLE, Replayed
 from chainsim.text.quantities import seconds
 from chainsim.trace.recorder import read_trace
-from chainsim.trace.records import MessageMoved, Record, Signed
+from chainsim.trace.records import MessageMoved, Signed
 
 MARKS: Final = 20_000
 """Signatures that are marked at most."""
@@ -54,30 +54,25 @@ class Recording:
 
     def tell(self, timeline: Timeline, workload: Workload, messages: MessageLog) -> None:
         """Each record, to whoever listens to it."""
-        listeners: dict[type[Record], list[Callable[..., None]]] = {}
-        for listener in (timeline, workload):
-            for heard in listener.subscribes:
-                listeners.setdefault(heard, []).append(listener.on_record)
-        listeners[Signed] = [self._on_signed]
-        listeners[MessageMoved] = [self._on_message, messages.on_message, workload.on_message]
         try:
             for record in read_trace(self._trace):
                 self.records += 1
-                for told in listeners.get(type(record), ()):
-                    told(record)
+                if isinstance(record, Signed):
+                    self.signed.setdefault(record.type, []).append(record)
+                elif isinstance(record, MessageMoved):
+                    self.traced = True
+                    messages.on_message(record)
+                    workload.on_message(record)
+                for listener in (timeline, workload):
+                    if type(record) in listener.subscribes:
+                        listener.on_record(record)
         except FileNotFoundError:
             pass  # ``--trace off``
         except UNREADABLE as error:
             self.damage = str(error)
         if not self.traced:
-            for kind, signed in self.signed.items():
-                workload.signed(kind, signed)
-
-    def _on_signed(self, record: Signed) -> None:
-        self.signed.setdefault(record.type, []).append(record)
-
-    def _on_message(self, _record: MessageMoved) -> None:
-        self.traced = True
+            for record in chain.from_iterable(self.signed.values()):
+                workload.on_signed(record)
 
     def marks(self) -> dict[str, list[Signed]]:
         """The signatures to draw: of a long run those for some sequences, at regular distances;

@@ -6,8 +6,8 @@ needed, and wide like a slide.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from itertools import accumulate
+from collections.abc import Callable, Iterator, Sequence
+from itertools import accumulate, cycle
 from pathlib import Path
 from typing import Any, Final
 
@@ -77,13 +77,11 @@ def _chart(name: str, runs: Sequence[Service]) -> Chart:
     return Chart(name, f"{sentence}.", figure)
 
 
-def _lines(runs: Sequence[Service]) -> list[tuple[Service, dict[str, Any]]]:
-    """Each run with its own colour and dashes."""
-    looks = [
-        {"color": SERIES[n % len(SERIES)], "linestyle": DASHES[n % len(DASHES)], "linewidth": 2.2}
-        for n in range(len(runs))
-    ]
-    return list(zip(runs, looks, strict=True))
+def _lines(runs: Sequence[Service], alone: str) -> Iterator[tuple[Service, dict[str, Any]]]:
+    """Each run with its own colour, dashes and label; ``alone`` is the label of a single one."""
+    for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
+        label = run.label if len(runs) > 1 else alone
+        yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
 
 
 def _over_time(axes: Any, runs: Sequence[Service]) -> int:
@@ -114,14 +112,13 @@ def _pieces(piece_us: int, values: Sequence[float]) -> tuple[list[float], list[f
 
 def _rates(axes: Any, runs: Sequence[Service]) -> None:
     piece_us = _over_time(axes, runs)
-    for run, look in _lines(runs):
+    for run, look in _lines(runs, "answered"):
         wanted, answered = [0.0] * PIECES, [0.0] * PIECES
         for one in run.asked:
             wanted[min(one.at_us // piece_us, PIECES - 1)] += SECOND_US / piece_us
             if one.answered_us is not None:
                 answered[min(one.answered_us // piece_us, PIECES - 1)] += SECOND_US / piece_us
-        label = run.label if len(runs) > 1 else "answered"
-        axes.step(*_pieces(piece_us, answered), where="post", label=label, **look)
+        axes.step(*_pieces(piece_us, answered), where="post", **look)
         if len(runs) == 1:
             axes.step(*_pieces(piece_us, wanted), where="post", label="wanted", color="0.4", ls=":")
     axes.set_ylabel("transactions answered per second")
@@ -129,27 +126,23 @@ def _rates(axes: Any, runs: Sequence[Service]) -> None:
 
 def _waits(axes: Any, runs: Sequence[Service]) -> None:
     piece_us = _over_time(axes, runs)
-    for run, look in _lines(runs):
+    for run, look in _lines(runs, "longest wait"):
         longest = [0.0] * PIECES
         for one in run.asked:
             place = min(one.at_us // piece_us, PIECES - 1)
             longest[place] = max(longest[place], one.waited_us / SECOND_US)
-        label = run.label if len(runs) > 1 else "longest wait"
-        axes.step(*_pieces(piece_us, longest), where="post", label=label, **look)
+        axes.step(*_pieces(piece_us, longest), where="post", **look)
     axes.set_ylabel("seconds that a user waited\nwho asked at this time")
 
 
 def _shares(axes: Any, runs: Sequence[Service]) -> None:
     span_s = max(10.0, *(run.summary.virtual_time_us / SECOND_US for run in runs))
-    for run, look in _lines(runs):
+    for run, look in _lines(runs, "answered"):
         took = sorted(one.waited_us for one in run.asked if one.answered_us is not None)
         shares = list(accumulate(100 / len(run.asked) for _ in took))
         times = [max(us / SECOND_US, QUICKEST_S) for us in took]
-        label = run.label if len(runs) > 1 else "answered"
         corners = [0, *shares, *shares[-1:]]
-        axes.step(
-            [QUICKEST_S, *times, span_s][: len(corners)], corners, where="post", label=label, **look
-        )
+        axes.step([QUICKEST_S, *times, span_s][: len(corners)], corners, where="post", **look)
     axes.set_xscale("log")
     axes.set_xlim(QUICKEST_S, span_s)
     axes.set_ylim(top=102)

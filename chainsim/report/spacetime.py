@@ -131,16 +131,18 @@ def _messages(
     for flight in observed.messages.flights.values():
         by_type.setdefault(flight.type, []).append(flight)
     end_us = observed.summary.virtual_time_us
+    # Everybody sends to everybody: lines grow with the square of the lanes.
+    thinness = min(1.0, max(0.4, 20 / (len(lanes) or 1)))
     found = []
     strokes = Strokes(observed.protocol)
     for kind in strokes.ordered(by_type):
-        flights = by_type[kind]
+        flights, look = by_type[kind], strokes.of(kind)
         arrived = [flight for flight in flights if not flight.lost]
         lost = [flight for flight in flights if flight.lost]
         if arrived:
-            _lines(main, strokes, kind, arrived, lanes, end_us)
+            _segments(main, f"messages/{kind}", look, _columns(arrived, lanes, end_us), thinness)
         if lost:
-            _losses(main, strokes, kind, lost, lanes)
+            _losses(main, kind, look, _columns(lost, lanes, end_us), thinness)
         found.append((kind, len(flights), len(lost)))
     return tuple(found)
 
@@ -181,32 +183,12 @@ def _signed(
     return tuple((kind, counts[kind], 0) for kind in strokes.ordered(counts))
 
 
-def _lines(
-    main: Any,
-    strokes: Strokes,
-    kind: str,
-    flights: list[Flight],
-    lanes: dict[str, int],
-    end_us: int,
-) -> None:
-    ends = [flight.ended_us if flight.ended_us >= 0 else end_us for flight in flights]
-    columns = _columns(flights, lanes)
-    columns["t1"] = np.array(ends, dtype=np.float64) / 1e6
-    columns["y1"] = np.array([lanes[flight.receiver] for flight in flights], dtype=np.float32)
-    _segments(main, f"messages/{kind}", strokes.of(kind), columns, _thinness(lanes))
-
-
-def _losses(
-    main: Any, strokes: Strokes, kind: str, flights: list[Flight], lanes: dict[str, int]
-) -> None:
+def _losses(main: Any, kind: str, look: Stroke, columns: dict[str, Any], thinness: float) -> None:
     """Up to where each was lost, with a cross there; a part of the way if it never left."""
-    columns = _columns(flights, lanes)
-    starts = columns["y0"]
-    ends = np.array([lanes[flight.receiver] for flight in flights], dtype=np.float32)
-    at_once = np.array([flight.ended_us <= flight.sent_us for flight in flights])
+    starts, ends = columns["y0"], columns["y1"]
+    at_once = columns["t1"] <= columns["t0"]
     columns["y1"] = np.where(at_once, starts + (ends - starts) * STUB, ends).astype(np.float32)
-    columns["t1"] = np.array([flight.ended_us for flight in flights], dtype=np.float64) / 1e6
-    source = _segments(main, f"lost/{kind}", strokes.of(kind), columns, _thinness(lanes), 0.5)
+    source = _segments(main, f"lost/{kind}", look, columns, thinness, 0.5)
     main.scatter(
         "t1",
         "y1",
@@ -221,16 +203,14 @@ def _losses(
     )
 
 
-def _thinness(lanes: dict[str, int]) -> float:
-    """Everybody sends to everybody: lines grow with the square of the lanes."""
-    return min(1.0, max(0.4, 20 / (len(lanes) or 1)))
-
-
-def _columns(flights: list[Flight], lanes: dict[str, int]) -> dict[str, Any]:
+def _columns(flights: list[Flight], lanes: dict[str, int], end_us: int) -> dict[str, Any]:
+    ends = [flight.ended_us if flight.ended_us >= 0 else end_us for flight in flights]
     return {
         "t0": np.array([flight.sent_us for flight in flights], dtype=np.float64) / 1e6,
         "y0": np.array([lanes[flight.sender] for flight in flights], dtype=np.float32),
         "content": np.array([flight.content for flight in flights], dtype=np.uint32),
+        "t1": np.array(ends, dtype=np.float64) / 1e6,
+        "y1": np.array([lanes[flight.receiver] for flight in flights], dtype=np.float32),
     }
 
 
@@ -303,12 +283,7 @@ def _overview(observed: Observed, span_s: float, shown: Range1d) -> Any:
     work = observed.workload
     sent = [sum(bins[at] for bins in work.sent.values()) for at in range(work.bins)]
     overview = style.timed(
-        110,
-        "signed" if _unsent(observed) else "sent",
-        span_s,
-        tools="",
-        x_range=style.whole(span_s),
-        name="overview",
+        110, "signed" if _unsent(observed) else "sent", span_s, tools="", name="overview"
     )
     overview.yaxis.ticker.desired_num_ticks = 2
     width = seconds(work.bin_us)

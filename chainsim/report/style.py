@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from bokeh.core.properties import value
-from bokeh.models import HoverTool, Range1d
+from bokeh.models import ColumnDataSource, FixedTicker, HoverTool, Range1d
 from bokeh.plotting import figure
 
 from consensus.declaration import Declaration
@@ -26,12 +26,16 @@ VIOLET: Final = "#5b3a9e"
 GREY: Final = "#6b7785"
 
 SERIES: Final = (BLUE, VERMILION, GREEN, PURPLE, BROWN, VIOLET, RED, SKY, GREY, INK)
-DASHES: Final = ("solid", "dashed", "dotted", "dotdash", "dashdot")
+DASHES: Final = {
+    "solid": "",
+    "dashed": "6 4",
+    "dotted": "2 3",
+    "dotdash": "2 3 6 3",
+    "dashdot": "6 3 2 3",
+}
+"""Bokeh's dashes, and what they look like in SVG."""
 
 FONT: Final = "system-ui, sans-serif"
-GLYPH_FONT: Final = value(FONT)
-"""Where a plain text would be taken for the name of a column."""
-
 
 BOXES: Final = 3_000
 """Boxes of one kind in a figure at most: a page stays small, whatever flaps in its run."""
@@ -101,21 +105,17 @@ def plot(height: int, label: str, **options: Any) -> Any:
 def timed(height: int, label: str, span_s: float, **options: Any) -> Any:
     """A figure over virtual time, which ends where the run does."""
     if "x_range" not in options:
-        options["x_range"] = whole(span_s)
+        span_s = max(span_s, 0.001)
+        air = span_s * 0.01
+        bounds = (-air, span_s + air)
+        options["x_range"] = Range1d(*bounds, bounds=bounds, min_interval=1e-5)
     drawn = plot(height, label, x_axis_label="virtual time (s)", **options)
     drawn.xaxis.formatter.use_scientific = False
     return drawn
 
 
-def whole(span_s: float) -> Range1d:
-    """The time axis of a run, with a little air."""
-    span_s = max(span_s, 0.001)
-    air = span_s * 0.01
-    return Range1d(-air, span_s + air, bounds=(-air, span_s + air), min_interval=1e-5)
-
-
-def legend(drawn: Any, place: str = "above") -> None:
-    """Puts the legend beside the plot; a click on an entry hides what it names."""
+def legend(drawn: Any) -> None:
+    """Puts the legend above the plot; a click on an entry hides what it names."""
     found = drawn.legend
     found.location = "left"
     found.orientation = "horizontal"
@@ -128,15 +128,40 @@ def legend(drawn: Any, place: str = "above") -> None:
     found.spacing = 14
     found.margin = 2
     found.ncols = 8
-    drawn.add_layout(found[0], place)
+    drawn.add_layout(found[0], "above")
 
 
-def longest(intervals: list[Any], limit: int = BOXES) -> list[Any]:
+def longest(intervals: list[Any]) -> list[Any]:
     """Of rows that hold (…, from, until, …) at 1 and 2, those that last longest, in order."""
-    if len(intervals) <= limit:
+    if len(intervals) <= BOXES:
         return intervals
     order = sorted(range(len(intervals)), key=lambda n: intervals[n][1] - intervals[n][2])
-    return [intervals[number] for number in sorted(order[:limit])]
+    return [intervals[number] for number in sorted(order[:BOXES])]
+
+
+def table(names: tuple[str, ...], rows: Sequence[tuple[Any, ...]]) -> ColumnDataSource:
+    """Rows as the named columns that glyphs refer to."""
+    return ColumnDataSource({name: [row[n] for row in rows] for n, name in enumerate(names)})
+
+
+def text(drawn: Any, x: Any, y: Any, size: int, **options: Any) -> None:
+    """Writes to the right of points, ``size`` pixels high."""
+    options = {"text_color": INK, "text_baseline": "middle", "x_offset": 4, **options}
+    # A plain text would be taken for the name of a column.
+    drawn.text(x, y, text_font=value(FONT), text_font_size=f"{size}px", **options)
+
+
+def steps(drawn: Any, x: Any, y: Any, label: str, colour: str, dash: str, **options: Any) -> None:
+    """A line that keeps each value until the next."""
+    drawn.step(x, y, mode="after", legend_label=label, line_color=colour, line_dash=dash, **options)
+
+
+def name_rows(drawn: Any, nodes: Sequence[str]) -> None:
+    """Labels the y axis with a node for each row, as far as they fit."""
+    step = -(-len(nodes) * 14 // 560)
+    drawn.yaxis.ticker = FixedTicker(ticks=list(range(0, len(nodes), step)))
+    drawn.yaxis.major_label_overrides = dict(enumerate(nodes))
+    drawn.grid.grid_line_color = None
 
 
 def hover(drawn: Any, renderers: list[Any], tooltips: list[tuple[str, str]]) -> None:

@@ -12,7 +12,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report.observed import Observed
-from chainsim.report.style import DASHES, Strokes
+from chainsim.report.style import Strokes
 from chainsim.report.timeline import Moment
 from chainsim.report.words import fault_words
 from chainsim.results.summary import Auction, FaultLine, RunSummary, Settlement
@@ -24,16 +24,6 @@ MOMENTS: Final = 150
 
 BURST_US: Final = 150_000
 """What several nodes do within so short a time is one line."""
-
-DASHED: Final = {
-    "solid": "",
-    "dashed": "6 4",
-    "dotted": "2 3",
-    "dotdash": "2 3 6 3",
-    "dashdot": "6 3 2 3",
-}
-"""For SVG: what Bokeh's dashes look like."""
-assert DASHED.keys() == frozenset(DASHES)
 
 
 class Number(msgspec.Struct, frozen=True):
@@ -135,36 +125,15 @@ def _time(label: str, value: int | None, path: str) -> Number:
     return Number(label, "" if value is None else seconds(value), value, path)
 
 
-def traffic(observed: Observed) -> list[dict[str, Any]]:
+def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
     """By type: what the summary counts, how many bytes that was, and what was lost to what."""
     work = observed.workload
     rows = []
     for kind in Strokes(observed.protocol).ordered(observed.summary.messages.by_type):
-        lost = {cause: n for (type_, cause), n in sorted(work.lost.items()) if type_ == kind}
-        rows.append(
-            {
-                "type": kind,
-                "sent": _count("sent", observed.summary.messages.by_type[kind], f"by_type.{kind}"),
-                "bytes": work.sent_bytes[kind],
-                "lost": ", ".join(f"{cause} {count:,}" for cause, count in lost.items()),
-            }
-        )
+        sent = _count(kind, observed.summary.messages.by_type[kind], f"messages.by_type.{kind}")
+        lost = [f"{cause} {n:,}" for (of, cause), n in sorted(work.lost.items()) if of == kind]
+        rows.append((sent, work.sent_bytes[kind], ", ".join(lost)))
     return rows
-
-
-def types(drawn: tuple[tuple[str, int, int], ...], strokes: Strokes) -> list[dict[str, Any]]:
-    """What the diagram's filter offers."""
-    return [
-        {
-            "name": kind,
-            "count": count,
-            "lost": lost,
-            "colour": strokes.of(kind).colour,
-            "dash": DASHED[strokes.of(kind).dash],
-            "width": strokes.of(kind).width,
-        }
-        for kind, count, lost in drawn
-    ]
 
 
 def faults(summary: RunSummary) -> list[dict[str, Any]]:
@@ -207,7 +176,6 @@ def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
             continue
         line = {
             "at_us": moment.at_us,
-            "at": seconds(moment.at_us),
             "kind": observed.protocol.say(moment.kind),
             "nodes": [moment.node] if moment.node else [],
             "text": moment.text,
@@ -246,16 +214,6 @@ def _readable(value: Any) -> str:
     return f"{value:,}"
 
 
-def auction(found: Auction) -> dict[str, Any]:
-    """One auction's table: our figures, and the published ones where they differ or exist."""
-    names = list(dict.fromkeys(name for row in found.rows for name in row.figures))
-    return {
-        "title": ": ".join(part for part in (found.series, found.title) if part),
-        "state": found.state,
-        "source": found.source,
-        "compared": found.compared,
-        "differing": found.differing,
-        "totals": found.totals,
-        "columns": names,
-        "rows": [(row, [row.figures.get(name) for name in names]) for row in found.rows],
-    }
+def figure_names(auction: Auction) -> list[str]:
+    """The further columns of an auction's table."""
+    return list(dict.fromkeys(name for row in auction.rows for name in row.figures))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
 import msgspec
@@ -105,6 +106,13 @@ class Timeline:
         """Moments beyond ``MOST``."""
         self._accused: set[tuple[str, str]] = set()
 
+    def view_spans(self, end_us: int) -> Iterator[tuple[str, int, int, int, bool]]:
+        """(validator, from, until, view, whether active in it), of a run that ends then."""
+        for node, views in self.views.items():
+            ends = [*(at_us for at_us, _, _ in views[1:]), end_us]
+            for (from_us, view, active), until_us in zip(views, ends, strict=True):
+                yield node, from_us, until_us, view, active
+
     def on_record(self, record: Record) -> None:
         """Takes one record, in trace order."""
         if isinstance(record, Executed | Installed):
@@ -123,7 +131,8 @@ class Timeline:
             self._on_node(record)
         elif isinstance(record, FaultChanged):
             words = "begins" if record.active else "ends"
-            self._note(record.at_us, "fault", "", f"{record.kind} {words}", record.nodes)
+            whom = f" ({', '.join(record.nodes)})" if record.nodes else ""
+            self._note(record.at_us, "fault", "", f"{record.kind} {words}{whom}")
         elif isinstance(record, Accused):
             found = (record.culprit, record.kind)
             if found not in self._accused:
@@ -181,11 +190,7 @@ class Timeline:
         if record.at_us:  # everybody comes up at 0
             self._note(record.at_us, "process", record.node, STATES[record.state])
 
-    def _note(
-        self, at_us: int, kind: str, node: str, text: str, nodes: tuple[str, ...] = ()
-    ) -> None:
-        if nodes:
-            text += f" ({', '.join(nodes)})"
+    def _note(self, at_us: int, kind: str, node: str, text: str) -> None:
         if len(self.moments) < MOST:
             self.moments.append(Moment(at_us, kind, node, self._protocol.say(text)))
         else:

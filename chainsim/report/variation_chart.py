@@ -11,7 +11,7 @@ from matplotlib.figure import Figure
 
 from chainsim.report.figure_files import write
 from chainsim.runs.setting_labels import labels
-from chainsim.runs.variation import Point, Row
+from chainsim.runs.variation import Row
 
 HOUR_S: Final = 3600
 SECOND_US: Final = 1_000_000
@@ -30,17 +30,16 @@ def draw(rows: Sequence[Row], target: Path) -> None:
     Equal rows give equal files."""
     points = list(dict.fromkeys(row.point for row in rows))
     called = [", ".join(values) for values in labels(points)]
+    groups = [[row for row in rows if row.point == point] for point in points]
     figure = Figure(figsize=SIZE, layout="constrained")
     above, below = figure.subplots(2, 1, sharex=True)
     for name, field in RATES:
-        values = [[getattr(row, field) for row in rows if row.point == point] for point in points]
+        values = [[getattr(row, field) for row in runs] for runs in groups]
         _line(above, called, name, values, HOUR_S)
     for name, metric in TIMES:
-        values = [
-            [row.metrics.get(metric) for row in rows if row.point == point] for point in points
-        ]
+        values = [[row.metrics.get(metric) for row in runs] for runs in groups]
         _line(below, called, name, values, SECOND_US)
-        _mark(below, called, points, rows, metric)
+        _mark(below, called, groups, metric)
     above.set_ylabel("transactions a second")
     below.set_ylabel("seconds until final")
     below.set_xlabel(", ".join(setting.partition("=")[0] for setting in points[0]))
@@ -60,12 +59,9 @@ def _line(
     axes.plot(called, heights, marker="o", label=name)
 
 
-def _mark(
-    axes: Any, called: list[str], points: Sequence[Point], rows: Sequence[Row], metric: str
-) -> None:
+def _mark(axes: Any, called: list[str], groups: list[list[Row]], metric: str) -> None:
     """An arrow up where requests still wait, so that the true value is higher."""
-    for name, point in zip(called, points, strict=True):
-        runs = [row for row in rows if row.point == point]
+    for name, runs in zip(called, groups, strict=True):
         if any(metric in row.rising for row in runs):
             height = median(row.metrics[metric] for row in runs if metric in row.metrics)
             axes.annotate(

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable
+from collections import Counter, defaultdict
 from typing import Final
 
 from chainsim.results.demand import Demand
@@ -36,7 +35,7 @@ class Workload:
         self.bin_us: Final = max(1, -(-span_us // BINS))
         self.bins: Final = max(1, -(-span_us // self.bin_us))
         self._costs = costs_us
-        self.sent: dict[str, list[int]] = {}
+        self.sent: dict[str, list[int]] = defaultdict(lambda: [0] * self.bins)
         """Type -> messages sent in each piece of time."""
         self.sent_bytes: Counter[str] = Counter()
         self.lost: Counter[tuple[str, str]] = Counter()
@@ -48,12 +47,12 @@ class Workload:
         self.final = [0] * self.bins
         self.finality: list[tuple[int, int, bool]] = []
         """(when final, how long its user waited, whether it succeeded), in order."""
-        self.busy: dict[str, list[int]] = {}
+        self.busy: dict[str, list[int]] = defaultdict(lambda: [0] * self.bins)
         """Node -> microseconds of work in each piece of time; the last one has the rest."""
         self.slices: list[Worked] = []
         """Each piece of CPU work, if ``keeps_slices``; at most ``MOST_SLICES``."""
         self.keeps_slices = False
-        self.work: dict[str, list[int]] = {}
+        self.work: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
         """Node -> microseconds of signing, verifying and executing."""
 
     def on_record(self, record: Record) -> None:
@@ -78,28 +77,20 @@ class Workload:
     def on_message(self, record: MessageMoved) -> None:
         """Takes a movement of a message."""
         if record.what == "sent":
-            bins = self.sent.get(record.type)
-            if bins is None:
-                bins = self.sent[record.type] = [0] * self.bins
-            bins[self._bin(record.at_us)] += 1
+            self.sent[record.type][self._bin(record.at_us)] += 1
             self.sent_bytes[record.type] += record.size
         elif record.what == "dropped":
             self.lost[record.type, record.cause] += 1
 
-    def signed(self, kind: str, records: Iterable[Record]) -> None:
+    def on_signed(self, record: trace.Signed) -> None:
         """Where messages weren't recorded: what was signed, once for all receivers."""
-        bins = self.sent[kind] = [0] * self.bins
-        for record in records:
-            bins[self._bin(record.at_us)] += 1
+        self.sent[record.type][self._bin(record.at_us)] += 1
 
     def on_work(self, record: Worked) -> None:
         """Takes what a CPU was given to do."""
         if self.keeps_slices and len(self.slices) < MOST_SLICES:
             self.slices.append(record)
-        work = self.work.get(record.node)
-        if work is None:
-            work = self.work[record.node] = [0, 0, 0]
-            self.busy[record.node] = [0] * self.bins
+        work = self.work[record.node]
         self._spread(self.busy[record.node], record.at_us, record.busy_us)
         counts = (record.signatures, record.verifications, record.transactions)
         shares = [count * cost for count, cost in zip(counts, self._costs, strict=True)]

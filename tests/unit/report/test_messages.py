@@ -25,7 +25,7 @@ def test_a_small_run_is_drawn_whole() -> None:
     log = MessageLog(60, [])
     slots(log, 10, 6)
     assert len(log.flights) == 60
-    assert str(log.thinning) == "All 60 messages are drawn."
+    assert log.thinning == "All 60 messages are drawn."
     assert len(log.contents) == 10, "what was said is kept once for all receivers"
 
 
@@ -41,8 +41,8 @@ def test_a_large_one_keeps_whole_slots_and_what_is_near_a_moment() -> None:
     assert len(near) > 45
     assert len(far) > 20
     assert all(len(kept[slot]) == 6 for slot in far)
-    assert "Thinned: " in str(log.thinning)
-    assert f"{len(log.flights):,} of 60,000 messages" in str(log.thinning)
+    assert "Thinned: " in log.thinning
+    assert f"{len(log.flights):,} of 60,000 messages" in log.thinning
 
 
 def test_moments_that_come_up_are_near_too() -> None:
