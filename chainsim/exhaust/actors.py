@@ -7,12 +7,16 @@ worked out once, however many states of all together it occurs in.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from typing import Any, Final
 
 from chainsim.exhaust.bound import Bound, Setting, lies_of
 from chainsim.exhaust.host import Done, Host
 from chainsim.exhaust.labels import Label, Labels, is_vote, renamed
 from consensus.messages import Message, NewView, ViewChange
+
+WIDTH: Final = 24
+"""Bits for the number of a replica's state: sixteen millions each."""
 
 Event = int | str
 """The number of a message that arrives, or the name of a timer that runs out."""
@@ -43,24 +47,9 @@ class Mail:
         return {self._labels.digest(digest) for _, digest in message.view_changes}
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Local:
     """One state of one replica: a way that leads to it, and what the search asks of it."""
-
-    __slots__ = (
-        "events",
-        "executed",
-        "facts",
-        "fault",
-        "forms",
-        "number",
-        "outbox",
-        "owner",
-        "parent",
-        "spent",
-        "timers",
-        "view",
-        "waits",
-    )
 
     number: int
     owner: int
@@ -70,9 +59,9 @@ class Local:
     """To whom -> messages, as bits."""
     facts: int
     """The number of what it prepared and executed."""
-    executed: int
     forms: tuple[int, ...]
-    """By renaming: the number of what this state looks like under it."""
+    """By renaming: the number of what this state looks like under it, shifted to the place of its
+    new name. The sum over all replicas stands for the whole network."""
     fault: str
     spent: bool
     """No timer of it may run out any more within the bound."""
@@ -101,67 +90,53 @@ class Actors:
         ] = {}
         """What events lead a state to, and those of them that were taken."""
         self._moves: Final[dict[tuple[int, int], tuple[Local, ...]]] = {}
-        lies = 0
-        for message in lies_of(bound, setting):
-            lies |= 1 << self.mail.number(message, bound.honest)
-        self.lies: Final = lies
-        self.start: Final = tuple(self._boot(owner) for owner in range(len(bound.honest)))
-
-    def _boot(self, owner: int) -> Local:
-        host = Host(self.bound, self._setting, self.bound.honest[owner])
-        return self._intern(host, owner, None, ())
+        self.lies: Final = _mask(self.mail.number(m, bound.honest) for m in lies_of(bound, setting))
+        self.start: Final = tuple(
+            self._intern(Host(bound, setting, name), None, ()) for name in bound.honest
+        )
 
     # -- states -----------------------------------------------------------------------------
 
-    def _intern(
-        self, host: Host, owner: int, parent: Local | None, events: tuple[Event, ...]
-    ) -> Local:
-        sent = [(self.mail.number(message, to), message, to) for message, to in host.sent]
-        mask = 0
-        for number, _, _ in sent:
-            mask |= 1 << number
+    def _intern(self, host: Host, parent: Local | None, events: tuple[Event, ...]) -> Local:
+        sent = [self.mail.number(message, to) for message, to in host.sent]
         timers = tuple(sorted(host.timers.items()))
-        inside = self.labels.replica(host.replica.core, host.pool)
-        key = (host.name, inside, mask, host.fired, timers, host.fault)
+        inside = (self.labels.replica(host.replica.core, host.pool), host.fired, timers, host.fault)
+        key = (host.name, inside, _mask(sent))
         found = self._by_key.get(key)
         if found is None:
-            found = self._by_key[key] = self._new(host, owner, parent, events)
-            numbers = [number for number, _, _ in sent]
-            found.forms = self._forms_of(host, (inside, host.fired, timers, host.fault), numbers)
+            honest, receivers = self.bound.honest, self.mail.receivers
+            found = self._by_key[key] = Local(
+                number=len(self.locals),
+                owner=honest.index(host.name),
+                parent=parent,
+                events=events,
+                outbox={name: _mask(n for n in sent if name in receivers[n]) for name in honest},
+                facts=self._number_of(host.done),
+                forms=tuple(self._forms_of(host.name, inside, sent)),
+                fault=host.fault,
+                spent=host.fired >= self.bound.timeouts,
+                timers=tuple(host.timers),
+                view=host.replica.view,
+                waits=not host.replica.active,
+            )
+            self.locals.append(found)
         return found
 
-    def _new(
-        self, host: Host, owner: int, parent: Local | None, events: tuple[Event, ...]
-    ) -> Local:
-        made = Local()
-        made.number = len(self.locals)
-        made.owner, made.parent, made.events = owner, parent, events
-        made.outbox = dict.fromkeys(self.bound.honest, 0)
-        for message, to in host.sent:
-            for name in to:
-                if name in made.outbox:
-                    made.outbox[name] |= 1 << self.mail.number(message, to)
-        done = host.done
+    def _number_of(self, done: Done) -> int:
         key = (frozenset(done.prepared.items()), done.executed)
-        made.facts = self._fact_numbers.setdefault(key, len(self.facts))
-        if made.facts == len(self.facts):
+        number = self._fact_numbers.setdefault(key, len(self.facts))
+        if number == len(self.facts):
             self.facts.append(done)
-        made.executed = len(host.executed)
-        made.fault = host.fault
-        made.timers = tuple(host.timers)
-        made.view, made.waits = host.replica.view, not host.replica.active
-        made.spent = host.fired >= self.bound.timeouts
-        self.locals.append(made)
-        return made
+        return number
 
-    def _forms_of(self, host: Host, inside: Any, sent: Iterable[int]) -> tuple[int, ...]:
-        outbox = frozenset((self.mail.labels[n], self.mail.receivers[n]) for n in sent)
-        state = (host.name, inside, outbox)
-        forms = []
+    def _forms_of(self, name: str, inside: Any, sent: Iterable[int]) -> Iterator[int]:
+        # Receivers come in proposer order, which a renaming disturbs.
+        outbox = frozenset((self.mail.labels[n], frozenset(self.mail.receivers[n])) for n in sent)
+        state = (name, inside, outbox)
         for names in self.renamings:
             key = renamed(state, names) if names else state
-            forms.append(self._forms.setdefault(_unordered(key), len(self._forms)))
-        return tuple(forms)
+            place = self.bound.honest.index(names.get(name, name))
+            yield self._forms.setdefault(key, len(self._forms)) << WIDTH * place
 
     def _host(self, local: Local) -> Host:
         """The replica in this state: it is taken there from the start."""
@@ -206,10 +181,10 @@ class Actors:
         raise AssertionError("one step leads from one state to the next")
 
     def _possible(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
-        yield from self._plain(arriving) if self.bound.plain else self._thresholds(local, arriving)
-        yield from self._timers(local)
-
-    def _timers(self, local: Local) -> Iterator[tuple[Event, ...]]:
+        if self.bound.plain:
+            yield from ((number,) for number in bits(arriving))
+        else:
+            yield from self._thresholds(local, arriving)
         if not local.spent and local.view + 1 < self.bound.views:
             for timer in local.timers:
                 yield (timer,)
@@ -227,16 +202,12 @@ class Actors:
                 if not self.bound.plain and host.progress > before and self._is_vote(event):
                     break
             moved = self.bound.plain or not self._is_vote(events[0]) or host.progress > before
-            reached = self._intern(host, local.owner, local, tuple(taken)) if moved else local
+            reached = self._intern(host, local, tuple(taken)) if moved else local
             found = self._steps[key] = reached, tuple(taken)
         return found
 
     def _is_vote(self, event: Event) -> bool:
         return not isinstance(event, str) and is_vote(self.mail.messages[event])
-
-    def _plain(self, arriving: int) -> Iterator[tuple[Event, ...]]:
-        for number in bits(arriving):
-            yield (number,)
 
     def _thresholds(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
         """Steps that change something. Votes for one thing arrive together, up to the one that
@@ -279,7 +250,5 @@ def bits(mask: int) -> Iterator[int]:
         mask ^= low
 
 
-def _unordered(key: Any) -> Any:
-    """``others`` of a sender come in proposer order, which a renaming disturbs."""
-    name, inside, outbox = key
-    return name, inside, frozenset((label, frozenset(to)) for label, to in outbox)
+def _mask(places: Iterable[int]) -> int:
+    return sum(1 << place for place in set(places))

@@ -10,6 +10,7 @@ import msgspec
 
 from chainsim.runs.settings import parameters
 from consensus.crypto import Verifier
+from consensus.lazy import lazy
 from consensus.messages import Batch, Message, Request, ViewChange, signed
 from consensus.protocol import PROTOCOLS, Parameters, declaration_of
 from consensus.types import Committee
@@ -26,7 +27,7 @@ class NotExplorable(Exception):
     """The scenario holds what this search knows nothing of; the message says what to leave out."""
 
 
-class Bound(msgspec.Struct, frozen=True, kw_only=True):
+class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """All that is explored; a pure value."""
 
     names: tuple[str, ...]
@@ -43,7 +44,7 @@ class Bound(msgspec.Struct, frozen=True, kw_only=True):
     symmetry: bool = True
     """States that differ only in who is who count once."""
 
-    @property
+    @lazy
     def honest(self) -> tuple[str, ...]:
         return tuple(name for name in self.names if name not in self.hostile)
 
@@ -55,9 +56,7 @@ class Bound(msgspec.Struct, frozen=True, kw_only=True):
     def renamings(self) -> tuple[dict[str, str], ...]:
         """Who may stand for whom: honest replicas that lead no view of the bound."""
         leaders = {self.primary(view) for view in range(self.views)}
-        alike = [name for name in self.honest if name not in leaders]
-        if not self.symmetry:
-            alike = []
+        alike = [name for name in self.honest if self.symmetry and name not in leaders]
         return tuple(dict(zip(alike, order, strict=True)) for order in permutations(alike))
 
     def words(self) -> str:

@@ -144,8 +144,6 @@ class Host:
                     self.fault = f"{self.name} accuses {misbehaviour.culprit}, which is honest"
             case Deliver():
                 self._execute(effect)
-            case _:
-                pass
 
     def _reached(self, milestone: Milestone) -> None:
         self.progress += 1
@@ -159,13 +157,9 @@ class Host:
             return
         self.progress += 1
         self.sent.append((message, to))
-        if message.sender == self.name:
+        if message.sender == self.name and isinstance(message, self._guarded):
             digest = getattr(message, "digest", message.digest_bytes)
-            key = (message.TYPE, *message.slot())
-            if (
-                isinstance(message, self._guarded)
-                and self._statements.setdefault(key, digest) != digest
-            ):
+            if self._statements.setdefault((message.TYPE, *message.slot()), digest) != digest:
                 self.fault = f"{self.name} signs a second {message.TYPE} at {message.slot()}"
 
     def _execute(self, order: Deliver) -> None:

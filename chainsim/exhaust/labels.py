@@ -46,9 +46,10 @@ SKIPPED: Final = frozenset(
         "out", "_signatures", "_verifications", "_delivery", "_kinds",
         # Evidence, statistics, and limits of what is answered.
         "_reported", "_peak", "_early_peak", "_answers", "_followers", "_forwarded",
+        # Keys.
+        "_verify", "_own_keys", "_signer", "_keys", "_acceptable",
     }
 )  # fmt: skip
-SECRETS: Final = ("_verify", "_own_keys", "_signer", "_keys", "_acceptable")
 
 
 class Labels:
@@ -98,26 +99,24 @@ class Labels:
     def replica(self, core: Any, pool: Any) -> Label:
         """All that decides what a replica does next."""
         own = frozenset(
-            (name, self.of(value))
-            for name, value in vars(core).items()
-            if name not in SKIPPED and name not in SECRETS
+            (name, self.of(value)) for name, value in vars(core).items() if name not in SKIPPED
         )
         return (own, self.of(pool))
 
     def of(self, value: Any) -> Any:
         """Any value that a replica holds."""
-        if value is None or isinstance(value, bool | int | str):
+        if value is None or isinstance(value, (int, str)):
             return value
         if isinstance(value, bytes):
             return self.digest(value)
         if isinstance(value, Enum):
             return value.value
-        if isinstance(value, tuple | list):
-            return tuple(self.of(item) for item in value)
+        if isinstance(value, (tuple, list)):
+            return tuple(map(self.of, value))
         if isinstance(value, Mapping):
             return frozenset((self.of(key), self.of(item)) for key, item in value.items())
-        if isinstance(value, set | frozenset):
-            return frozenset(self.of(item) for item in value)
+        if isinstance(value, (set, frozenset)):
+            return frozenset(map(self.of, value))
         return self._of_object(value)
 
     def _of_object(self, value: Any) -> Any:
@@ -142,7 +141,7 @@ class Labels:
             names = value.__slots__
         else:
             names = vars(value)
-        wanted = [name for name in names if name not in SKIPPED and name not in SECRETS]
+        wanted = [name for name in names if name not in SKIPPED]
         return (type(value).__name__, *(self.of(getattr(value, name)) for name in sorted(wanted)))
 
 

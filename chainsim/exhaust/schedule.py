@@ -12,8 +12,9 @@ from typing import Final
 
 import msgspec
 
+from chainsim.exhaust.actors import Event
 from chainsim.exhaust.bound import Bound, Setting, lies_of, setting_of
-from chainsim.exhaust.host import DEADLINES, Host, clash
+from chainsim.exhaust.host import Host, clash
 from chainsim.exhaust.labels import Labels, told
 from chainsim.exhaust.search import Found, Search, is_dead
 from chainsim.exit_codes import Refused
@@ -51,20 +52,15 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 def schedule_of(search: Search, scenario: Scenario, found: Found) -> Schedule:
     """What was found, as it is written."""
     labels = search.actors.mail.labels
-    steps = tuple(
-        Move(
-            to,
-            tuple(
-                TIMER + event if isinstance(event, str) else told(labels[event]) for event in events
-            ),
-        )
-        for to, events in found.steps
-    )
+
+    def name(event: Event) -> str:
+        return TIMER + event if isinstance(event, str) else told(labels[event])
+
     return Schedule(
         check=found.check,
         kind=found.kind,
         detail=found.detail,
-        steps=steps,
+        steps=tuple(Move(to, tuple(map(name, events))) for to, events in found.steps),
         bound=search.bound,
         scenario=resolved_toml(scenario),
     )
@@ -142,13 +138,12 @@ class _Stage:
 
     def is_dead(self) -> bool:
         """Whether they are stuck, if nothing more can arrive."""
-        done = [(bool(host.executed), bool(host.timers)) for host in self._hosts.values()]
-        return is_dead(self._bound, done)
+        return is_dead(self._bound, [(host.done, host.timers) for host in self._hosts.values()])
 
     def _take(self, number: int, host: Host, event: str) -> None:
         if event.startswith(TIMER):
             timer = event.removeprefix(TIMER)
-            if timer not in DEADLINES or timer not in host.timers:
+            if timer not in host.timers:
                 raise BadSchedule(f'step {number}: no timer "{timer}" runs at {host.name}')
             host.fire(timer)
             return

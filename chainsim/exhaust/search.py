@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import resource
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import Enum
+from operator import add, sub
 from typing import Final
 
 import msgspec
 
 from chainsim import wall_clock
-from chainsim.exhaust.actors import Actors, Event, Local
+from chainsim.exhaust.actors import WIDTH, Actors, Event, Local
 from chainsim.exhaust.bound import Bound, Setting
-from chainsim.exhaust.host import clash
+from chainsim.exhaust.host import Done, clash
 
-WIDTH: Final = 24
-"""Bits for the number of a replica's state: sixteen millions each."""
 LOOK_EVERY: Final = 4096
 """States between two looks at the clock and at memory."""
 
@@ -69,7 +68,7 @@ class Search:
     """One search; ``run`` it once."""
 
     def __init__(self, bound: Bound, setting: Setting) -> None:
-        start_ns = wall_clock.cpu_ns()
+        self._cpu_ns = wall_clock.cpu_ns()
         self.bound: Final = bound
         self.actors: Final = Actors(bound, setting)
         self._locals: Final = self.actors.locals
@@ -77,12 +76,9 @@ class Search:
         self._states: Final[list[int]] = []
         """In the order in which they were found, packed."""
         self._parents: Final[list[int]] = []
-        self._places: Final = tuple(places(bound.honest, who) for who in self.actors.renamings)
-        """By renaming: in which order replicas stand under their new names."""
         self._fit: Final[dict[tuple[int, int], str]] = {}
         self._explored = self._transitions = self._depth = 0
         self._wall_ns = wall_clock.now_ns()
-        self._cpu_ns = start_ns
 
     def run(
         self,
@@ -104,7 +100,7 @@ class Search:
         memory_bytes: int | None,
         tell: Callable[[Told], None] | None,
     ) -> Told:
-        self._add(self.actors.start, -1)
+        self._add(self.actors.start, min(_forms(self.actors.start)), -1)
         fault = self._fault_of(self.actors.start, 0)
         if fault:
             return self._told(Stop.VIOLATION, self._found("safety", fault, 0))
@@ -132,19 +128,24 @@ class Search:
 
     def _expand(self, at: int) -> Found | None:
         state = self._unpacked(self._states[at])
+        forms = _forms(state)
         stuck = True
         moves = self.actors.moves
         for place, local in enumerate(state):
+            others = list(map(sub, forms, local.forms))
             for after in moves(local, self._arriving(state, place)):
                 stuck = False
                 self._transitions += 1
-                reached = (*state[:place], after, *state[place + 1 :])
-                if not self._add(reached, at):
+                key = min(map(add, others, after.forms))
+                if key in self._seen:
                     continue
+                reached = (*state[:place], after, *state[place + 1 :])
+                self._add(reached, key, at)
                 fault = self._fault_of(reached, place)
                 if fault:
                     return self._found("safety", fault, len(self._states) - 1)
-        if stuck and self._is_dead(state):
+        facts = self.actors.facts
+        if stuck and is_dead(self.bound, [(facts[local.facts], local.timers) for local in state]):
             return self._found("liveness", "nothing can happen any more, and not all is done", at)
         return None
 
@@ -156,26 +157,10 @@ class Search:
             arriving |= other.outbox[name]
         return arriving
 
-    def _add(self, state: tuple[Local, ...], parent: int) -> bool:
-        """Whether the state is new."""
-        key = self._key(state)
-        if key in self._seen:
-            return False
+    def _add(self, state: tuple[Local, ...], key: int, parent: int) -> None:
         self._seen.add(key)
         self._states.append(_packed(local.number for local in state))
         self._parents.append(parent)
-        return True
-
-    def _key(self, state: tuple[Local, ...]) -> int:
-        """Equal for states that differ only in who is who."""
-        best = -1
-        for which, order in enumerate(self._places):
-            key = 0
-            for place in order:
-                key = key << WIDTH | state[place].forms[which]
-            if best < 0 or key < best:
-                best = key
-        return best
 
     def _unpacked(self, packed: int) -> tuple[Local, ...]:
         found = []
@@ -203,11 +188,6 @@ class Search:
 
     def _name(self, local: Local) -> str:
         return self.bound.honest[local.owner]
-
-    def _is_dead(self, state: tuple[Local, ...]) -> bool:
-        """Where nothing can happen any more: whether something should have."""
-        done = [(local.executed > 0, bool(local.timers)) for local in state]
-        return is_dead(self.bound, done)
 
     # -- the tale -------------------------------------------------------------------------------
 
@@ -243,22 +223,21 @@ class Search:
         )
 
 
-def is_dead(bound: Bound, replicas: Sequence[tuple[bool, bool]]) -> bool:
-    """Of replicas for which all has arrived, as (has executed, a timer runs): whether they are
+def is_dead(bound: Bound, replicas: Sequence[tuple[Done, Collection[str]]]) -> bool:
+    """Of replicas for which all has arrived, each with its running timers: whether they are
     stuck. Where no time-out disturbed them, all must have executed. After one, who lags behind
     somebody is helped by STATUS, which isn't explored: but somebody must have executed, or a timer
     must run. A hostile primary may be silent."""
     if bound.hostile:
         return False
     if not bound.timeouts:
-        return not all(executed for executed, _ in replicas)
-    return not any(executed or timer for executed, timer in replicas)
+        return not all(done.executed for done, _ in replicas)
+    return not any(done.executed or timers for done, timers in replicas)
 
 
-def places(names: Sequence[str], who: Mapping[str, str]) -> tuple[int, ...]:
-    """Where each of ``names``, in order, comes from under a renaming."""
-    new = [who.get(name, name) for name in names]
-    return tuple(new.index(name) for name in names)
+def _forms(state: tuple[Local, ...]) -> list[int]:
+    """By renaming. The least is equal for states that differ only in who is who."""
+    return list(map(sum, zip(*(local.forms for local in state), strict=True)))
 
 
 def _packed(numbers: Iterable[int]) -> int:
