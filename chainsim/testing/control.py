@@ -29,7 +29,7 @@ from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.hostile_parties import hostile_parties
 from scenarios.loader import resolved_toml
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, client_id
 from scenarios.units import UnitError, parse_duration, show_duration
 
 Duration = str | int
@@ -37,7 +37,7 @@ Duration = str | int
 
 
 class Cluster(Readings):
-    """Made by ``chainsim.testing.control``. Nothing has run yet; the nodes boot at time 0."""
+    """Made by ``chainsim.testing.cluster``. Nothing has run yet; the nodes boot at time 0."""
 
     def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
         self._recording: Final = Recording(scenario)
@@ -64,7 +64,7 @@ class Cluster(Readings):
             self._check_apart({order.client})
             at_us = self._now_us + 1
             self._recording.steps.append(step(at_us, order.client, order.transaction))
-            node = self._labels.node(order.client, self.nodes)
+            node = client_id(order.client, self.nodes)
             self._simulation.world.submit(at_us, node, order.transaction.encode())
             self._run(at_us)
 

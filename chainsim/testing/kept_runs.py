@@ -52,8 +52,7 @@ def _recorded(cluster: Cluster, code: str) -> str:
         summary = run_recorded(cluster.scenario, run_folder.RUNS, "milestones", patience)
     except RunFailed as failure:
         return f"{_line(failure.folder, code)}\nIt ends in {failure.__cause__!r}."
-    line = _line(summary.run_dir, code)
-    return f"{line}\n{_verdict(summary)}{_beware(cluster, summary)}"
+    return f"{_line(summary.run_dir, code)}\n{_verdict(summary)}{_beware(cluster, summary)}"
 
 
 def _line(folder: str | Path, code: str) -> str:

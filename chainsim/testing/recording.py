@@ -17,7 +17,7 @@ import msgspec
 from nodes.ledger.transactions import Transaction, decode
 from scenarios.faults import Fault, When
 from scenarios.schema import Scenario
-from scenarios.workload import Submission, Workload
+from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step
 
 NEVER: Final = When(event="height", sequence=10**9)
@@ -38,8 +38,9 @@ class Recording:
 
     def whole(self) -> Scenario:
         """The scenario with all that was done; it goes on to the end of the base."""
+        script = (Script(steps=tuple(self.steps)),) if self.steps else ()
         return msgspec.structs.replace(
-            self.base, faults=tuple(self.faults), workload=self._workload(self.base.workload)
+            self.base, faults=tuple(self.faults), workload=(*self.base.workload, *script)
         )
 
     def up_to(self, end_us: int, planned: Iterable[Submission]) -> Scenario:
@@ -59,9 +60,6 @@ class Recording:
             faults=tuple(_cut(fault, end_us) for fault in self.faults),
             workload=(*base, *script),
         )
-
-    def _workload(self, base: tuple[Workload, ...]) -> tuple[Workload, ...]:
-        return (*base, Script(steps=tuple(self.steps))) if self.steps else base
 
 
 def step_of(submission: Submission) -> Step:

@@ -16,7 +16,6 @@ from chainsim.testing.errors import WrongUse
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.errors import did_you_mean
-from scenarios.schema import client_id
 from scenarios.workload.transfers import Transfers
 
 ASSET: Final = "PKR"
@@ -76,7 +75,3 @@ class Labels:
     def name(self, operation: bytes, party: str, number: int) -> str:
         """The test's name of an operation; of a workload's the client and its number."""
         return self._names.get(operation) or f"{party}#{number}"
-
-    def node(self, party: str, validators: Iterable[str]) -> str:
-        """The node that speaks for a party."""
-        return client_id(party, tuple(validators))
