@@ -9,7 +9,6 @@ import json
 import struct
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -39,42 +38,23 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def browser() -> Iterator[Any]:
-    with chromium() as found:
+def tab(folder: Path) -> Iterator[Visit]:
+    """The page is loaded once."""
+    with chromium() as browser:
+        context = browser.new_context(viewport={"width": 1280, "height": 800}, offline=True)
+        found = Visit(context.new_page(), f"file://{folder}/report.html")
+        assert "pass the filter" in found.page.locator("#shown").inner_text(), "before any reset"
         yield found
 
 
-both_sizes = pytest.mark.parametrize(
-    "visit", [(1280, 800), (1920, 1080)], ids=["1280x800", "1920x1080"], indirect=True
-)
-
-
 @pytest.fixture
-def visit(browser: Any, folder: Path, request: pytest.FixtureRequest) -> Iterator[Visit]:
+def visit(tab: Visit, folder: Path, request: pytest.FixtureRequest) -> Iterator[Visit]:
     """At the end, nothing went wrong, and nothing was asked of any network."""
-    width, height = getattr(request, "param", (1280, 800))
-    context = browser.new_context(viewport={"width": width, "height": height}, offline=True)
-    url = f"file://{folder}/report.html"
-    found = Visit(context.new_page(), url)
-    yield found
-    context.close()
-    assert found.troubles == []
-    assert {address for address in found.requests if not address.startswith("blob:")} == {url}
-
-
-@both_sizes
-def test_it_is_laid_out_for_the_screen(visit: Visit) -> None:
-    shown = visit.page.locator("#answer .story")
-    assert shown.inner_text().startswith("In this simulation a network of")
-    assert shown.bounding_box()["y"] < 200
-    verdict = visit.page.locator("#verdict .verdict")
-    assert verdict.inner_text().startswith("✗ an expectation fails")
-    wide = visit.page.evaluate("document.documentElement.scrollWidth - innerWidth")
-    assert wide <= 0, "nothing sticks out to the right"
-    for name in ("diagram", "heights", "finality", "throughput", "traffic", "cpu"):
-        box = visit.page.locator(f"#figure-{name}").bounding_box()
-        assert box["height"] > 150, name
-        assert box["width"] > 700, name
+    tab.reset(*getattr(request, "param", (1280, 800)))
+    yield tab
+    assert tab.troubles == []
+    addresses = {address for address in tab.requests if not address.startswith("blob:")}
+    assert addresses == {f"file://{folder}/report.html"}
 
 
 def test_a_click_on_a_message_tells_it(visit: Visit) -> None:
@@ -163,3 +143,20 @@ def test_the_scenario_can_be_saved(visit: Visit, folder: Path, tmp_path: Path) -
     saved = (tmp_path / "saved.toml").read_text("utf-8")
     assert saved == (folder / "scenario.toml").read_text("utf-8")
     assert download.value.suggested_filename == "small.toml"
+
+
+@pytest.mark.parametrize(
+    "visit", [(1280, 800), (1920, 1080)], ids=["1280x800", "1920x1080"], indirect=True
+)
+def test_it_is_laid_out_for_the_screen(visit: Visit) -> None:
+    shown = visit.page.locator("#answer .story")
+    assert shown.inner_text().startswith("In this simulation a network of")
+    assert shown.bounding_box()["y"] < 200
+    verdict = visit.page.locator("#verdict .verdict")
+    assert verdict.inner_text().startswith("✗ an expectation fails")
+    wide = visit.page.evaluate("document.documentElement.scrollWidth - innerWidth")
+    assert wide <= 0, "nothing sticks out to the right"
+    for name in ("diagram", "heights", "finality", "throughput", "traffic", "cpu"):
+        box = visit.page.locator(f"#figure-{name}").bounding_box()
+        assert box["height"] > 150, name
+        assert box["width"] > 700, name

@@ -33,6 +33,24 @@ INSIDE = """(name) => {
 }"""
 """The messages of a type that are wholly in the window."""
 
+RESET = """() => {
+    const filters = document.getElementById("filters");
+    filters.reset();
+    filters.querySelector("details").open = false;
+    filters.dispatchEvent(new Event("change"));
+    filters.querySelector("[data-move=first]").click();
+    for (const {data_source} of Bokeh.documents[0].get_model_by_name("messages").renderers)
+        data_source.selected.indices = [];
+    scrollTo(0, 0);
+}"""
+"""Takes back what a visitor did."""
+
+REDRAW = """async () => {
+    for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
+    await Bokeh.index.find_one(Bokeh.documents[0].get_model_by_name("messages")).ready;
+}"""
+"""Waits until the diagram has followed a change."""
+
 
 class Visit:
     """The page in a browser, and what was heard of it."""
@@ -53,6 +71,12 @@ class Visit:
         driver = "GL Driver Message" in message.text  # a slow machine's, drawing without a GPU
         if message.type in ("error", "warning") and not driver:
             self.troubles.append(message.text)
+
+    def reset(self, width: int, height: int) -> None:
+        """As if it were just opened in a window of this size, which would take far longer."""
+        self.page.set_viewport_size({"width": width, "height": height})
+        self.page.evaluate(RESET)
+        self.page.evaluate(REDRAW)
 
     def window(self) -> tuple[float, float]:
         start, end = self.page.evaluate(

@@ -100,7 +100,9 @@ class Person:
     @property
     def text(self) -> str:
         """The screen, as it is."""
-        return "\n".join(line.rstrip() for line in self.screen.display)
+        rows = (self.screen.buffer[y] for y in range(self.screen.lines))  # ``display`` is slow
+        columns = range(self.screen.columns)
+        return "\n".join("".join([row[x].data for x in columns]).rstrip() for row in rows)
 
     def sees(self, *words: str, unless: tuple[str, ...] = ()) -> str:
         """Waits until all words are on the screen (and none of the others); the screen."""

@@ -7,20 +7,23 @@ import json
 import os
 import pty
 import signal
-import subprocess
-import sys
 from collections.abc import AsyncIterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import trio
 
+from chainsim import wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.live import Watcher
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS
 from chainsim.dashboard.terminal import Terminal
-from tests.live.person import ROOT, Person
-from tests.unit.dashboard.support import TEXT, live, small, unwatched
+from tests.live.person import Person
+from tests.unit.cli.conftest import Chainsim, chainsim
+from tests.unit.dashboard.support import TEXT, baseline, live
+
+__all__ = ["chainsim"]
 
 CHAINSIM = ("-m", "chainsim")
 
@@ -36,29 +39,21 @@ def summary(folder: Path) -> dict[str, object]:
     return json.loads((found / "summary.json").read_text())
 
 
-@pytest.mark.parametrize(
-    ("size", "there", "not_there"),
-    [
-        ((80, 24), ("Validators", "Slots", "Events"), ("Network", "Money")),
-        ((120, 40), ("Validators", "Slots", "View changes", "Network", "Faults", "Money"), ()),
-        ((200, 60), ("View changes", "Properties", "Chain", "Finality", "Money", "Events"), ()),
-    ],
-)
-def test_each_size_shows_what_fits(
-    tmp_path: Path, size: tuple[int, int], there: tuple[str, ...], not_there: tuple[str, ...]
-) -> None:
-    with start(tmp_path, "--speed", "max", size=size) as person:
-        text = person.sees("OVER", "RESULT")
-        for title in there:
-            assert f"─ {title}" in text
-        for title in not_there:
-            assert f"─ {title}" not in text
-        for answer in ("PRIMARY", "QUORUM", "OUT", "MONEY", "✓ safe", "more failure"):
-            assert answer in text
+def test_each_size_shows_what_fits(tmp_path: Path) -> None:
+    answers = ("OVER", "RESULT", "PRIMARY", "QUORUM", "OUT", "MONEY", "✓ safe", "more failure")
+    always = (*answers, "─ Validators", "─ Slots", "─ Events")
+    with start(tmp_path, "--speed", "max", size=(120, 40)) as person:
+        person.sees(*always, "─ View changes", "─ Network", "─ Faults", "─ Money")
+        person.resize(80, 24)
+        person.sees(*always, unless=("─ Network", "─ Money"))
+        person.resize(200, 60)
+        person.sees(*always, "─ View changes", "─ Properties", "─ Chain", "─ Finality", "─ Money")
+        person.resize(30, 5)
+        person.sees("too small: 30x5")
         person.press("q")
         assert person.ends() == 0
         assert person.restored()
-    assert summary(tmp_path)["digest"] == unwatched(small()).digest
+    assert summary(tmp_path)["digest"] == baseline().digest
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
@@ -73,20 +68,7 @@ def test_a_signal_restores_the_terminal_and_keeps_the_run(
     assert summary(tmp_path)["ended"] == "interrupted"
 
 
-def chainsim(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """The command line, without a terminal."""
-    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    return subprocess.run(
-        [sys.executable, *CHAINSIM, *arguments],
-        cwd=folder,
-        env=environment,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-
-
-def test_crash_recover_save_and_the_same_digest(tmp_path: Path) -> None:
+def test_crash_recover_save_and_the_same_digest(tmp_path: Path, chainsim: Chainsim) -> None:
     with start(tmp_path, size=(100, 30)) as person:
         person.sees("running x1", "height")
         person.press(" ", "g", "2600ms\r")
@@ -110,10 +92,10 @@ def test_crash_recover_save_and_the_same_digest(tmp_path: Path) -> None:
     assert written.count('kind = "crash"') == 2
     assert 'at = "2600001us"' in written
     watched = summary(tmp_path)["digest"]
-    alone = json.loads(chainsim(tmp_path, "run", "./small-live.toml", "--json").stdout)
+    alone = json.loads(chainsim("run", "./small-live.toml", "--json").stdout)
     assert alone["digest"] == watched
     assert alone["digest"].startswith(digest)
-    again = chainsim(tmp_path, "replay", "small-3-" + digest, "--verify")
+    again = chainsim("replay", "small-3-" + digest, "--verify")
     assert (again.returncode, "equal" in again.stdout) == (0, True)
 
 
@@ -198,9 +180,9 @@ def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
         assert person.ends() == 130
 
 
-def test_replay_forwards_and_backwards(tmp_path: Path) -> None:
+def test_replay_forwards_and_backwards(tmp_path: Path, chainsim: Chainsim) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
-    assert chainsim(tmp_path, "run", "./small.toml").returncode == 0
+    assert chainsim("run", "./small.toml").returncode == 0
     arguments = (*CHAINSIM, "replay", "@last", "--live")
     with Person(tmp_path, *arguments, "--at", "3s", size=(120, 40)) as person:
         person.sees("replay of small", "PAUSED", "3.000000 of", "equal to the recording so far")
@@ -231,7 +213,8 @@ def test_suspend_and_continue(tmp_path: Path) -> None:
             stop()
             while os.waitpid(person.process.pid, os.WUNTRACED | os.WNOHANG) == (0, 0):
                 person.read()
-            person.settles()
+            while not person.restored() and person.read(5):
+                pass
             assert person.restored()
             person.raw.clear()
             person.screen.reset()
@@ -239,20 +222,6 @@ def test_suspend_and_continue(tmp_path: Path) -> None:
             person.sees("running x1", "Validators", "QUORUM")
         person.press("\x03")  # Ctrl-C
         assert person.ends() == 130
-
-
-def test_resizing(tmp_path: Path) -> None:
-    with start(tmp_path, "--speed", "0.1", size=(120, 40)) as person:
-        person.sees("─ Network", "─ Money")
-        person.resize(80, 24)
-        person.sees("─ Validators", unless=("─ Network",))
-        person.resize(200, 60)
-        person.sees("─ Properties", "─ Chain")
-        person.resize(30, 5)
-        person.sees("too small: 30x5")
-        person.press("q")
-        assert person.ends() == 130
-        assert person.restored()
 
 
 def test_a_closed_terminal_keeps_the_run(tmp_path: Path) -> None:
@@ -284,11 +253,10 @@ def test_who_is_woken_to_find_no_terminal_leaves() -> None:
 def test_a_bug_restores_the_terminal(tmp_path: Path) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
     broken = (
-        "from chainsim.dashboard.layout import Place\n"
         "from chainsim.dashboard import layout\n"
         "whole = layout.arrange\n"
         "def arrange(width, height, scene, overlay=''):\n"
-        "    assert scene.now_us < 500_000, 'planted'\n"
+        "    assert scene.now_us == 0, 'planted'\n"
         "    return whole(width, height, scene, overlay)\n"
         "layout.arrange = arrange\n"
         "from chainsim.cli import main\n"
@@ -302,6 +270,8 @@ def test_a_bug_restores_the_terminal(tmp_path: Path) -> None:
 
 def test_nothing_flickers(tmp_path: Path) -> None:
     with start(tmp_path, "--speed", "2", size=(120, 40)) as person:
+        person.waits(lambda text: person.raw.count(b"\x1b[?2026h") > 10 or "OVER" in text, "frames")
+        person.press("g20\r")
         person.sees("OVER")
         person.press("q")
         person.ends()
@@ -314,35 +284,28 @@ def test_nothing_flickers(tmp_path: Path) -> None:
     assert later[len(later) // 2] < 2 * len(frames[0]) // 3
 
 
-def test_without_colour_all_is_said(tmp_path: Path) -> None:
-    with start(tmp_path, size=(120, 40), NO_COLOR="1") as person:
+def test_without_colour_and_unicode_nothing_is_lost(tmp_path: Path) -> None:
+    plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
+    with start(tmp_path, size=(120, 40), **plain) as person:
         person.press(" ", "g1.5\r")
-        person.sees("PAUSED", "1.500000 of", "✗ DOWN", "v0 DOWN", "✓ safe")
+        person.sees("PAUSED", "1.500000 of", "X DOWN", "v0 DOWN", "+ safe")
+        assert person.raw.isascii()
         colours = {cell.fg for row in person.screen.buffer.values() for cell in row.values()}
         assert colours <= {"default", "brightblack"}  # faint, which NO_COLOR leaves
         person.press("q")
         person.ends()
 
 
-def test_an_ascii_terminal(tmp_path: Path) -> None:
-    with start(tmp_path, PYTHONUTF8="0", PYTHONIOENCODING="ascii", LC_ALL="C") as person:
-        person.press(" ", "g1.5\r")
-        person.sees("PAUSED", "1.500000 of", "X DOWN", "v0 DOWN", "+ safe")
-        assert all(byte < 128 for byte in person.raw)
-        person.press("q")
-        person.ends()
-
-
-def test_without_a_terminal_it_is_plain_lines(tmp_path: Path) -> None:
+def test_without_a_terminal_it_is_plain_lines(tmp_path: Path, chainsim: Chainsim) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
-    done = chainsim(tmp_path, "run", "./small.toml", "--live")
+    done = chainsim("run", "./small.toml", "--live")
     assert done.returncode == 0
     assert "No terminal for the dashboard: events are printed as lines." in done.stderr
     assert "     1.000 s ! crash begins: v0\n" in done.stderr
     assert "v1 wants view 1" in done.stderr
     assert "\x1b" not in done.stderr + done.stdout
     assert "everything holds" in done.stdout
-    assert summary(tmp_path)["digest"] == unwatched(small()).digest
+    assert summary(tmp_path)["digest"] == baseline().digest
 
 
 @pytest.mark.parametrize(
@@ -353,42 +316,24 @@ def test_without_a_terminal_it_is_plain_lines(tmp_path: Path) -> None:
         (("--live", "--speed", "0"), "or max"),
     ],
 )
-def test_wrong_options(tmp_path: Path, options: tuple[str, ...], words: str) -> None:
-    done = chainsim(tmp_path, "run", "quick", *options)
+def test_wrong_options(chainsim: Chainsim, options: tuple[str, ...], words: str) -> None:
+    done = chainsim("run", "quick", *options)
     assert (done.returncode, words in done.stderr) == (2, True)
 
 
-def test_frames_give_way_before_the_run_does(tmp_path: Path) -> None:
-    # Each frame is made to cost 30 ms: as fast as can be, drawing stays a tenth of the time.
-    (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
-    dear = (
-        "import sys\n"
-        "from chainsim import wall_clock\n"
-        "from chainsim.dashboard import live\n"
-        "from chainsim.dashboard.app import App\n"
-        "drawn, began = App.frame, wall_clock.now_ns()\n"
-        "spent = [0, 0]\n"
-        "def frame(self, width, height):\n"
-        "    start = wall_clock.now_ns()\n"
-        "    while wall_clock.now_ns() < start + 30_000_000: pass\n"
-        "    found = drawn(self, width, height)\n"
-        "    if not self.player.idle(): spent[0] += wall_clock.now_ns() - start; spent[1] += 1\n"
-        "    if self.run.over: self.leaving = True\n"
-        "    return found\n"
-        "App.frame = frame\n"
-        "whole = live.watch\n"
-        "def watch(app):\n"
-        "    start = wall_clock.now_ns()\n"
-        "    whole(app)\n"
-        "    share = spent[0] * 100 // (wall_clock.now_ns() - start)\n"
-        "    open('share', 'w').write(f'{share} {spent[1]}')\n"
-        "live.watch = watch\n"
-        "from chainsim.cli import main\n"
-        "main(['run', './small.toml', '--live', '--speed', 'max', '--set', 'duration=140s',\n"
-        "      '--set', 'workload[0].stop=100s'])\n"
-    )
-    with Person(tmp_path, "-c", dear) as person:
-        assert person.ends() == 0
-    share, frames = map(int, (tmp_path / "share").read_text().split())
-    assert frames >= 3
-    assert share <= 20
+def test_frames_give_way_before_the_run_does(monkeypatch: pytest.MonkeyPatch) -> None:
+    """By this test's clock a frame costs 30 ms, and a virtual second a second: as fast as can be,
+    drawing stays a tenth of the time."""
+    app = App(live(), speed=None)
+    costs_ns: list[int] = []
+
+    def frame(_width: int, _height: int) -> list[object]:
+        costs_ns.append(30_000_000)
+        app.leaving = app.run.now_us > 3_000_000
+        return []
+
+    monkeypatch.setattr(app, "frame", frame)
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: app.run.now_us * 1_000 + sum(costs_ns))
+    trio.run(Watcher(app, Mock(Terminal, size=lambda: (80, 24)))._play)
+    assert len(costs_ns) >= 3
+    assert sum(costs_ns) * 100 // wall_clock.now_ns() <= 12

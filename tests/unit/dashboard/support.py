@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 from chainsim import wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.live_run import LiveRun
@@ -47,6 +49,7 @@ safety = "holds"
 EVER_NS = 10**18
 
 
+@cache
 def small(*lines: str) -> Scenario:
     """The scenario, with further lines of TOML at its end."""
     return load_text(TEXT + "\n".join(lines))
@@ -80,14 +83,18 @@ def unwatched(scenario: Scenario) -> RunResult:
     return build(load_text(resolved_toml(scenario))).run()
 
 
+@cache
+def baseline() -> RunResult:
+    """Of the small scenario, which nobody watches or changes."""
+    return unwatched(small())
+
+
 def screen(app: App, width: int, height: int) -> str:
     """A frame as text, each row up to its last character; and nothing may overlap."""
     rows = [[" "] * width for _ in range(height)]
-    taken: set[tuple[int, int]] = set()
+    taken = [bytearray(width) for _ in range(height)]
     for x, y, wide, one in app.frame(width, height):
-        text = cells("".join(words for words, _ in one), wide)
-        for column, character in enumerate(text, x):
-            assert (column, y) not in taken
-            taken.add((column, y))
-            rows[y][column] = character
+        assert taken[y][x : x + wide] == bytes(wide)
+        taken[y][x : x + wide] = b"x" * wide
+        rows[y][x : x + wide] = cells("".join(words for words, _ in one), wide)
     return "".join("".join(row).rstrip() + "\n" for row in rows)

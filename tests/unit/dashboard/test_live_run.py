@@ -10,7 +10,7 @@ from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_BEHAVIOURS, LIVE
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.runs.build import build
 from chainsim.trace.records import Executed, Reached
-from tests.unit.dashboard.support import arrive, finish, live, small, until, unwatched
+from tests.unit.dashboard.support import arrive, baseline, finish, live, small, until, unwatched
 
 ALL = {choice.label.partition(":")[0]: choice for choice in (*LIVE_FAULTS, *LIVE_BEHAVIOURS)}
 TRIED = sorted({choice.label.partition(":")[0] for choice in LIVE_FAULTS} | {"equivocate", "twins"})
@@ -24,7 +24,7 @@ def test_in_pieces_or_in_one_go() -> None:
         assert run.now_us >= at_us  # steps may have gone past it
         for _ in range(7):
             run.step()
-    result, alone = finish(run), unwatched(small())
+    result, alone = finish(run), baseline()
     assert (result.digest, result.ended, result.virtual_time_us, result.exit_code) == (
         alone.digest,
         alone.ended,
@@ -62,7 +62,7 @@ def test_a_condition_stops_right_after_its_event() -> None:
     assert run.now_us == stopped_by.at_us
     assert run.model.height == 3
     run.stop_when = None
-    assert finish(run).digest == unwatched(small()).digest
+    assert finish(run).digest == baseline().digest
 
 
 @pytest.mark.parametrize("label", TRIED)
@@ -87,7 +87,7 @@ def test_every_live_fault_is_reproduced_by_its_file(label: str) -> None:
     assert result.digest == alone.digest
     assert [c.ok for c in result.checks] == [c.ok for c in alone.checks]
     assert result.exit_code == alone.exit_code
-    assert result.digest != unwatched(small()).digest
+    assert result.digest != baseline().digest
 
 
 def test_several_at_one_microsecond_act_in_their_order() -> None:
@@ -169,7 +169,7 @@ def test_undo_leaves_no_trace() -> None:
     arrive(run)
     assert (run.now_us, run.live_faults) == (2_300_000, ())
     assert run.undo() is None
-    assert finish(run).digest == unwatched(small()).digest
+    assert finish(run).digest == baseline().digest
 
 
 def test_more_liars_than_pbft_tolerates_make_a_control_run() -> None:

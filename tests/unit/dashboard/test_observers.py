@@ -42,6 +42,14 @@ def changing_seats(at_us: int) -> App:
     return app
 
 
+def five_seats() -> App:
+    """joiner, which began as an observer, has a seat."""
+    app = App(live(small(OBSERVERS, JOINS)), 1_000)
+    until(app.run, 3_500_000)
+    assert "joiner" in app.run.model.committee
+    return app
+
+
 def press(app: App, *keys: str) -> None:
     for key in keys:
         app.press(key)
@@ -138,25 +146,25 @@ def test_each_committee_has_view_changes_of_its_own() -> None:
 
 
 def test_a_hostile_observer_can_be_gone_back_on() -> None:
-    app = changing_seats(6_000_000)
+    app = five_seats()
     press(app, "up", "f", "l")
-    until(app.run, 7_000_000)
-    app.run.go_to(6_500_000)
+    until(app.run, 3_900_000)
+    app.run.go_to(3_700_000)
     app.run.seek(1 << 62)
     assert app.run.goal is None
-    assert app.run.now_us == 6_500_000
+    assert app.run.now_us == 3_700_000
 
 
 def test_too_many_liars_are_counted_in_every_committee() -> None:
-    app = changing_seats(16_000_000)
-    press(app, "down", "b", "q", "up", "up", "f", "l")  # v1 and exchange-b, of four
+    app = five_seats()
+    press(app, "down", "b", "q", "up", "up", "f", "l")  # v1, and joiner of the second committee
     assert "2 are hostile, PBFT tolerates 1; a control run now" in screen(app, 120, 40)
     result = finish(app.run)
     assert unwatched(app.run.scenario).digest == result.digest
 
 
 def test_only_what_a_file_can_say_is_done_to_an_observer() -> None:
-    app = changing_seats(6_000_000)
+    app = five_seats()
     press(app, "up", "b", "q")
-    assert "exchange-b began as an observer" in screen(app, 120, 40)
+    assert "joiner began as an observer" in screen(app, 120, 40)
     assert not app.run.live_faults

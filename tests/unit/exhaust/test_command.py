@@ -27,6 +27,7 @@ def test_a_complete_bound_is_said_to_be(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.usefixtures("early_limits")
 def test_what_is_cut_off_is_not_complete(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--plain", "--memory", "1MB", "--out", tmp_path)
     assert done.exit_code == 0

@@ -46,11 +46,11 @@ def outcomes(done: Search) -> set[tuple[object, ...]]:
     no view doesn't matter."""
     found = set()
     leaders = {done.bound.primary(view) for view in range(done.bound.views)}
-    for packed in done._states:
+    for facts in {tuple(local.facts for local in done._unpacked(one)) for one in done._states}:
         told = {}
-        for local in done._unpacked(packed):
-            prepared, executed = done.actors.facts[local.facts]
-            told[done.bound.honest[local.owner]] = (tuple(sorted(prepared.items())), executed)
+        for name, number in zip(done.bound.honest, facts, strict=True):
+            prepared, executed = done.actors.facts[number]
+            told[name] = (tuple(sorted(prepared.items())), executed)
         alike = sorted(value for name, value in told.items() if name not in leaders)
         found.add((*(told.get(name) for name in sorted(leaders)), *alike))
     return found
@@ -180,6 +180,7 @@ def test_a_deadlock_is_found() -> None:
 # -- limits ------------------------------------------------------------------------------
 
 
+@pytest.mark.usefixtures("early_limits")
 def test_it_stops_where_memory_or_time_ends_and_says_how_far_it_was() -> None:
     done, _ = search(plain=True)
     told = done.run(memory_bytes=1)
@@ -190,6 +191,7 @@ def test_it_stops_where_memory_or_time_ends_and_says_how_far_it_was() -> None:
     assert done.run(limit_s=0).stop is Stop.TIME
 
 
+@pytest.mark.usefixtures("early_limits")
 def test_an_interrupt_keeps_what_was_done() -> None:
     def interrupt(_: Told) -> None:
         raise KeyboardInterrupt
@@ -197,7 +199,7 @@ def test_an_interrupt_keeps_what_was_done() -> None:
     done, _ = search(plain=True)
     told = done.run(tell=interrupt)
     assert told.stop is Stop.INTERRUPTED
-    assert told.explored == 4096
+    assert told.explored == 64
     assert told.found is None
 
 

@@ -23,7 +23,7 @@ FAULTS = """
 kind = "transfers"
 rate = "20/s"
 start = "4s"
-stop = "7s"
+stop = "5s"
 
 [[faults]]
 kind = "crash"
@@ -36,7 +36,7 @@ kind = "byzantine"
 behaviour = "conflicting-votes"
 node = "v1"
 at = "4s"
-for = "3s"
+for = "1s"
 
 [[faults]]
 kind = "link"
@@ -81,7 +81,7 @@ def summary(folder: Path) -> Any:
 @pytest.fixture(scope="session")
 def observed(folder: Path) -> Observed:
     """What pictures are drawn from."""
-    return observe(load(str(folder / "scenario.toml")), folder)
+    return observe(load(str(folder / "scenario.toml")), folder, slices=True)
 
 
 @pytest.fixture(scope="session")
@@ -91,3 +91,10 @@ def html(observed: Observed) -> str:
     from chainsim.report.page import page
 
     return page(observed)
+
+
+@pytest.fixture
+def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
+    """For tests of a page's text: figures are made but not serialised, which takes longest."""
+    pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
+    monkeypatch.setattr(pages, "_document", lambda _: ({}, {}))

@@ -47,6 +47,7 @@ def test_the_yellow_band_is_on_the_lane_of_who_proposes(changing: Observed) -> N
         assert under == [lanes[flight.sender]], flight
 
 
+@pytest.mark.usefixtures("no_figures")
 def test_the_page_says_who_came_and_went(changing: Observed) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     from chainsim.report.page import page

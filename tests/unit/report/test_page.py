@@ -174,6 +174,7 @@ def test_the_largest_page_stays_below_its_limit(observed: Observed) -> None:
     assert f"All {BUDGET:,} messages are drawn." in html
 
 
+@pytest.mark.usefixtures("no_figures")
 def test_what_cannot_be_held_is_left_out_and_said(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -192,6 +193,7 @@ def test_what_cannot_be_held_is_left_out_and_said(
     assert all(one["bytes"] for one in contents)
 
 
+@pytest.mark.usefixtures("no_figures")
 def test_it_speaks_as_the_protocol_does(tmp_path: Path) -> None:
     pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
     settings = ("consensus.protocol=qbft", "title=Nobody leads for long", "expect.min_height=1")

@@ -8,9 +8,8 @@ from typing import Any
 
 import pytest
 
-from chainsim.report.observed import Observed, observe
+from chainsim.report.observed import Observed
 from chainsim.report.perfetto import CPU, FAULTS, PROTOCOL, TRACKS, VIEW, trace
-from scenarios.loader import load
 
 NEEDED = {
     "M": {"pid", "tid", "name", "args"},
@@ -24,14 +23,9 @@ NEEDED = {
 
 
 @pytest.fixture(scope="module")
-def seen(folder: Any) -> Observed:
-    return observe(load(str(folder / "scenario.toml")), folder, slices=True)
-
-
-@pytest.fixture(scope="module")
-def events(seen: Observed) -> list[dict[str, Any]]:
-    document = json.loads(trace(seen))
-    assert document["otherData"]["digest"] == seen.summary.digest
+def events(observed: Observed) -> list[dict[str, Any]]:
+    document = json.loads(trace(observed))
+    assert document["otherData"]["digest"] == observed.summary.digest
     found: list[dict[str, Any]] = document["traceEvents"]
     return found
 
@@ -48,7 +42,7 @@ def test_every_event_has_what_its_phase_needs(events: list[dict[str, Any]]) -> N
             assert isinstance(event.get(name, 0), int)
 
 
-def test_every_track_is_named(events: list[dict[str, Any]], seen: Observed) -> None:
+def test_every_track_is_named(events: list[dict[str, Any]], observed: Observed) -> None:
     named = {
         (e["pid"], e["tid"]): e["args"]["name"]
         for e in of(events, "M")
@@ -58,7 +52,7 @@ def test_every_track_is_named(events: list[dict[str, Any]], seen: Observed) -> N
     for event in of(events, "X"):
         assert named[event["pid"], event["tid"]] == TRACKS[event["tid"]]
     names = {name for (_, tid), name in named.items() if not tid}
-    assert {f"{node} (other)" for node in seen.validators} <= names
+    assert {f"{node} (other)" for node in observed.validators} <= names
 
 
 def test_slices_of_a_track_nest_or_follow(events: list[dict[str, Any]]) -> None:
@@ -76,7 +70,7 @@ def test_slices_of_a_track_nest_or_follow(events: list[dict[str, Any]]) -> None:
 
 
 def test_messages_flow_from_sender_to_receivers(
-    events: list[dict[str, Any]], seen: Observed
+    events: list[dict[str, Any]], observed: Observed
 ) -> None:
     out = {event["bind_id"]: event for event in events if event.get("flow_out")}
     ends = [event for event in events if event.get("flow_in")]
@@ -84,30 +78,30 @@ def test_messages_flow_from_sender_to_receivers(
         start = out[end["bind_id"]]
         assert start["ts"] < end["ts"]
         assert start["name"] in end["name"]
-    flights = seen.messages.flights.values()
+    flights = observed.messages.flights.values()
     arrived = sum(1 + len(f.copies) for f in flights if f.ended_us > f.sent_us)
     assert len(ends) == arrived
     assert len(out) == len({e["bind_id"] for e in ends})
     assert "content" in next(iter(out.values()))["args"]
 
 
-def test_cpu_slices_are_the_work(events: list[dict[str, Any]], seen: Observed) -> None:
+def test_cpu_slices_are_the_work(events: list[dict[str, Any]], observed: Observed) -> None:
     busy: Counter[int] = Counter()
     for event in of(events, "X", CPU):
         busy[event["pid"]] += event["dur"]
     expected = {
-        FAULTS + 1 + number: sum(seen.workload.busy[node])
-        for number, node in enumerate(seen.nodes)
+        FAULTS + 1 + number: sum(observed.workload.busy[node])
+        for number, node in enumerate(observed.nodes)
         if node != "v0"  # which dies at work
     }
     assert {pid: busy[pid] for pid in expected} == expected
 
 
-def test_faults_views_and_heights(events: list[dict[str, Any]], seen: Observed) -> None:
+def test_faults_views_and_heights(events: list[dict[str, Any]], observed: Observed) -> None:
     begins, ends = of(events, "b"), of(events, "e")
     assert [e["id"] for e in begins] == [e["id"] for e in ends]
-    assert [e["ts"] for e in begins] == [fault.from_us for fault in seen.summary.faults]
+    assert [e["ts"] for e in begins] == [fault.from_us for fault in observed.summary.faults]
     assert "view 1" in {event["name"] for event in of(events, "X", VIEW)}
     top = {e["pid"]: e["args"]["height"] for e in of(events, "C")}
-    assert sorted(top.values()) == sorted(node.height for node in seen.summary.nodes)
+    assert sorted(top.values()) == sorted(node.height for node in observed.summary.nodes)
     assert any("wants view 1" in event["name"] for event in of(events, "i", PROTOCOL))

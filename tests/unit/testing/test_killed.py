@@ -13,7 +13,10 @@ import pytest
 from chainsim.testing import black_box, cluster
 from scenarios.loader import load
 from scenarios.schema import Scenario
-from tests.unit.testing.test_plugin import ROOT, command
+from tests.unit.cli.conftest import Chainsim, chainsim
+from tests.unit.testing.test_plugin import ROOT
+
+__all__ = ["chainsim"]
 
 HANGS = """
 import itertools, os, signal, threading, time
@@ -49,7 +52,7 @@ def run(folder: Path, text: str, *options: str) -> str:
     done = subprocess.run(
         [*line, "--chainsim-seeds=3:4", *options],
         cwd=folder,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        env={**os.environ, "PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -59,14 +62,14 @@ def run(folder: Path, text: str, *options: str) -> str:
     return done.stdout
 
 
-def replayable(folder: Path, said: str) -> Scenario:
+def replayable(chainsim: Chainsim, folder: Path, output: str) -> Scenario:
     """The one run that was left, as said."""
-    assert "test_page.py::test_it[seed3]" in said
-    assert "Seed 3: cut short" in said
-    (line,) = re.findall(r"^python -m chainsim replay runs/\S+$", said, re.M)
+    assert "test_page.py::test_it[seed3]" in output
+    assert "Seed 3: cut short" in output
+    (line,) = re.findall(r"^python -m chainsim replay runs/\S+$", output, re.M)
     (run,) = (folder / "runs").iterdir()
     assert line.endswith(f"runs/{run.name}")
-    assert command(folder, line).returncode == 0
+    assert chainsim(*line.split()[3:]).returncode == 0
     return load(str(run / "scenario.toml"))
 
 
@@ -76,14 +79,16 @@ def replayable(folder: Path, said: str) -> Scenario:
         (SELF.format("SIGKILL"), ()),
         (SELF.format("SIGTERM"), ()),
         (SELF.format("SIGINT"), ()),
-        (SELF.format("SIGKILL"), ("-n1", "--max-worker-restart=0")),
+        (SELF.format("SIGKILL"), ("-pxdist", "-n1", "--max-worker-restart=0")),
         (THREAD, ()),
         (ALARM, ()),
     ],
     ids=["SIGKILL", "SIGTERM", "Ctrl-C", "a worker's SIGKILL", "exit from a thread", "time-out"],
 )
-def test_what_ends_a_test_leaves_its_run(tmp_path: Path, how: str, options: tuple[str]) -> None:
-    scenario = replayable(tmp_path, run(tmp_path, HANGS.format(how=how), *options))
+def test_what_ends_a_test_leaves_its_run(
+    chainsim: Chainsim, tmp_path: Path, how: str, options: tuple[str]
+) -> None:
+    scenario = replayable(chainsim, tmp_path, run(tmp_path, HANGS.format(how=how), *options))
     assert scenario.seed == 3
     assert scenario.duration > 2_000_000
     assert [fault.until for fault in scenario.faults] == [300_003], "healed"
@@ -91,14 +96,16 @@ def test_what_ends_a_test_leaves_its_run(tmp_path: Path, how: str, options: tupl
     assert len(script.steps) == 3  # type: ignore[attr-defined]
 
 
-def test_what_died_with_its_shell_is_told_by_the_next_run(tmp_path: Path) -> None:
+def test_what_died_with_its_shell_is_told_by_the_next_run(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     """As when a container is stopped."""
     shell = "from chainsim.testing import black_box; black_box._open.shell.kill()"
-    said = run(tmp_path, HANGS.format(how=f"{shell}; {SELF.format('SIGKILL')}"))
-    assert "replay" not in said
+    output = run(tmp_path, HANGS.format(how=f"{shell}; {SELF.format('SIGKILL')}"))
+    assert "replay" not in output
     (left,) = (tmp_path / "runs").iterdir()
     assert left.name.startswith(black_box.PREFIX)
-    replayable(tmp_path, run(tmp_path, "def test_other(cluster): cluster().settle()"))
+    replayable(chainsim, tmp_path, run(tmp_path, "def test_other(cluster): cluster().settle()"))
 
 
 def test_a_long_past_has_room(

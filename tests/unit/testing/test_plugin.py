@@ -33,6 +33,12 @@ def test_it(cluster):
 """
 
 
+@pytest.fixture(autouse=True)
+def no_other_plugins(monkeypatch: pytest.MonkeyPatch) -> None:
+    """To find and load them takes longer than most inner runs."""
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+
+
 def run(pytester: pytest.Pytester, text: str, *options: str) -> pytest.RunResult:
     pytester.makepyfile(text)
     return pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin", *options)
