@@ -40,10 +40,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Registers the marker, and refuses a wrong option before anything runs."""
     config.addinivalue_line("markers", "seeds(count): run once for each of the seeds 0 to count-1")
-    _asked(config)
+    _seeds_option(config)
 
 
-def _asked(config: pytest.Config) -> range | None:
+def _seeds_option(config: pytest.Config) -> range | None:
     text: str | None = config.getoption("--chainsim-seeds")
     if text is None:
         return None
@@ -67,7 +67,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     count = marker.args[0] if len(marker.args) == 1 and not marker.kwargs else None
     if not isinstance(count, int) or count < 1:
         raise pytest.UsageError(f"{where}: wanted seeds(count) with a count above zero")
-    seeds = _asked(metafunc.config) or range(count)
+    seeds = _seeds_option(metafunc.config) or range(count)
     metafunc.parametrize("chainsim_seed", seeds, ids=[f"seed{seed}" for seed in seeds])
 
 

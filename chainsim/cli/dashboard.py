@@ -123,11 +123,11 @@ def replay_live(
 ) -> tuple[bool, str]:
     """Shows a recorded run; (whether it was like its recording as far as it was played, words)."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.held_against import HeldAgainst
     from chainsim.dashboard.live import watch
     from chainsim.dashboard.live_run import LiveRun
+    from chainsim.dashboard.replay_check import ReplayCheck
 
-    held = HeldAgainst(folder)
+    held = ReplayCheck(folder)
     run = LiveRun(scenario, held.recorder)
     app = App(run, speed, recorded=True, equal=lambda: held.words(run))
     if at_us is not None:

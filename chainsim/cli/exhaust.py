@@ -15,7 +15,7 @@ from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
-    from chainsim.exhaust import Bound, Told
+    from chainsim.exhaust import Bound, Coverage
     from chainsim.exhaust.schedule import Schedule
 
 LINE_NS: Final = 5_000_000_000
@@ -93,15 +93,15 @@ def command(
     limit_s = None if limit is None else seconds(limit)
     search = Search(bound, setting_of(scenario, bound))
     with _watching() as tell:
-        told = search.run(limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=tell)
+        coverage = search.run(limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=tell)
     schedule, where = None, ""
-    if told.found is not None:
-        schedule = schedule_of(search, scenario, told.found)
+    if coverage.found is not None:
+        schedule = schedule_of(search, scenario, coverage.found)
         with output.writing(f"to {out}"):
             where = write(out, scenario.name, schedule).as_posix()
     code = ExitCode.OK if schedule is None else _code(schedule)
-    code = ExitCode.INTERRUPTED if told.stop is Stop.INTERRUPTED else code
-    _show(bound, told, schedule, where, code, as_json=as_json)
+    code = ExitCode.INTERRUPTED if coverage.stop is Stop.INTERRUPTED else code
+    _show(bound, coverage, schedule, where, code, as_json=as_json)
     return code
 
 
@@ -118,28 +118,28 @@ def memory_bytes(text: str) -> int:
 
 
 @contextmanager
-def _watching() -> Iterator[Callable[[Told], None]]:
+def _watching() -> Iterator[Callable[[Coverage], None]]:
     """On a terminal a line that redraws itself, elsewhere one every few seconds."""
     from chainsim.cli.progress import plain_lines
 
     if output.animated():
         with output.console(stderr=True).status("exploring") as status:
-            yield lambda told: status.update(_words(told))
+            yield lambda coverage: status.update(_words(coverage))
         return
     show = plain_lines(LINE_NS)
-    yield lambda told: show(told.explored, _words(told))
+    yield lambda coverage: show(coverage.explored, _words(coverage))
 
 
-def _words(told: Told) -> str:
+def _words(coverage: Coverage) -> str:
     return (
-        f"{told.states:,} states found, {told.explored:,} explored, to depth {told.depth}; "
-        f"{told.states_per_min:,} a minute"
+        f"{coverage.states:,} states found, {coverage.explored:,} explored, "
+        f"to depth {coverage.depth}; {coverage.states_per_min:,} a minute"
     )
 
 
 def _show(
     bound: Bound,
-    told: Told,
+    coverage: Coverage,
     schedule: Schedule | None,
     where: str,
     code: ExitCode,
@@ -148,20 +148,20 @@ def _show(
 ) -> None:
     from chainsim.exhaust import Stop
 
-    complete = told.stop is Stop.COMPLETE
+    complete = coverage.stop is Stop.COMPLETE
     if as_json:
         result = {
             "bound": bound.words(),
             "plain": bound.plain,
             "symmetry": bound.symmetry,
             "complete": complete,
-            "stop": told.stop.value if told.stop is not None else "",
-            "states": told.states,
-            "explored": told.explored,
-            "depth": told.depth,
-            "transitions": told.transitions,
-            "replica_states": told.locals,
-            "states_per_min": told.states_per_min,
+            "stop": coverage.stop.value if coverage.stop is not None else "",
+            "states": coverage.states,
+            "explored": coverage.explored,
+            "depth": coverage.depth,
+            "transitions": coverage.transitions,
+            "replica_states": coverage.locals,
+            "states_per_min": coverage.states_per_min,
             "violations": 0 if schedule is None else 1,
             "violation": schedule,
             "schedule": where,
@@ -179,14 +179,15 @@ def _show(
     elif complete:
         lines.append("Complete: no property is violated in any state.")
     else:
-        assert told.stop is not None
+        assert coverage.stop is not None
         lines.append(
-            f"NOT complete ({told.stop.value}): no property is violated in the states that fewer "
-            f"than {told.depth} steps reach, nor in the others that were explored."
+            f"NOT complete ({coverage.stop.value}): no property is violated in the states "
+            f"that fewer than {coverage.depth} steps reach, nor in the others that were explored."
         )
     lines.append(
-        f"  {told.states:,} states, {told.transitions:,} transitions, {told.locals:,} states of "
-        f"single replicas; {told.states_per_min:,} states a minute"
+        f"  {coverage.states:,} states, {coverage.transitions:,} transitions, "
+        f"{coverage.locals:,} states of single replicas; "
+        f"{coverage.states_per_min:,} states a minute"
     )
     output.write("\n".join(lines) + "\n")
 

@@ -12,11 +12,10 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from chainsim import wall_clock
-from chainsim.dashboard import layout, panels, saving
-from chainsim.dashboard.acting import Actor, Refused
-from chainsim.dashboard.album import Album
-from chainsim.dashboard.asking import Question
+from chainsim.dashboard import layout, panels, scenario_file
 from chainsim.dashboard.collector import Collector, properties
+from chainsim.dashboard.fault_switch import FaultSwitch, Refused
+from chainsim.dashboard.frame_history import FrameHistory
 from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_BEHAVIOURS, LIVE_FAULTS, LiveFault
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.margin import cut_off, groups
@@ -25,6 +24,7 @@ from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import REAL_LACKS, footer, help_rows, menu_rows
 from chainsim.dashboard.player import Player
 from chainsim.dashboard.probe import look
+from chainsim.dashboard.question import Question
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.screen import Cell
@@ -63,10 +63,10 @@ class App:
         self.recorded: Final = recorded
         self._equal: Final = equal
         self._folder: Final = folder
-        self._actor: Final = Actor(run)
+        self._faults: Final = FaultSwitch(run)
         self._collector: Final = Collector()
-        self._drawn: Final = panels.Drawn()
-        self._album: Final = Album()
+        self._panels: Final = panels.PanelCache()
+        self._history: Final = FrameHistory()
         self._selected = 0
         self._overlay = ""
         self._page = 0
@@ -176,9 +176,9 @@ class App:
         """Begins a fault of the selected validator, or ends it."""
         if self._forbidden():
             return
-        self._album.forget(self.run.now_us + 1)
+        self._history.forget(self.run.now_us + 1)
         try:
-            self.say(self._actor.switch(choice, self._node()))
+            self.say(self._faults.switch(choice, self._node()))
         except Refused as error:
             self.say(str(error))
 
@@ -189,7 +189,7 @@ class App:
         """Takes the last live fault back, as if it had never been."""
         if self._forbidden():
             return
-        self._album.forget(0)
+        self._history.forget(0)
         last = self.run.undo()
         kind = "" if last is None else str(type(last).__struct_config__.tag)
         self.say(f"undone: {kind}" if kind else "no live fault to undo")
@@ -206,7 +206,7 @@ class App:
     def write(self) -> None:
         """Writes the run, with all that was done, as a scenario file."""
         try:
-            path = saving.save(self.run, self._folder)
+            path = scenario_file.save(self.run, self._folder)
         except OSError as error:
             self.say(f"can't write: {error.strerror}")
         else:
@@ -225,7 +225,7 @@ class App:
         plain = not self._overlay
         goal = self.run.goal
         if plain and goal is not None and goal.back:
-            before = self._album.nearest(goal.at_us, (width, height))
+            before = self._history.nearest(goal.at_us, (width, height))
             if before is not None:
                 return self._as_it_was(*before, scene, width, height)
         found: list[Cell] = []
@@ -235,7 +235,7 @@ class App:
                 (place.x, place.y + number, place.width, one) for number, one in enumerate(rows)
             ]
         if plain and goal is None:
-            self._album.keep(scene.now_us, (width, height), found.copy())
+            self._history.keep(scene.now_us, (width, height), found.copy())
         found.append((0, height - 1, width, footer(scene, width)))
         return found
 
@@ -251,7 +251,7 @@ class App:
 
     def _rows(self, panel: str, scene: Scene, width: int, height: int) -> list[Row]:
         if panel in panels.PANELS:
-            return self._drawn.draw(panel, scene, width, height)
+            return self._panels.draw(panel, scene, width, height)
         if panel == "detail":
             rows = detail(self.run.simulation.world, self._node(), width, height)
         elif panel == "menu":
@@ -277,7 +277,7 @@ class App:
             margin=self._collector.margin(run, probe),
             groups=sides,
             cut_off=cut_off(sides, run.model.committee),
-            glance=self._collector.glance(run),
+            ledger=self._collector.ledger_status(run),
             properties=properties(run),
             now_us=run.now_us,
             mode=player.mode(),

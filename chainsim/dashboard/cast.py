@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.dashboard.facts import Cast, Planned, Seat
+from chainsim.dashboard.facts import Cast, PlannedFault, Seat
 from chainsim.runs.build import Simulation
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
@@ -25,12 +25,12 @@ def cast_of(simulation: Simulation, given: int) -> Cast:
     )
 
 
-def planned(faults: tuple[Fault, ...], given: int) -> tuple[Planned, ...]:
+def planned(faults: tuple[Fault, ...], given: int) -> tuple[PlannedFault, ...]:
     """The timeline's rows, one per fault."""
     return tuple(_planned(fault, number >= given) for number, fault in enumerate(faults))
 
 
-def _planned(fault: Fault, live: bool) -> Planned:
+def _planned(fault: Fault, live: bool) -> PlannedFault:
     start_us = fault.begins_us()
     length_us = fault.length_us()
     until_us = fault.until
@@ -38,7 +38,7 @@ def _planned(fault: Fault, live: bool) -> Planned:
         until_us = start_us + length_us
     if fault.ENDS_THEN:
         until_us = fault.at
-    return Planned(
+    return PlannedFault(
         kind=str(type(fault).__struct_config__.tag),
         what=_whom(fault),
         from_us=start_us,

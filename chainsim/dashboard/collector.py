@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from chainsim.dashboard.glance import Glance, glance
+from chainsim.dashboard.ledger_status import LedgerStatus, ledger_status
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.margin import Margin, margin
 from chainsim.dashboard.probe import Probe
@@ -15,8 +15,8 @@ class Collector:
     """Caches expensive values while they are valid."""
 
     def __init__(self) -> None:
-        self._glance = Glance()
-        self._glanced_at: tuple[int, int] = (-1, -1)
+        self._status = LedgerStatus()
+        self._status_of: tuple[int, int] = (-1, -1)
         self._margin_of: tuple[object, ...] = ()
         self._margin: Margin | None = None
 
@@ -37,14 +37,14 @@ class Collector:
             self._margin, self._margin_of = found, key
         return self._margin
 
-    def glance(self, run: LiveRun) -> Glance:
+    def ledger_status(self, run: LiveRun) -> LedgerStatus:
         """The ledger's state, read anew only when the chain grew."""
         key = (run.executions, run.model.height)
-        if key != self._glanced_at:
-            before = Glance() if key[0] != self._glanced_at[0] else self._glance
-            self._glanced_at = key
-            self._glance = glance(run.ledger(), run.model.money.issued, before)
-        return self._glance
+        if key != self._status_of:
+            before = LedgerStatus() if key[0] != self._status_of[0] else self._status
+            self._status_of = key
+            self._status = ledger_status(run.ledger(), run.model.money.issued, before)
+        return self._status
 
 
 def properties(run: LiveRun) -> tuple[Property, ...]:

@@ -33,7 +33,7 @@ class Cast(msgspec.Struct, frozen=True, kw_only=True):
     committee: Committee
     """The first one; whose turn it is later, ``ViewModel`` knows."""
     protocol: Declaration
-    faults: tuple[Planned, ...] = ()
+    faults: tuple[PlannedFault, ...] = ()
     opening: Mapping[tuple[str, str, str], int] = {}
     """(account, asset, partition) -> minor units at genesis."""
 
@@ -43,7 +43,7 @@ class Cast(msgspec.Struct, frozen=True, kw_only=True):
         return tuple(seat.id for seat in self.seats)
 
 
-class Planned(msgspec.Struct, frozen=True, kw_only=True):
+class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
     """A fault of the scenario as its file says; ``from_us`` None: when something happens."""
 
     kind: str

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, Protocol
 
-from chainsim.dashboard.acting import Refused
+from chainsim.dashboard.fault_switch import Refused
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from chainsim.dashboard.facts import Cast
-from chainsim.dashboard.glance import Glance
+from chainsim.dashboard.ledger_status import LedgerStatus
 from chainsim.dashboard.margin import Margin
 from chainsim.dashboard.probe import NodeProbe, Probe
 from chainsim.dashboard.view_model import ViewModel
@@ -38,7 +38,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
     """Who runs, by who can talk with whom; the group with the most votes first."""
     cut_off: frozenset[NodeId]
     """Those outside that group."""
-    glance: Glance
+    ledger: LedgerStatus
     properties: tuple[Property, ...]
     now_us: int
     mode: str

@@ -102,7 +102,7 @@ class ViewModel:
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
         """When faults, view changes and proofs of misbehaviour happened, in order."""
-        self.told = self.executions = self.moves = 0
+        self.log_entries = self.executions = self.moves = 0
         """How often something was added to the log, executed, said about views: whoever drew any
         of these knows by them whether it changed."""
         self._bit: Final = {id_: 1 << place for place, id_ in enumerate(cast.ids)}
@@ -352,7 +352,7 @@ class ViewModel:
             self._tell(record)
 
     def _log(self, record: Record) -> None:
-        self.told += 1
+        self.log_entries += 1
         self.log.append(record)
 
     def _tell(self, record: Record) -> None:

@@ -91,7 +91,7 @@ class OneLeader:
         self.view = self.executed = self.stable = 0
         self.active = True
         self.leads = environment.id == self.committee.primary(0)
-        self.gathers = False
+        self.batching = False
         self.offer: Offer | None = None
         self.assents: dict[str, Assent] = {}
         self.agreed = 0
@@ -105,14 +105,14 @@ class OneLeader:
                 self.executed = self.agreed = blocks[-1].sequence if blocks else 0
             case Receive(message=Request() as request):
                 new = self._authentic(request) and self.env.pool.add(request)
-                return self._gather() if new else []
+                return self._start_batch() if new else []
             case Receive(message=message) if self._authentic(message):
                 return self._receive(message)
             case TimerFired():
                 return self._make_offer(event.now_us)
             case Executed(state=state):
                 self.executed = state.sequence
-                return [*self._sign_state(state.digest), *self._deliver(), *self._gather()]
+                return [*self._sign_state(state.digest), *self._deliver(), *self._start_batch()]
         return []
 
     def _authentic(self, message: Any) -> bool:
@@ -140,24 +140,24 @@ class OneLeader:
         valid = commit_certificate_is_valid(proof, self.committee, self._authentic)
         return valid and proof.digest == batch.digest
 
-    def _say(self, message: Any) -> tuple[Any, Effect]:
+    def _broadcast(self, message: Any) -> tuple[Any, Effect]:
         message = signed(message, self.env.signer)
         return message, Broadcast(self.committee.others(self.env.id), message)
 
-    def _gather(self) -> list[Effect]:
-        if not self.leads or self.gathers or self.offer is not None or not len(self.env.pool):
+    def _start_batch(self) -> list[Effect]:
+        if not self.leads or self.batching or self.offer is not None or not len(self.env.pool):
             return []
-        self.gathers = True
+        self.batching = True
         return [SetTimer(("offer",), self.env.tuning.gather_us)]
 
     def _make_offer(self, now_us: int) -> list[Effect]:
-        self.gathers = False
+        self.batching = False
         requests = self.env.pool.select(self.env.parameters.block_max_txs)
         if self.offer is not None or not requests:
             return []
         batch = Batch(now_us, requests)
         place = (self.env.chain, 0, self.env.id, 0, self.executed + 1)
-        self.offer, send = self._say(Offer(*place, batch.digest, batch=batch))
+        self.offer, send = self._broadcast(Offer(*place, batch.digest, batch=batch))
         return [send, *self._assent(self.offer)]
 
     def _assent(self, offer: Offer) -> list[Effect]:
@@ -178,7 +178,7 @@ class OneLeader:
             return []
         proof = Assents(0, 0, offer.sequence, offer.digest, tuple(self.assents.values()))
         self.offer, self.assents = None, {}
-        settled, send = self._say(Settled(self.env.chain, 0, self.env.id, proof, offer.batch))
+        settled, send = self._broadcast(Settled(self.env.chain, 0, self.env.id, proof, offer.batch))
         self.settled[offer.sequence] = settled
         return [send, *self._deliver()]
 
@@ -194,7 +194,9 @@ class OneLeader:
     def _sign_state(self, digest: bytes) -> list[Effect]:
         if self.executed % self.env.parameters.checkpoint_interval:
             return []
-        mine, send = self._say(Checkpoint(self.env.chain, 0, self.env.id, self.executed, digest))
+        mine, send = self._broadcast(
+            Checkpoint(self.env.chain, 0, self.env.id, self.executed, digest)
+        )
         return [send, *self._compare_states(mine)]
 
     def _compare_states(self, vote: Checkpoint) -> list[Effect]:

@@ -19,6 +19,6 @@ lead to one state. To extend a path, it is executed again from the start, so no 
 from __future__ import annotations
 
 from chainsim.exhaust.bound import Bound, NotExplorable, bound_of
-from chainsim.exhaust.search import Found, Search, Stop, Told
+from chainsim.exhaust.search import Counterexample, Coverage, Search, Stop
 
-__all__ = ["Bound", "Found", "NotExplorable", "Search", "Stop", "Told", "bound_of"]
+__all__ = ["Bound", "Counterexample", "Coverage", "NotExplorable", "Search", "Stop", "bound_of"]

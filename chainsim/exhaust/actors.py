@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from chainsim.exhaust.bound import Bound, Setting, lies_of
-from chainsim.exhaust.host import Done, Host
+from chainsim.exhaust.host import Facts, Host
 from chainsim.exhaust.labels import Label, Labels, is_vote, renamed
 from consensus.messages import Message, NewView, ViewChange
 
@@ -81,7 +81,7 @@ class Actors:
         self.mail: Final = Mail(self.labels)
         self.renamings: Final = bound.renamings
         self.locals: Final[list[Local]] = []
-        self.facts: Final[list[Done]] = []
+        self.facts: Final[list[Facts]] = []
         self._by_key: Final[dict[Any, Local]] = {}
         self._forms: Final[dict[Any, int]] = {}
         self._fact_numbers: Final[dict[Any, int]] = {}
@@ -111,7 +111,7 @@ class Actors:
                 parent=parent,
                 events=events,
                 outbox={name: _mask(n for n in sent if name in receivers[n]) for name in honest},
-                facts=self._number_of(host.done),
+                facts=self._number_of(host.facts),
                 forms=tuple(self._forms_of(host.name, inside, sent)),
                 fault=host.fault,
                 spent=host.fired >= self.bound.timeouts,
@@ -122,11 +122,11 @@ class Actors:
             self.locals.append(found)
         return found
 
-    def _number_of(self, done: Done) -> int:
-        key = (frozenset(done.prepared.items()), done.executed)
+    def _number_of(self, facts: Facts) -> int:
+        key = (frozenset(facts.prepared.items()), facts.executed)
         number = self._fact_numbers.setdefault(key, len(self.facts))
         if number == len(self.facts):
-            self.facts.append(done)
+            self.facts.append(facts)
         return number
 
     def _forms_of(self, name: str, inside: Any, sent: Iterable[int]) -> Iterator[int]:

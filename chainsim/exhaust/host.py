@@ -32,7 +32,7 @@ Sent = tuple[Message, tuple[str, ...]]
 """A message, and to whom."""
 
 
-class Done(NamedTuple):
+class Facts(NamedTuple):
     """What others can hold a replica to."""
 
     prepared: dict[tuple[int, int], bytes]
@@ -41,7 +41,7 @@ class Done(NamedTuple):
     """Digests of batches, in order."""
 
 
-def clash(one: Done, other: Done) -> str:
+def clash(one: Facts, other: Facts) -> str:
     """What doesn't hold between two honest replicas, or nothing."""
     for height, (here, there) in enumerate(zip(one.executed, other.executed, strict=False), 1):
         if here != there:
@@ -102,9 +102,9 @@ class Host:
                 self.receive(request)
 
     @property
-    def done(self) -> Done:
+    def facts(self) -> Facts:
         """What it has come to."""
-        return Done(self.prepared, tuple(self.executed))
+        return Facts(self.prepared, tuple(self.executed))
 
     @property
     def timers(self) -> dict[str, int]:

@@ -165,7 +165,7 @@ def words(label: Any) -> str:
     return str(label)
 
 
-def told(label: Label) -> str:
+def description(label: Label) -> str:
     """A message in a schedule: ``PREPARE of r1: 0, 1, A``."""
     kind, sender, *rest = label
     return f"{str(kind).upper()} of {sender}: {', '.join(words(item) for item in rest)}"

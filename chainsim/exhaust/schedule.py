@@ -15,8 +15,8 @@ import msgspec
 from chainsim.exhaust.actors import Event
 from chainsim.exhaust.bound import Bound, Setting, lies_of, setting_of
 from chainsim.exhaust.host import Host, clash
-from chainsim.exhaust.labels import Labels, told
-from chainsim.exhaust.search import Found, Search, is_dead
+from chainsim.exhaust.labels import Labels, description
+from chainsim.exhaust.search import Counterexample, Search, is_dead
 from chainsim.exit_codes import Refused
 from consensus.messages import Message
 from scenarios.errors import ScenarioErrors
@@ -49,12 +49,12 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     """TOML."""
 
 
-def schedule_of(search: Search, scenario: Scenario, found: Found) -> Schedule:
+def schedule_of(search: Search, scenario: Scenario, found: Counterexample) -> Schedule:
     """What was found, as it is written."""
     labels = search.actors.mail.labels
 
     def name(event: Event) -> str:
-        return TIMER + event if isinstance(event, str) else told(labels[event])
+        return TIMER + event if isinstance(event, str) else description(labels[event])
 
     return Schedule(
         check=found.check,
@@ -115,13 +115,13 @@ class _Stage:
         self._known: dict[tuple[str, str], Message] = {}
         for message in lies_of(bound, setting):
             for name in bound.honest:
-                self._known[name, told(self._labels.message(message))] = message
+                self._known[name, description(self._labels.message(message))] = message
         self._collect()
 
     def _collect(self) -> None:
         for host in self._hosts.values():
             for message, to in host.sent:
-                label = told(self._labels.message(message))
+                label = description(self._labels.message(message))
                 for name in to:
                     self._known.setdefault((name, label), message)
             host.sent.clear()
@@ -138,7 +138,7 @@ class _Stage:
 
     def is_dead(self) -> bool:
         """Whether they are stuck, if nothing more can arrive."""
-        return is_dead(self._bound, [(host.done, host.timers) for host in self._hosts.values()])
+        return is_dead(self._bound, [(host.facts, host.timers) for host in self._hosts.values()])
 
     def _take(self, number: int, host: Host, event: str) -> None:
         if event.startswith(TIMER):
@@ -158,7 +158,7 @@ class _Stage:
             if host.fault:
                 return host.fault
             for other in hosts[:place]:
-                fault = clash(host.done, other.done)
+                fault = clash(host.facts, other.facts)
                 if fault:
                     return f"{fault}: {other.name} and {host.name}"
         return ""

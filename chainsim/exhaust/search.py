@@ -14,7 +14,7 @@ import msgspec
 from chainsim import wall_clock
 from chainsim.exhaust.actors import WIDTH, Actors, Event, Local
 from chainsim.exhaust.bound import Bound, Setting
-from chainsim.exhaust.host import Done, clash
+from chainsim.exhaust.host import Facts, clash
 
 LOOK_EVERY: Final = 4096
 """States between two looks at the clock and at memory."""
@@ -30,7 +30,7 @@ class Stop(Enum):
     INTERRUPTED = "interrupted"
 
 
-class Found(msgspec.Struct, frozen=True):
+class Counterexample(msgspec.Struct, frozen=True):
     """A state in which something doesn't hold, and the shortest way there."""
 
     check: str
@@ -41,7 +41,7 @@ class Found(msgspec.Struct, frozen=True):
     """To whom what happens."""
 
 
-class Told(msgspec.Struct, frozen=True, kw_only=True):
+class Coverage(msgspec.Struct, frozen=True, kw_only=True):
     """How far a search is."""
 
     stop: Stop | None
@@ -56,7 +56,7 @@ class Told(msgspec.Struct, frozen=True, kw_only=True):
     """States of single replicas."""
     wall_ns: int
     cpu_ns: int
-    found: Found | None = None
+    found: Counterexample | None = None
 
     @property
     def states_per_min(self) -> int:
@@ -85,25 +85,25 @@ class Search:
         *,
         limit_s: float | None = None,
         memory_bytes: int | None = None,
-        tell: Callable[[Told], None] | None = None,
-    ) -> Told:
+        tell: Callable[[Coverage], None] | None = None,
+    ) -> Coverage:
         """Explores until all is explored, something is found, or a limit is reached. What
         ``tell`` is told now and then; a ``KeyboardInterrupt`` ends the search, not the tale."""
         try:
             return self._run(limit_s, memory_bytes, tell)
         except KeyboardInterrupt:
-            return self._told(Stop.INTERRUPTED)
+            return self._coverage(Stop.INTERRUPTED)
 
     def _run(
         self,
         limit_s: float | None,
         memory_bytes: int | None,
-        tell: Callable[[Told], None] | None,
-    ) -> Told:
+        tell: Callable[[Coverage], None] | None,
+    ) -> Coverage:
         self._add(self.actors.start, min(_forms(self.actors.start)), -1)
         fault = self._fault_of(self.actors.start, 0)
         if fault:
-            return self._told(Stop.VIOLATION, self._found("safety", fault, 0))
+            return self._coverage(Stop.VIOLATION, self._found("safety", fault, 0))
         level_ends = 1
         while self._explored < len(self._states):
             at = self._explored
@@ -113,20 +113,20 @@ class Search:
             found = self._expand(at)
             self._explored += 1
             if found is not None:
-                return self._told(Stop.VIOLATION, found)
+                return self._coverage(Stop.VIOLATION, found)
             if self._explored % LOOK_EVERY == 0:
                 if tell is not None:
-                    tell(self._told(None))
+                    tell(self._coverage(None))
                 if memory_bytes is not None and memory_used() > memory_bytes:
-                    return self._told(Stop.MEMORY)
+                    return self._coverage(Stop.MEMORY)
                 if limit_s is not None and wall_clock.seconds_since(self._wall_ns) > limit_s:
-                    return self._told(Stop.TIME)
+                    return self._coverage(Stop.TIME)
         self._depth += 1
-        return self._told(Stop.COMPLETE)
+        return self._coverage(Stop.COMPLETE)
 
     # -- states -------------------------------------------------------------------------------
 
-    def _expand(self, at: int) -> Found | None:
+    def _expand(self, at: int) -> Counterexample | None:
         state = self._unpacked(self._states[at])
         forms = _forms(state)
         stuck = True
@@ -191,11 +191,11 @@ class Search:
 
     # -- the tale -------------------------------------------------------------------------------
 
-    def _found(self, kind: str, detail: str, at: int) -> Found:
+    def _found(self, kind: str, detail: str, at: int) -> Counterexample:
         check, _, rest = detail.partition(": ")
         if check not in ("agreement", "one-prepared-digest"):
             check, rest = ("one-replica" if kind == "safety" else "deadlock"), detail
-        return Found(check, kind, rest, self._way_to(at))
+        return Counterexample(check, kind, rest, self._way_to(at))
 
     def _way_to(self, at: int) -> tuple[tuple[str, tuple[Event, ...]], ...]:
         way = []
@@ -209,8 +209,8 @@ class Search:
             at = self._parents[at]
         return tuple(reversed(way))
 
-    def _told(self, stop: Stop | None, found: Found | None = None) -> Told:
-        return Told(
+    def _coverage(self, stop: Stop | None, found: Counterexample | None = None) -> Coverage:
+        return Coverage(
             stop=stop,
             states=len(self._states),
             explored=self._explored,
@@ -223,7 +223,7 @@ class Search:
         )
 
 
-def is_dead(bound: Bound, replicas: Sequence[tuple[Done, Collection[str]]]) -> bool:
+def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> bool:
     """Of replicas for which all has arrived, each with its running timers: whether they are
     stuck. Where no time-out disturbed them, all must have executed. After one, who lags behind
     somebody is helped by STATUS, which isn't explored: but somebody must have executed, or a timer
@@ -231,8 +231,8 @@ def is_dead(bound: Bound, replicas: Sequence[tuple[Done, Collection[str]]]) -> b
     if bound.hostile:
         return False
     if not bound.timeouts:
-        return not all(done.executed for done, _ in replicas)
-    return not any(done.executed or timers for done, timers in replicas)
+        return not all(facts.executed for facts, _ in replicas)
+    return not any(facts.executed or timers for facts, timers in replicas)
 
 
 def _forms(state: tuple[Local, ...]) -> list[int]:

@@ -31,11 +31,11 @@ def in_words(
     ]
     if not differing:
         return f"Users were served alike. {_set(summaries, settings)}."
-    told = [
+    clauses = [
         f"{name}: {', '.join(answer[place] for place in differing)}"
         for name, answer in zip(names, answers, strict=True)
     ]
-    return f"{'; '.join(told)}. {_set(summaries, settings)}."
+    return f"{'; '.join(clauses)}. {_set(summaries, settings)}."
 
 
 def _set(summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]) -> str:

@@ -91,7 +91,7 @@ def page(observed: Observed) -> str:
         story_kind=_kind(summary),
         meanings=tables.meanings(summary),
         headline=tables.headline(summary),
-        beside=tables.beside(summary),
+        baseline=tables.baseline(summary),
         stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
         checks=counted(summary),
         # Script steps that went as they should are counted, not listed.
@@ -229,15 +229,15 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
 def _contents(observed: Observed) -> tuple[str, list[str]]:
     """What was said, packed; and a note if it had to be left out of some messages."""
     contents = observed.messages.contents
-    told = len(contents)
+    count = len(contents)
     packed = _packed(contents)
     while len(packed) > CONTENTS_BYTES:
-        told = told * CONTENTS_BYTES // len(packed) * 9 // 10
-        bare = [{**one, "content": "left out"} for one in contents[told:]]
-        packed = _packed([*contents[:told], *bare])
-    if told == len(contents):
+        count = count * CONTENTS_BYTES // len(packed) * 9 // 10
+        bare = [{**one, "content": "left out"} for one in contents[count:]]
+        packed = _packed([*contents[:count], *bare])
+    if count == len(contents):
         return packed, []
-    return packed, [f"The fields of the first {told:,} of {len(contents):,} are there to read."]
+    return packed, [f"The fields of the first {count:,} of {len(contents):,} are there to read."]
 
 
 def _packed(value: Any) -> str:

@@ -18,7 +18,7 @@ from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import NodeChanged, Offered, Refused, Submitted
 
 
-class Asked(msgspec.Struct, frozen=True):
+class Order(msgspec.Struct, frozen=True):
     """One transaction that a user wanted; times in microseconds."""
 
     at_us: int
@@ -33,13 +33,13 @@ class Service(msgspec.Struct, frozen=True):
 
     label: str
     summary: RunSummary
-    asked: tuple[Asked, ...]
+    orders: tuple[Order, ...]
     """In order of time."""
 
     @property
     def answered(self) -> int:
         """How many transactions got a final answer."""
-        return sum(one.answered_us is not None for one in self.asked)
+        return sum(one.answered_us is not None for one in self.orders)
 
 
 def service(folder: Path, label: str) -> Service:
@@ -60,8 +60,8 @@ def service(folder: Path, label: str) -> Service:
     except UNREADABLE as error:
         raise NoSummary(f"{folder} has no trace that can be read: {error}") from error
     demand.now_us = max(demand.now_us, summary.virtual_time_us)
-    asked = [
-        Asked(order.offered_us, demand.waited_us(order), order.final_us)
+    orders = [
+        Order(order.offered_us, demand.waited_us(order), order.final_us)
         for order in demand.orders.values()
     ]
-    return Service(label, summary, tuple(sorted(asked, key=lambda one: one.at_us)))
+    return Service(label, summary, tuple(sorted(orders, key=lambda one: one.at_us)))

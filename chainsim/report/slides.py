@@ -114,7 +114,7 @@ def _rates(axes: Any, runs: Sequence[Service]) -> None:
     piece_us = _over_time(axes, runs)
     for run, look in _lines(runs, "answered"):
         wanted, answered = [0.0] * PIECES, [0.0] * PIECES
-        for one in run.asked:
+        for one in run.orders:
             wanted[min(one.at_us // piece_us, PIECES - 1)] += SECOND_US / piece_us
             if one.answered_us is not None:
                 answered[min(one.answered_us // piece_us, PIECES - 1)] += SECOND_US / piece_us
@@ -128,7 +128,7 @@ def _waits(axes: Any, runs: Sequence[Service]) -> None:
     piece_us = _over_time(axes, runs)
     for run, look in _lines(runs, "longest wait"):
         longest = [0.0] * PIECES
-        for one in run.asked:
+        for one in run.orders:
             place = min(one.at_us // piece_us, PIECES - 1)
             longest[place] = max(longest[place], one.waited_us / SECOND_US)
         axes.step(*_pieces(piece_us, longest), where="post", **look)
@@ -138,8 +138,8 @@ def _waits(axes: Any, runs: Sequence[Service]) -> None:
 def _shares(axes: Any, runs: Sequence[Service]) -> None:
     span_s = max(10.0, *(run.summary.virtual_time_us / SECOND_US for run in runs))
     for run, look in _lines(runs, "answered"):
-        took = sorted(one.waited_us for one in run.asked if one.answered_us is not None)
-        shares = list(accumulate(100 / len(run.asked) for _ in took))
+        took = sorted(one.waited_us for one in run.orders if one.answered_us is not None)
+        shares = list(accumulate(100 / len(run.orders) for _ in took))
         times = [max(us / SECOND_US, QUICKEST_S) for us in took]
         corners = [0, *shares, *shares[-1:]]
         axes.step([QUICKEST_S, *times, span_s][: len(corners)], corners, where="post", **look)
@@ -153,11 +153,11 @@ def _shares(axes: Any, runs: Sequence[Service]) -> None:
 
 
 def _say_rates(run: Service) -> str:
-    return f"{run.answered:,} of {len(run.asked):,} transactions were answered"
+    return f"{run.answered:,} of {len(run.orders):,} transactions were answered"
 
 
 def _say_waits(run: Service) -> str:
-    longest = max(run.asked, key=lambda one: one.waited_us, default=None)
+    longest = max(run.orders, key=lambda one: one.waited_us, default=None)
     if longest is None:
         return "nobody asked for anything"
     over = "" if longest.answered_us is not None else ", and had no answer when the run ended"
@@ -165,8 +165,8 @@ def _say_waits(run: Service) -> str:
 
 
 def _say_shares(run: Service) -> str:
-    took = sorted(one.waited_us for one in run.asked if one.answered_us is not None)
-    half = -(-len(run.asked) // 2)
+    took = sorted(one.waited_us for one in run.orders if one.answered_us is not None)
+    half = -(-len(run.orders) // 2)
     if not half or len(took) < half:
         return "fewer than half of the transactions were answered"
     return f"half of the transactions were answered within {within(took[half - 1])}"

@@ -79,7 +79,7 @@ def meanings(summary: RunSummary) -> list[Number]:
     return [row for row in rows if row.value is not None]
 
 
-def beside(summary: RunSummary) -> list[tuple[Number, Number, str]]:
+def baseline(summary: RunSummary) -> list[tuple[Number, Number, str]]:
     """Each figure of the run, the undisturbed run's, and the first in terms of the second."""
     found, say = summary.beside, known(summary.protocol).say
     if found is None:

@@ -27,8 +27,8 @@ from collections.abc import Iterable
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import Cluster
 from chainsim.testing.errors import CheckFailed, ClusterFailure, NotReached, WrongUse
-from chainsim.testing.injecting import Injected
-from chainsim.testing.submitting import Order
+from chainsim.testing.faults import Injected
+from chainsim.testing.orders import Order
 from scenarios.schema import Scenario
 
 __all__ = [

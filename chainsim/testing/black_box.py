@@ -218,8 +218,8 @@ def tell(path: str | Path) -> None:
             entries.append(pickle.load(file))
         if entries:
             begun, verbs = _Begun(*entries[0]), [_Verb(*entry) for entry in entries[1:]]
-            told = kept_runs.cut_short(_scenario(begun, verbs), begun.code)
-            print(f"\n{begun.test} didn't end.\n{told}", file=sys.stderr, flush=True)  # noqa: T201
+            notice = kept_runs.cut_short(_scenario(begun, verbs), begun.code)
+            print(f"\n{begun.test} didn't end.\n{notice}", file=sys.stderr, flush=True)  # noqa: T201
 
 
 def _scenario(begun: _Begun, verbs: list[_Verb]) -> Scenario:

@@ -16,12 +16,12 @@ from chainsim.runs.build import build
 from chainsim.simulation.scheduler import END
 from chainsim.testing import black_box, verdict
 from chainsim.testing.errors import CheckFailed, NotReached, WrongUse
-from chainsim.testing.injecting import Injected, check_fault, ended, read_fault
+from chainsim.testing.events import EVENTS, Watch
+from chainsim.testing.faults import Injected, check_fault, ended, read_fault
+from chainsim.testing.history import History
+from chainsim.testing.orders import Labels, Order
 from chainsim.testing.readings import Readings
 from chainsim.testing.recording import Recording, step
-from chainsim.testing.seen import Seen
-from chainsim.testing.submitting import Labels, Order
-from chainsim.testing.waiting import EVENTS, Watch
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, MessageMoved, Record
 from scenarios.errors import did_you_mean
@@ -58,7 +58,7 @@ class Cluster(Readings):
     def submit(self, *what: str | Order, client: str = "") -> None:
         """Lets ``client`` (default: the first with cash) send each of ``what``.
 
-        A word is sent as a transfer of cash (see ``chainsim.testing.submitting``).
+        A word is sent as a transfer of cash (see ``chainsim.testing.orders``).
         """
         for order in self._labels.orders(what, client):
             self._check_apart({order.client})
@@ -273,7 +273,7 @@ class Cluster(Readings):
 
     def _build(self) -> None:
         recorder = Recorder()
-        self._seen = Seen()
+        self._history = History()
         kinds: tuple[type[Record], ...] = MILESTONES
         if self._messages:
             kinds += (MessageMoved,)
@@ -290,7 +290,7 @@ class Cluster(Readings):
         assert self.digest == before, "one past, one digest"
 
     def _on_record(self, record: Record) -> None:
-        self._seen.add(record)
+        self._history.add(record)
         if self._watch is not None and self._watch(record):
             self._watch = None
             scheduler = self._simulation.world.scheduler

@@ -7,8 +7,8 @@ from collections import Counter
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import Host
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.seen import Seen
-from chainsim.testing.submitting import Labels
+from chainsim.testing.history import History
+from chainsim.testing.orders import Labels
 from chainsim.testing.transcript import transcript
 from chainsim.trace.records import Record
 from nodes.block import Block
@@ -19,7 +19,7 @@ class Readings:
     """The reading half of ``Cluster``: nothing here changes a run."""
 
     _simulation: Simulation
-    _seen: Seen
+    _history: History
     _labels: Labels
     _now_us: int
     """-1 before the first event."""
@@ -67,12 +67,12 @@ class Readings:
     @property
     def final(self) -> tuple[str, ...]:
         """What clients hold a final answer to, in the order of the answers."""
-        return tuple(self._labels.name(*request) for request in self._seen.final)
+        return tuple(self._labels.name(*request) for request in self._history.final)
 
     def chain(self, node: str) -> tuple[Block, ...]:
         """The blocks that a validator has executed (since its last start, from its disk too)."""
         self._host(node)
-        return self._seen.chain(node)
+        return self._history.chain(node)
 
     def history(self, node: str) -> tuple[str, ...]:
         """What a validator has executed, in order, by the names that the test gave."""
@@ -81,7 +81,7 @@ class Readings:
 
     def code(self, what: str) -> str:
         """The receipt's code of what a test submitted; empty while it isn't executed."""
-        for (operation, party, number), code in self._seen.codes.items():
+        for (operation, party, number), code in self._history.codes.items():
             if self._labels.name(operation, party, number) == what:
                 return code
         return ""
@@ -94,11 +94,11 @@ class Readings:
     @property
     def records(self) -> tuple[Record, ...]:
         """The trace so far; with ``messages=True`` message by message."""
-        return tuple(self._seen.records)
+        return tuple(self._history.records)
 
     def transcript(self) -> str:
         """The trace so far as text; with ``messages=True`` message by message."""
-        return transcript(self._seen.records)
+        return transcript(self._history.records)
 
     def _host(self, node: str) -> Host:
         host = self._simulation.world.network.hosts.get(node)

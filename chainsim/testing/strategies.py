@@ -22,7 +22,7 @@ from chainsim.explore.drawing import Draw, draw_faults, drawn_kinds
 from chainsim.explore.liars import draw_hostile
 from chainsim.explore.model import BYZANTINE, Cast, FaultModel
 from chainsim.testing.base import ProtocolFactory, protocol_name
-from chainsim.testing.submitting import ASSET, Order
+from chainsim.testing.orders import ASSET, Order
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import max_faulty
 from nodes.ledger.transactions import Money, Transaction, Transfer

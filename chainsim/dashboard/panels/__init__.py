@@ -27,7 +27,7 @@ class Panel(msgspec.Struct, frozen=True):
 
 
 def _of_log(scene: Scene) -> object:
-    return scene.model.told, scene.filter, scene.log_back
+    return scene.model.log_entries, scene.filter, scene.log_back
 
 
 def _of_network(scene: Scene) -> object:
@@ -49,7 +49,7 @@ PANELS: Final[dict[str, Panel]] = {
     "chain": Panel("Chain", agreement.chain, lambda scene: scene.model.executions),
     "views": Panel("View changes", agreement.views, lambda scene: scene.model.moves),
     "network": Panel("Network", network.network, _of_network),
-    "money": Panel("Money", money.money, lambda scene: (scene.model.height, scene.glance)),
+    "money": Panel("Money", money.money, lambda scene: (scene.model.height, scene.ledger)),
     "finality": Panel("Finality and throughput", flow.finality),
     "timeline": Panel("Faults", flow.timeline, _of_faults),
     "log": Panel("Events", events.log, _of_log),
@@ -58,7 +58,7 @@ PANELS: Final[dict[str, Panel]] = {
 """By the name that ``layout`` uses."""
 
 
-class Drawn:
+class PanelCache:
     """Remembers each panel as it was drawn last."""
 
     def __init__(self) -> None:

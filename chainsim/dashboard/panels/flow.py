@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from chainsim.dashboard.facts import FaultRow, Planned
+from chainsim.dashboard.facts import FaultRow, PlannedFault
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import clock, sparkline
@@ -60,7 +60,7 @@ def _active(windows: list[FaultRow]) -> bool:
     return any(each.until_us is None for each in windows)
 
 
-def _fault(scene: Scene, fault: Planned, acted: list[FaultRow], form: tuple[int, int]) -> Row:
+def _fault(scene: Scene, fault: PlannedFault, acted: list[FaultRow], form: tuple[int, int]) -> Row:
     label, chart = form
     duration_us = scene.cast.duration_us
     marks = ["·"] * chart

@@ -34,7 +34,7 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
     state = {"ahead": "to the goal", "again": "executing again"}.get(mode, mode)
     if mode == "running":
         state += f" {scene.speed}"
-    day = f"{scene.glance.day}" if scene.glance.day else ""
+    day = f"{scene.ledger.day}" if scene.ledger.day else ""
     what = "replay of " if scene.recorded else ""
     digits = 6 if mode == "PAUSED" else 3
     pieces = [
@@ -208,13 +208,13 @@ def _money(scene: Scene) -> Row:
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         words += [f"{p.name} violated" for p in sorted(broken, key=lambda p: p.kind != "money")]
         return _answer("MONEY", "alarm", span("✗ NOT SAFE: " + "; ".join(words), "bad"))
-    glance = scene.glance
+    ledger = scene.ledger
     words_ = ": supply equal, nobody overdrawn"
     if money.dvp["proposed"]:
         words_ = f": supply equal, 0 of {money.dvp['settled']} DvPs half-settled"
-    if glance.cap_cents and glance.series:
-        tenths = glance.cap_used_cents * 1000 // glance.cap_cents
-        words_ += f", cap {tenths // 10}.{tenths % 10} %, {glance.coupons_due} coupons due"
+    if ledger.cap_cents and ledger.series:
+        tenths = ledger.cap_used_cents * 1000 // ledger.cap_cents
+        words_ += f", cap {tenths // 10}.{tenths % 10} %, {ledger.coupons_due} coupons due"
     return _answer("MONEY", "calm", span("✓ safe", "ok"), words_)
 
 

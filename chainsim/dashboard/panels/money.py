@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.glance import Glance, SeriesGlance
+from chainsim.dashboard.ledger_status import LedgerStatus, SeriesStatus
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import amount, bar
@@ -14,7 +14,7 @@ FREE_TO_TRADE: Final = "LICENSED"
 
 def money(scene: Scene, _width: int, height: int) -> list[Row]:
     """Supply of each asset, DvPs, the cap, then series, licences and the largest accounts."""
-    books, glance = scene.model.money, scene.glance
+    books, ledger = scene.model.money, scene.ledger
     rows: list[Row] = []
     for asset in books.issued:
         held, issued = books.total.get(asset, 0), books.issued[asset]
@@ -25,10 +25,10 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
             words = f" {amount(held)} held, {amount(issued)} issued"
         rows.append(row(f" {cells(asset, 16)}", mark, words))
     rows.append(_dvp(scene))
-    if glance.cap_cents:
-        rows.append(_cap(glance))
-    rows += [_series(each, glance) for each in glance.series]
-    rows += [_licence(firm, state) for firm, state in glance.licences]
+    if ledger.cap_cents:
+        rows.append(_cap(ledger))
+    rows += [_series(each, ledger) for each in ledger.series]
+    rows += [_licence(firm, state) for firm, state in ledger.licences]
     room = height - len(rows)
     if room > 1:
         rows.append(row(span(" largest accounts", "head")))
@@ -50,20 +50,20 @@ def _dvp(scene: Scene) -> Row:
     return row(steps, mark, span(refused, "dim"))
 
 
-def _cap(glance: Glance) -> Row:
-    tenths = glance.cap_used_cents * 1000 // glance.cap_cents
-    gauge = bar(glance.cap_used_cents, glance.cap_cents, 10)
+def _cap(ledger: LedgerStatus) -> Row:
+    tenths = ledger.cap_used_cents * 1000 // ledger.cap_cents
+    gauge = bar(ledger.cap_used_cents, ledger.cap_cents, 10)
     used = f" cap {gauge} {tenths // 10}.{tenths % 10} %"
-    due = glance.coupons_due
+    due = ledger.coupons_due
     coupon = span(f"; coupons due {due}", "warn" if due else "dim")
     return row(used, coupon)
 
 
-def _series(each: SeriesGlance, glance: Glance) -> Row:
+def _series(each: SeriesStatus, ledger: LedgerStatus) -> Row:
     if each.pays is None:
         return row(f" {cells(each.id, 16)} ", span(f"no coupon; matures {each.maturity}", "dim"))
-    due = "coupon" if glance.day is None or each.pays > glance.day else "DUE:"
-    due = "LATE:" if glance.day is not None and each.pays < glance.day else due
+    due = "coupon" if ledger.day is None or each.pays > ledger.day else "DUE:"
+    due = "LATE:" if ledger.day is not None and each.pays < ledger.day else due
     style = "dim" if due == "coupon" else "warn" if due == "DUE:" else "bad"
     return row(f" {cells(each.id, 16)} ", span(f"{due} {each.coupon} on {each.pays}", style))
 

@@ -37,7 +37,7 @@ def test_what_is_remembered_is_what_would_be_drawn() -> None:
         fresh = App(watched.run, 1_000)
         assert screen(watched, 200, 60) == screen(fresh, 200, 60)
         assert watched.frame(200, 60) == watched.frame(200, 60)
-    with patch.object(watched._drawn, "_draw", wraps=watched._drawn._draw) as draw:
+    with patch.object(watched._panels, "_draw", wraps=watched._panels._draw) as draw:
         watched.frame(200, 60)
     assert draw.call_count == 5  # those that are cheap to draw
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.dashboard.acting import Actor, Refused
+from chainsim.dashboard.fault_switch import FaultSwitch, Refused
 from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.runs.build import build
@@ -68,21 +68,21 @@ def test_a_condition_stops_right_after_its_event() -> None:
 @pytest.mark.parametrize("label", TRIED)
 def test_every_live_fault_is_reproduced_by_its_file(label: str) -> None:
     run = live()
-    actor = Actor(run)
+    faults = FaultSwitch(run)
     until(run, 1_234_567)
     for _ in range(5):
         run.step()
-    actor.switch(ALL[label], "v2")
+    faults.switch(ALL[label], "v2")
     arrive(run)
     until(run, 3_000_000)
     if label not in ("restart", "amnesia"):
-        actor.switch(ALL[label], "v2")  # again: it ends
+        faults.switch(ALL[label], "v2")  # again: it ends
         arrive(run)
     until(run, 3_500_000)
     if label != "amnesia":
-        actor.switch(CRASH, "v3")
+        faults.switch(CRASH, "v3")
         until(run, 3_600_000)
-        actor.switch(CRASH, "v3")
+        faults.switch(CRASH, "v3")
     result, alone = finish(run), unwatched(run.scenario)
     assert result.digest == alone.digest
     assert [c.ok for c in result.checks] == [c.ok for c in alone.checks]
@@ -92,17 +92,17 @@ def test_every_live_fault_is_reproduced_by_its_file(label: str) -> None:
 
 def test_several_at_one_microsecond_act_in_their_order() -> None:
     run = live()
-    actor = Actor(run)
+    faults = FaultSwitch(run)
     until(run, 2_500_000)
     for choice, node in ((CRASH, "v1"), (ISOLATE, "v2"), (ALL["slow"], "v3")):
-        actor.switch(choice, node)
+        faults.switch(choice, node)
     # Not begun yet, and taken back by doing it again: it lasts for a microsecond.
-    actor.switch(ISOLATE, "v2")
+    faults.switch(ISOLATE, "v2")
     arrive(run)
     assert run.now_us == 2_500_000
     assert {fault.at for fault in run.live_faults} == {2_500_001}
     until(run, 3_000_000)
-    actor.switch(CRASH, "v1")
+    faults.switch(CRASH, "v1")
     result, alone = finish(run), unwatched(run.scenario)
     assert result.digest == alone.digest
 
@@ -110,7 +110,7 @@ def test_several_at_one_microsecond_act_in_their_order() -> None:
 def test_whoever_the_scenario_took_down_can_be_started() -> None:
     run = live()
     until(run, 1_500_000)
-    Actor(run).switch(CRASH, "v0")
+    FaultSwitch(run).switch(CRASH, "v0")
     until(run, 1_600_000)
     assert run.simulation.world.network.hosts["v0"].up
     assert finish(run).digest == unwatched(run.scenario).digest
@@ -119,21 +119,21 @@ def test_whoever_the_scenario_took_down_can_be_started() -> None:
 def test_amnesia_is_for_good() -> None:
     run = live()
     until(run, 2_500_000)
-    Actor(run).switch(ALL["amnesia"], "v2")
+    FaultSwitch(run).switch(ALL["amnesia"], "v2")
     arrive(run)
     until(run, 2_600_000)
-    Actor(run).switch(ALL["amnesia"], "v2")
+    FaultSwitch(run).switch(ALL["amnesia"], "v2")
     arrive(run)
     until(run, 2_700_000)
     with pytest.raises(Refused, match="rule 25"):
-        Actor(run).switch(CRASH, "v2")
+        FaultSwitch(run).switch(CRASH, "v2")
 
 
 def test_a_partition_of_the_scenario_is_healed() -> None:
     cut = '[[faults]]\nkind = "partition"\ngroups = [["v0", "v1"], ["v2", "v3"]]\n'
     run = live(small(cut, 'at = "2500ms"\nfor = "3s"'))
     until(run, 3_000_000)
-    assert Actor(run).switch(ISOLATE, "v3").startswith("the scenario's cut")
+    assert FaultSwitch(run).switch(ISOLATE, "v3").startswith("the scenario's cut")
     arrive(run)
     until(run, 3_100_000)
     assert not run.simulation.world.network.hosts["v3"].rules
@@ -147,7 +147,7 @@ def test_going_back_executes_again_to_the_very_moment() -> None:
     for _ in range(3):
         run.step()
     height, events = run.model.height, run.simulation.world.scheduler.events
-    Actor(run).switch(ALL["silent"], "v3")  # hostile: executed again up to here
+    FaultSwitch(run).switch(ALL["silent"], "v3")  # hostile: executed again up to here
     arrive(run)
     assert (run.model.height, run.simulation.world.scheduler.events) == (height, events)
     until(run, 4_000_000)
@@ -161,9 +161,9 @@ def test_going_back_executes_again_to_the_very_moment() -> None:
 
 def test_undo_leaves_no_trace() -> None:
     run = live()
-    actor = Actor(run)
+    faults = FaultSwitch(run)
     until(run, 1_300_000)
-    actor.switch(CRASH, "v1")
+    faults.switch(CRASH, "v1")
     until(run, 2_300_000)
     assert run.undo() is not None
     arrive(run)
@@ -174,16 +174,16 @@ def test_undo_leaves_no_trace() -> None:
 
 def test_more_liars_than_pbft_tolerates_make_a_control_run() -> None:
     run = live()
-    actor = Actor(run)
+    faults = FaultSwitch(run)
     until(run, 2_500_000)
-    assert "control run" not in actor.switch(ALL["silent"], "v1")
+    assert "control run" not in faults.switch(ALL["silent"], "v1")
     arrive(run)
-    assert "PBFT tolerates 1; a control run" in actor.switch(ALL["silent"], "v2")
+    assert "PBFT tolerates 1; a control run" in faults.switch(ALL["silent"], "v2")
     arrive(run)
     assert run.scenario.expect.safety == "ignore"
     until(run, 3_000_000)
-    actor.switch(ALL["silent"], "v1")
-    actor.switch(ALL["silent"], "v2")
+    faults.switch(ALL["silent"], "v1")
+    faults.switch(ALL["silent"], "v2")
     result, alone = finish(run), unwatched(run.scenario)
     assert (result.digest, result.exit_code) == (alone.digest, alone.exit_code)
 
@@ -196,7 +196,7 @@ def test_checks_learn_who_is_hit_when_a_live_fault_changes_the_primary() -> None
     before = run.simulation.context.honest
     until(run, 2_200_000)
     primary = run.simulation.world.primary().id
-    Actor(run).switch(CRASH, primary)
+    FaultSwitch(run).switch(CRASH, primary)
     until(run, 3_900_000)
     arrive(run)
     until(run, 4_000_000)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import consensus.types
-from chainsim.exhaust import Bound, NotExplorable, Search, Stop, Told, bound_of
+from chainsim.exhaust import Bound, Coverage, NotExplorable, Search, Stop, bound_of
 from chainsim.exhaust.bound import setting_of
 from chainsim.exhaust.schedule import BadSchedule, Move, Schedule, play, read, schedule_of, write
 from chainsim.explore.planting import MODULE, Planted, planted
@@ -47,26 +47,26 @@ def outcomes(done: Search) -> set[tuple[object, ...]]:
     found = set()
     leaders = {done.bound.primary(view) for view in range(done.bound.views)}
     for facts in {tuple(local.facts for local in done._unpacked(one)) for one in done._states}:
-        told = {}
+        by_name = {}
         for name, number in zip(done.bound.honest, facts, strict=True):
             prepared, executed = done.actors.facts[number]
-            told[name] = (tuple(sorted(prepared.items())), executed)
-        alike = sorted(value for name, value in told.items() if name not in leaders)
-        found.add((*(told.get(name) for name in sorted(leaders)), *alike))
+            by_name[name] = (tuple(sorted(prepared.items())), executed)
+        alike = sorted(value for name, value in by_name.items() if name not in leaders)
+        found.add((*(by_name.get(name) for name in sorted(leaders)), *alike))
     return found
 
 
 @cache
-def plain_search(*hostile: str) -> tuple[Told, set[tuple[object, ...]]]:
+def plain_search(*hostile: str) -> tuple[Coverage, set[tuple[object, ...]]]:
     done, _ = search(*hostile, plain=True)
     return done.run(), outcomes(done)
 
 
 def test_plain_view_0_has_the_states_that_it_must_have() -> None:
-    told, _ = plain_search()
-    assert told.stop is Stop.COMPLETE
-    assert told.states == told.explored == 96_234
-    assert told.depth == 25, "three proposals, and each PREPARE and COMMIT, arrive one by one"
+    coverage, _ = plain_search()
+    assert coverage.stop is Stop.COMPLETE
+    assert coverage.states == coverage.explored == 96_234
+    assert coverage.depth == 25, "three proposals, and each PREPARE and COMMIT, arrive one by one"
 
 
 @pytest.mark.parametrize("hostile", [(), ("r0",)])
@@ -74,9 +74,9 @@ def test_what_is_reduced_reaches_what_plain_search_reaches(hostile: tuple[str, .
     whole, reached = plain_search(*hostile)
     assert whole.stop is Stop.COMPLETE
     small, _ = search(*hostile)
-    told = small.run()
-    assert told.stop is Stop.COMPLETE
-    assert told.states < 100
+    coverage = small.run()
+    assert coverage.stop is Stop.COMPLETE
+    assert coverage.states < 100
     assert outcomes(small) == reached
     assert len(outcomes(small)) > 10
 
@@ -123,8 +123,8 @@ def test_rounds_of_qbft_are_changed_within_the_bound() -> None:
 
 def test_views_are_changed_within_the_bound() -> None:
     done, _ = search(views=2, timeouts=1)
-    told = done.run(limit_s=0)
-    assert told.found is None
+    coverage = done.run(limit_s=0)
+    assert coverage.found is None
     kinds = {label[0] for label in done.actors.mail.labels}
     assert {"view-change", "new-view"} <= kinds
     assert {local.view for local in done.actors.locals} == {0, 1}
@@ -147,11 +147,11 @@ def test_planted_bugs_are_found_and_the_way_plays_again(
 ) -> None:
     with planted(Planted(MODULE, number)):
         done, made = search(hostile, views=views, timeouts=views - 1)
-        told = done.run(limit_s=60)
-        assert told.stop is Stop.VIOLATION
-        assert told.found is not None
-        assert told.found.check == check
-        schedule = read(write(tmp_path, "x", schedule_of(done, made, told.found)))
+        coverage = done.run(limit_s=60)
+        assert coverage.stop is Stop.VIOLATION
+        assert coverage.found is not None
+        assert coverage.found.check == check
+        schedule = read(write(tmp_path, "x", schedule_of(done, made, coverage.found)))
         faults = [fault for _, fault in play(schedule)]
         assert not any(faults[:-1])
         assert faults[-1]
@@ -170,10 +170,10 @@ def test_the_way_is_a_shortest_one() -> None:
 def test_a_deadlock_is_found() -> None:
     with swapped((consensus.types, "quorum_size", lambda n: n + 1)):
         done, made = search()
-        told = done.run()
-        assert told.found is not None
-        assert (told.found.check, told.found.kind) == ("deadlock", "liveness")
-        *_, (_, fault) = play(schedule_of(done, made, told.found))
+        coverage = done.run()
+        assert coverage.found is not None
+        assert (coverage.found.check, coverage.found.kind) == ("deadlock", "liveness")
+        *_, (_, fault) = play(schedule_of(done, made, coverage.found))
         assert fault.startswith("deadlock")
 
 
@@ -183,24 +183,24 @@ def test_a_deadlock_is_found() -> None:
 @pytest.mark.usefixtures("early_limits")
 def test_it_stops_where_memory_or_time_ends_and_says_how_far_it_was() -> None:
     done, _ = search(plain=True)
-    told = done.run(memory_bytes=1)
-    assert told.stop is Stop.MEMORY
-    assert 0 < told.depth < 25
-    assert told.explored < told.states
+    coverage = done.run(memory_bytes=1)
+    assert coverage.stop is Stop.MEMORY
+    assert 0 < coverage.depth < 25
+    assert coverage.explored < coverage.states
     done, _ = search(plain=True)
     assert done.run(limit_s=0).stop is Stop.TIME
 
 
 @pytest.mark.usefixtures("early_limits")
 def test_an_interrupt_keeps_what_was_done() -> None:
-    def interrupt(_: Told) -> None:
+    def interrupt(_: Coverage) -> None:
         raise KeyboardInterrupt
 
     done, _ = search(plain=True)
-    told = done.run(tell=interrupt)
-    assert told.stop is Stop.INTERRUPTED
-    assert told.explored == 64
-    assert told.found is None
+    coverage = done.run(tell=interrupt)
+    assert coverage.stop is Stop.INTERRUPTED
+    assert coverage.explored == 64
+    assert coverage.found is None
 
 
 def test_what_is_not_explored_is_refused() -> None:
@@ -245,6 +245,6 @@ def test_a_schedule_says_what_it_needs(tmp_path: Path) -> None:
 
 
 def found_nothing():  # type: ignore[no-untyped-def]
-    from chainsim.exhaust import Found
+    from chainsim.exhaust import Counterexample
 
-    return Found("", "safety", "", ())
+    return Counterexample("", "safety", "", ())

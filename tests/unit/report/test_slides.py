@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.report import slides
 from chainsim.report.plain_words import spoken, within
-from chainsim.report.service import Asked, Service, service
+from chainsim.report.service import Order, Service, service
 
 
 @pytest.fixture(scope="module")
@@ -19,8 +19,8 @@ def run(folder: Path) -> Service:
 
 def test_what_is_drawn_is_what_the_summary_counts(run: Service) -> None:
     work, took = run.summary.transactions, run.summary.finality_us
-    assert (len(run.asked), run.answered) == (work.offered, work.final)
-    assert max(one.waited_us for one in run.asked) == took.max
+    assert (len(run.orders), run.answered) == (work.offered, work.final)
+    assert max(one.waited_us for one in run.orders) == took.max
     answers, waits, shares = slides.charts([run])
     assert answers.sentence == f"{work.final} of {work.offered} transactions were answered."
     assert took.max is not None
@@ -33,11 +33,11 @@ def test_what_is_drawn_is_what_the_summary_counts(run: Service) -> None:
 
 
 def test_who_has_no_answer_isnt_left_out(run: Service) -> None:
-    asked = tuple(Asked(at_us, 5_000_000, None) for at_us in range(3)) + run.asked[:1]
-    waits, shares = slides.charts([msgspec.structs.replace(run, asked=asked)])[1:]
+    orders = tuple(Order(at_us, 5_000_000, None) for at_us in range(3)) + run.orders[:1]
+    waits, shares = slides.charts([msgspec.structs.replace(run, orders=orders)])[1:]
     assert "5 seconds, and had no answer when the run ended" in waits.sentence
     assert shares.sentence == "Fewer than half of the transactions were answered."
-    nothing = slides.charts([msgspec.structs.replace(run, asked=())])
+    nothing = slides.charts([msgspec.structs.replace(run, orders=())])
     assert nothing[1].sentence == "Nobody asked for anything."
 
 

@@ -17,7 +17,7 @@ from nodes.ledger.records import Party, Series
 from nodes.ledger.schedule import schedule
 
 
-class SeriesGlance(msgspec.Struct, frozen=True):
+class SeriesStatus(msgspec.Struct, frozen=True):
     """One series."""
 
     id: str
@@ -28,7 +28,7 @@ class SeriesGlance(msgspec.Struct, frozen=True):
     """When it is to be paid."""
 
 
-class Glance(msgspec.Struct, frozen=True):
+class LedgerStatus(msgspec.Struct, frozen=True):
     """The ledger at one height; None where nothing is known yet."""
 
     height: int = 0
@@ -37,7 +37,7 @@ class Glance(msgspec.Struct, frozen=True):
     cap_cents: int = 0
     licences: tuple[tuple[str, str], ...] = ()
     """(firm, state) of all that need one, in order of genesis."""
-    series: tuple[SeriesGlance, ...] = ()
+    series: tuple[SeriesStatus, ...] = ()
 
     @property
     def coupons_due(self) -> int:
@@ -46,14 +46,16 @@ class Glance(msgspec.Struct, frozen=True):
         return sum(1 for each in self.series if day and each.pays is not None and each.pays <= day)
 
 
-def glance(ledger: Ledger | None, assets: Iterable[str], before: Glance) -> Glance:
+def ledger_status(
+    ledger: Ledger | None, assets: Iterable[str], before: LedgerStatus
+) -> LedgerStatus:
     """``assets``: those that were ever issued. ``before`` itself if the chain didn't grow."""
     if ledger is None or (before.cap_cents and ledger.height == before.height):
         return before
     day = ledger.get("day")
     programme = ledger.get("programme")
     parties: list[Party | None] = [ledger.get("party", p.id) for p in ledger.genesis.parties]
-    return Glance(
+    return LedgerStatus(
         height=ledger.height,
         day=None if day is None else day.date,
         cap_used_cents=0 if programme is None else programme.locked_cents,
@@ -67,12 +69,12 @@ def glance(ledger: Ledger | None, assets: Iterable[str], before: Glance) -> Glan
     )
 
 
-def _series(ledger: Ledger, series: Series) -> SeriesGlance:
+def _series(ledger: Ledger, series: Series) -> SeriesStatus:
     upcoming: Upcoming | None = ledger.get("upcoming", series.id)
     if upcoming is None:
-        return SeriesGlance(series.id, series.maturity_date, 0, None)
+        return SeriesStatus(series.id, series.maturity_date, 0, None)
     pays = _payment_date(series, ledger.genesis.closed, upcoming.number)
-    return SeriesGlance(series.id, series.maturity_date, upcoming.number, pays)
+    return SeriesStatus(series.id, series.maturity_date, upcoming.number, pays)
 
 
 @lru_cache(maxsize=256)

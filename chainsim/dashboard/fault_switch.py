@@ -29,7 +29,7 @@ class Refused(Exception):
     """It can't be done; the message says why."""
 
 
-class Actor:
+class FaultSwitch:
     """Acts on one run; every act is a fault that begins or ends at the next microsecond."""
 
     def __init__(self, run: LiveRun) -> None:

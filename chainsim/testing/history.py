@@ -13,7 +13,7 @@ Name = tuple[bytes, str, int]
 """(operation, party, request number)"""
 
 
-class Seen:
+class History:
     """Grows record by record."""
 
     def __init__(self) -> None:

@@ -11,7 +11,7 @@ from chainsim.runs.replay import Comparison, recorded_of
 from chainsim.trace.recorder import Recorder
 
 
-class HeldAgainst:
+class ReplayCheck:
     """Compares each milestone with the trace of a run folder, and at the end the digests."""
 
     def __init__(self, folder: Path) -> None:

@@ -13,7 +13,7 @@ MOST: Final = 400
 Size = tuple[int, int]
 
 
-class Album:
+class FrameHistory:
     """Frames by virtual time, all of one size of the screen."""
 
     def __init__(self) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from chainsim.dashboard import album, saving
-from chainsim.dashboard.album import Album
+from chainsim.dashboard import frame_history, scenario_file
 from chainsim.dashboard.app import App
+from chainsim.dashboard.frame_history import FrameHistory
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import arrive, live, screen, until
 
@@ -62,10 +62,10 @@ def test_what_wont_come_again_is_forgotten() -> None:
 
 
 def test_it_stays_small() -> None:
-    kept = Album()
-    for at_us in range(3 * album.MOST):
+    kept = FrameHistory()
+    for at_us in range(3 * frame_history.MOST):
         kept.keep(at_us, (80, 24), [(0, 0, 1, ())])
-    assert len(kept._frames) <= album.MOST
+    assert len(kept._frames) <= frame_history.MOST
     found = kept.nearest(0, (80, 24))
     assert found is not None
     assert found[0] == 0
@@ -73,13 +73,13 @@ def test_it_stays_small() -> None:
 
 def test_what_was_done_by_hand_stands_at_the_top(tmp_path: Path) -> None:
     app, _ = watched(500_000)
-    assert "# Nothing was done by hand." in saving.save(app.run, tmp_path).read_text("utf-8")
+    assert "# Nothing was done by hand." in scenario_file.save(app.run, tmp_path).read_text("utf-8")
     app.press("c")
     until(app.run, 1_200_000)
     app.press("c")
     app.press("down")
     app.press("i")
-    text = saving.save(app.run, tmp_path).read_text("utf-8")
+    text = scenario_file.save(app.run, tmp_path).read_text("utf-8")
     assert text.splitlines()[1:4] == [
         "# Done by hand, as the last of the faults below:",
         "#   0.500001 s: crash v0, until 1.200001 s",
