@@ -34,7 +34,8 @@ def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None
     It logs to standard error, one line for each event. After a kill or a power cut, start it again:
     it boots from its files and catches up.
     """
-    from chainsim.processes import log, loop
+    from chainsim import event_loop
+    from chainsim.processes import log
     from chainsim.processes.deployed.folder import validator_folder
     from chainsim.processes.deployed.keys import renew
     from chainsim.processes.deployed.service import Service, role_of
@@ -55,7 +56,7 @@ def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None
         log.write_to(sys.stderr, found.id, log_level, as_json=log_json)
         with Service.opened(found, role_of(found)) as service:
             try:
-                loop.run(service.live)
+                event_loop.run(service.live)
             except OSError as error:
                 log.error("failed", reason=error.strerror, file=str(error.filename or folder))
                 raise Exit(ExitCode.INTERNAL) from None

@@ -15,7 +15,7 @@ from typing import Final
 
 import trio
 
-from chainsim import wall_clock
+from chainsim import event_loop, wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.keys import KeyReader
 from chainsim.dashboard.rows import Painter
@@ -42,20 +42,9 @@ def watch(app: App) -> None:
     # Whoever closes the terminal ends the watching; what was done is still to be kept.
     before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
     with opened() as terminal, _resting_collector():
-        _run(Watcher(app, terminal))
+        event_loop.run(Watcher(app, terminal).run)
     if not app.gone:
         signal.signal(signal.SIGHUP, before)
-
-
-def _run(watcher: Watcher) -> None:
-    """Runs the tasks; what one of them raises comes out as it was."""
-    try:
-        trio.run(watcher.run)
-    except BaseExceptionGroup as group:
-        error: BaseException = group
-        while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
-            error = error.exceptions[0]
-        raise error from None
 
 
 class Watcher:

@@ -19,8 +19,7 @@ import msgspec
 import trio
 from msgspec.structs import replace
 
-from chainsim import wall_clock
-from chainsim.processes import loop
+from chainsim import event_loop, wall_clock
 from chainsim.processes.certificates import Identity
 from chainsim.processes.endpoint import LOOPBACK, Endpoint
 from chainsim.processes.files import Files
@@ -74,7 +73,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
 def measure(disk: Path | None = None) -> Costs:
     """Takes some seconds. Raises ``OSError`` if nothing can be written in ``disk``."""
     with tempfile.TemporaryDirectory(prefix="chainsim-", dir=disk) as folder:
-        return loop.run(_Bench(Path(folder)).measure)
+        return event_loop.run(_Bench(Path(folder)).measure)
 
 
 def calibrated(scenario: Scenario, costs: Costs) -> Scenario:

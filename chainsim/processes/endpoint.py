@@ -16,7 +16,8 @@ from typing import Any, Final
 import msgspec
 import trio
 
-from chainsim.processes import log, loop
+from chainsim import event_loop
+from chainsim.processes import log
 from chainsim.processes.certificates import Identity, Peer, Stranger, peer_of
 from chainsim.processes.frames import Frames, WrongFrame, frame, receive_one
 from chainsim.processes.gate import Gate, Greeting
@@ -208,7 +209,7 @@ class Endpoint:
 
     async def _admit(self, stream: trio.SSLStream[Any], wanted: NodeId | None) -> Peer:
         waiting = self._handshakes if wanted is None else []  # nobody displaces a call from here
-        with loop.limited(HANDSHAKE_S, waiting, HANDSHAKES + len(self._gate.keys)):
+        with event_loop.limited(HANDSHAKE_S, waiting, HANDSHAKES + len(self._gate.keys)):
             await stream.do_handshake()
             peer = peer_of(stream.getpeercert(binary_form=True))
             if wanted not in (None, peer.id):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import h11
 import trio
 
-from chainsim.processes import loop
+from chainsim import event_loop
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.service import Service
@@ -93,7 +93,7 @@ class Monitor:
         """Whatever comes, it only ends this connection."""
         http = h11.Connection(h11.SERVER, MOST_REQUEST_BYTES)
         with (
-            loop.limited(ANSWER_S, self._open, MOST_CONNECTIONS),
+            event_loop.limited(ANSWER_S, self._open, MOST_CONNECTIONS),
             suppress(h11.ProtocolError, trio.BrokenResourceError),
         ):
             while (request := http.next_event()) is h11.NEED_DATA:

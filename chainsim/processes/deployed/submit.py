@@ -13,9 +13,8 @@ from typing import Any, Final
 import msgspec
 import trio
 
-from chainsim import wall_clock
+from chainsim import event_loop, wall_clock
 from chainsim.checks.results import outcome_of
-from chainsim.processes import loop
 from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable
 from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.station import Station
@@ -101,7 +100,7 @@ def submit(
     names = tuple(dict.fromkeys(other.id for other in cosigners))
     with Desk.opened(folder, client_of(folder, cosigners)) as desk:
         try:
-            loop.run(lambda: desk.serve(operation, names, timeout_us))
+            event_loop.run(lambda: desk.serve(operation, names, timeout_us))
         except OSError as error:
             desk.failure = error
     return desk

@@ -6,7 +6,7 @@ import ctypes
 import signal
 import sys
 
-from chainsim.processes import loop
+from chainsim import event_loop
 from chainsim.processes.local.commands import UNABLE
 from chainsim.processes.local.member import serve
 
@@ -18,7 +18,7 @@ if __name__ == "__main__":
     if sys.platform == "linux":  # it gets neither while a thread in an fsync hasn't stopped yet
         ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGCONT))
     try:
-        loop.run(serve)
+        event_loop.run(serve)
     except OSError as error:
         sys.stderr.write(error.strerror or str(error))
         sys.exit(UNABLE)
