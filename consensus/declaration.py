@@ -78,6 +78,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """By which a view is left, and the next one begins, in this order."""
     prepared: Callable[[Any], Shown] | None = None
     """What the first of ``changes`` says that its sender had prepared. Left out: not known."""
+    justification: Callable[[Any], tuple[tuple[Message, ...], tuple[Vote, ...]]] | None = None
+    """The ``changes`` that a proposal carries, and the votes that prepared its batch. Those votes
+    must be of the highest view that ``prepared`` finds in them. Left out: not checked."""
     opens: Opens | None = None
     """Makes the second of ``changes`` from several of the first: liars open views, too."""
     others: tuple[type[Message], ...] = (FetchViewChange,)

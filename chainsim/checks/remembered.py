@@ -5,6 +5,8 @@ A COMMIT promises that its sender holds the prepared certificate and brings it t
 sequence may lose a decided batch; rule 34 would convict its sender. So this property breaks long
 before two chains differ: when a crash took a certificate that wasn't durable, when it was dropped
 too early, or when it was never included.
+
+Where proposals carry such messages, ``justification`` checks that they follow the highest one.
 """
 
 from __future__ import annotations
@@ -13,6 +15,8 @@ from typing import Final
 
 from chainsim.checks.base import Check, one
 from chainsim.checks.context import CheckContext
+from chainsim.checks.justification import Justifications
+from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import CertificatesShown, NodeChanged, Record, Signed
 from consensus.types import NodeId, Sequence, View
 
@@ -41,6 +45,11 @@ class RememberedCommits(Check):
         self._before_start: dict[NodeId, dict[Sequence, _Where]] = {}
         """The same as it was when the validator's process started last."""
         self._commits = 0
+        self._justifications: Final = Justifications(context, self.fail)
+
+    def listen(self, recorder: Recorder) -> None:
+        super().listen(recorder)
+        self._justifications.listen(recorder)
 
     def on_record(self, record: Record) -> None:
         if type(record) is Signed:
@@ -89,6 +98,7 @@ class RememberedCommits(Check):
 
     def forget(self, last: Sequence) -> None:
         """No VIEW-CHANGE names a stable checkpoint as low as that any more."""
+        self._justifications.forget(last)
         for sent in self._sent.values():
             for sequence in [known for known in sent if known <= last]:
                 del sent[sequence]

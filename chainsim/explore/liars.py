@@ -50,6 +50,15 @@ SINGLE: Final = 400_000
 """The chance (ppm) that a hostile validator also sends messages with one wrong field."""
 USURPS: Final = 150_000
 """The chance (ppm) that it also opens views that aren't its own."""
+FORGES: Final = 500_000
+"""The chance (ppm) that it also forges what justifies proposals, where a protocol has that."""
+FORGERIES: Final = (
+    ("signers", 1),
+    ("prepared_view", 1),
+    ("prepared_view", 1),
+    ("prepared_view", -1),
+)
+"""Field and step of ``mutate-round``."""
 ONE_IN: Final = 16
 """How many of all single changes it makes, each in a copy of its own: more to long messages, which
 are rare, than to votes."""
@@ -155,7 +164,8 @@ def with_single_lies(faults: list[Fault], scenario: Scenario, model: FaultModel)
         _alone(fault, stream) if isinstance(fault, ByzantineFault) else fault for fault in faults
     ]
     liars = dict.fromkeys(f.node for f in faults if isinstance(f, ByzantineFault) and f.node)
-    known = possible(behaviours_of(model), declaration_of(scenario.consensus.protocol))
+    protocol = declaration_of(scenario.consensus.protocol)
+    known = possible(behaviours_of(model), protocol)
     ids = [validator.id for validator in scenario.validators]
     for node in liars:
         if "wrong-field" in known and stream.chance(SINGLE):
@@ -167,6 +177,11 @@ def with_single_lies(faults: list[Fault], scenario: Scenario, model: FaultModel)
             result.append(ByzantineFault(node=node, behaviour="wrong-field", **lies))
         if "usurp-view" in known and stream.chance(USURPS):
             result.append(ByzantineFault(node=node, behaviour="usurp-view"))
+        if protocol.justification and "wrong-field" in known and stream.chance(FORGES):
+            field, step = stream.pick(FORGERIES)
+            result.append(
+                ByzantineFault(node=node, behaviour="mutate-round", field=field, step=step)
+            )
     return result
 
 

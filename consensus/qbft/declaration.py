@@ -52,6 +52,7 @@ QBFT: Final = Declaration(
     proposal_votes=False,
     changes=(RoundChange,),
     prepared=_prepared,
+    justification=lambda proposal: (proposal.changes, proposal.prepares),
     others=(),
     certificate=Seals,
     log_record=LogRecord,

@@ -44,7 +44,7 @@ class MutateRound(Rewriter):
 
 
 def _number(message: Message, field: str, step: int) -> Message | None:
-    if field not in message.__struct_fields__:
+    if field not in message.__struct_fields__ or getattr(message, field) is None:
         return None
     return _with(message, field, max(0, getattr(message, field) + step))
 
@@ -73,6 +73,16 @@ def _shorter(message: Message, field: str, _step: int) -> Message | None:
     return _with(message, field, getattr(message, field)[:-1])
 
 
+def _one_signer(message: Message, _field: str, _step: int) -> Message | None:
+    """In each list of messages that it carries, the first stands for all."""
+    repeated = {
+        name: value[:1] * len(value)
+        for name, value in msgspec.structs.asdict(message).items()
+        if isinstance(value, tuple) and len(value) > 1 and isinstance(value[0], Message)
+    }
+    return msgspec.structs.replace(message, **repeated) if repeated else None
+
+
 def _with(message: Message, field: str, value: Any) -> Message:
     return msgspec.structs.replace(message, **{field: value})
 
@@ -90,6 +100,8 @@ MUTATIONS: Final[dict[str, Callable[[Message, str, int], Message | None]]] = {
     "prepared": _shorter,
     "view_changes": _shorter,
     "pre_prepares": _shorter,
+    "prepared_view": _number,
+    "signers": _one_signer,
 }
 """Field -> (message, field, step) -> the message with it changed; None: it has no such thing."""
 MUTABLE: Final = (*MUTATIONS, DROPPED)

@@ -56,8 +56,7 @@ def changes_of(kind: Any) -> tuple[str, ...]:
                     visit(part, f"{name}.{place}")
             case inspect.UnionType(types=types):
                 for option in types:
-                    if isinstance(option, inspect.StructType):
-                        visit(option, name)
+                    visit(option, name)
 
     visit(inspect.type_info(kind), tag)
     return tuple(found)

@@ -72,7 +72,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """Only messages that name this view (mutate-round)."""
     field: str = "digest"
     """What is changed (mutate-round): view, sequence, stable, digest, batch, checkpoints, prepared,
-    view_changes, pre_prepares; or all, which leaves the whole message out."""
+    view_changes, pre_prepares, prepared_view; signers, which repeats the first of the messages that
+    it carries; or all, which leaves the whole message out."""
     step: Annotated[int, msgspec.Meta(ge=-8, le=8)] = 1
     """By how much a number is changed (mutate-round)."""
 

@@ -11,24 +11,12 @@ from tests.mutants import left_out, single_checks
 from tests.mutants.edits import Row, table
 
 UNSEEN = {
-    "the view survives a change of the committee": (
-        "it takes a change of the committee in a later view and a newcomer whose vote is needed: "
-        "it alone is in view 0, and the next view change brings it level"
-    ),
     "the sign guard is empty after a boot": (
         "slots and view are read back from the same log and forbid the same: the guard is the last "
         "line, and nothing gets that far"
     ),
-    "REPLY before the block is durable": (
-        "all f+1 that answered must lose power in the milliseconds between REPLY and fsync, and "
-        "the others must not have the block"
-    ),
     "proposals are not sent again": (
         "a lost proposal costs its view; the next one proposes again, within the bound"
-    ),
-    "stable at f+1 checkpoints, and proven by them": (
-        "equivalent: one of the f+1 is honest and has executed that far, so what is discarded was "
-        "decided, and it serves the rest"
     ),
 }
 """Why exploring doesn't find it."""

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from chainsim.explore.model import model_of
 from chainsim.explore.outcome import BROKEN, Outcome, run_seed
 from chainsim.explore.planting import Planted, load, planted
-from scenarios.loader import load_text
+from scenarios import loader
 from tests.mutants import MUTANTS, further, qbft
 from tests.unit.explore.support import QUICK, a_job
 
@@ -14,7 +15,7 @@ MODULE = "tests.mutants.qbft"
 
 
 def played() -> Outcome:
-    base = load_text(QUICK, overrides=["consensus.protocol=qbft"])
+    base = loader.load_text(QUICK, overrides=["consensus.protocol=qbft"])
     return run_seed(base, "swarm", a_job().model, 1)
 
 
@@ -34,3 +35,28 @@ def test_it_goes_without_a_trace(number: int, clean: Outcome) -> None:
         found = played().found
     assert BROKEN not in {each.check for each in found}, "the patch no longer fits the code"
     assert played() == clean
+
+
+@pytest.mark.parametrize(
+    ("number", "seed", "flaw"),
+    [
+        (
+            403,
+            81,
+            "has votes of round 0 for its batch, though one ROUND-CHANGE in it names round 1",
+        ),
+        (
+            404,
+            221,
+            "has votes of round 1 for its batch, though one ROUND-CHANGE in it names round 0",
+        ),
+        (410, 11, "counts one signer's PREPARE more than once"),
+    ],
+)
+def test_a_wrong_justification_shows_before_any_fork(number: int, seed: int, flaw: str) -> None:
+    base = loader.load("explore-base", ["consensus.protocol=qbft"])
+    with planted(Planted(MODULE, number)):
+        (found,) = run_seed(base, "swarm", model_of(base), seed).found
+    assert found.category == "unjustified-proposal"
+    assert flaw in found.detail
+    assert not run_seed(base, "swarm", model_of(base), seed).found
