@@ -53,6 +53,8 @@ def command(
         before = {} if compare is None else {row.name: row for row in runner.read(compare).rows}
     except runner.NotSaved as problem:
         raise click.UsageError(str(problem)) from problem
+    if save is not None:
+        options.refuse_unwritable(save)
     wanted = rows or tuple(n for n, entry in ENTRIES.items() if everything or not entry.long)
     if not as_json:
         output.write(table.HEADER + ("  change\n" if before else "\n"))
@@ -67,7 +69,8 @@ def command(
         if not as_json:
             output.write(table.line(row, before.get(name)) + "\n")
         if save is not None:  # after each, so that an interrupt keeps what there is
-            save.write_bytes(runner.encoded(tuple(found)))
+            with output.writing(save):
+                save.write_bytes(runner.encoded(tuple(found)))
     if as_json:
         output.write(runner.encoded(tuple(found)).decode())
         return ExitCode.OK

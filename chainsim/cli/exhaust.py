@@ -73,7 +73,6 @@ def command(
     """
     if file.endswith(".json"):
         return _play_again(Path(file))
-    from chainsim.cli.explore import seconds
     from chainsim.exhaust import NotExplorable, Search, Stop, bound_of
     from chainsim.exhaust.bound import setting_of
     from chainsim.exhaust.schedule import schedule_of, write
@@ -90,7 +89,7 @@ def command(
         )
     except NotExplorable as error:
         raise Refused(f"{file}: {error}") from None
-    limit_s = None if limit is None else seconds(limit)
+    limit_s = None if limit is None else options.seconds("--time", limit)
     search = Search(bound, setting_of(scenario, bound))
     with _watching() as tell:
         coverage = search.run(limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=tell)

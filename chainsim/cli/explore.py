@@ -15,7 +15,6 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import ExitCode, Refused, decisive
-from scenarios.units import UnitError, parse_duration
 
 if TYPE_CHECKING:
     from concurrent.futures import Executor
@@ -121,7 +120,7 @@ def command(
 
     first, last = seed_range(seeds)
     rows = combinations(vary)
-    limit_s = None if limit is None else seconds(limit)
+    limit_s = None if limit is None else options.seconds("--time", limit)
     bases = [load(scenario, (*overrides, *map("=".join, row.items()))) for row in rows]
 
     fixed_size = "validators" in rows[0]
@@ -271,15 +270,6 @@ def seed_range(text: str) -> tuple[int, int]:
     if not first < last <= MOST_SEED:
         raise Refused(f'--seeds: "{text}" holds no seeds')
     return first, last
-
-
-def seconds(text: str) -> float:
-    """A duration with its unit, in seconds."""
-
-    try:
-        return parse_duration(text) / 1e6
-    except UnitError as error:
-        raise Refused(f'--time: {error}, got "{text}"') from None
 
 
 def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:

@@ -14,6 +14,7 @@ from chainsim.cli.scenario_argument import offered
 from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
 from scenarios.errors import did_you_mean
+from scenarios.units import UnitError, parse_duration
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -77,6 +78,14 @@ def names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:
         if name not in known:
             raise Refused(f'{option}: there is no "{name}"{did_you_mean(name, known)}')
     return listed
+
+
+def seconds(option: str, text: str) -> float:
+    """A duration with its unit, in seconds. Raises ``Refused``."""
+    try:
+        return parse_duration(text) / 1e6
+    except UnitError as error:
+        raise Refused(f'{option}: {error}, got "{text}"') from None
 
 
 def refuse_unwritable(target: Path) -> None:

@@ -33,14 +33,13 @@ def command(
     The kind of failure stays the same, too: a livelock stays a livelock. The result is a scenario
     file that needs no strategy.
     """
-    from chainsim.cli.explore import seconds
     from chainsim.cli.sweeping import SMALLEST, keep_regression, watching_shrink
     from chainsim.explore.outcome import NothingFails
     from chainsim.explore.shrink import shrink
     from scenarios.loader import resolved_toml
 
     source, scenario = load_run_or_file(run)
-    limit_s = seconds(limit)
+    limit_s = options.seconds("--limit", limit)
     target = target or source.parent / SMALLEST
     options.refuse_unwritable(target)
     try:

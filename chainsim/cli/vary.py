@@ -84,7 +84,7 @@ def _check_chart(target: Path) -> None:
 
 def _split(text: str) -> tuple[str, str]:
     path, equals, values = text.partition("=")
-    if not equals or not values.strip():
+    if not equals or not _values(values):
         raise Refused(f'--vary wants PATH=A,B,C, like "network.loss=0,0.05,0.1", got "{text}"')
     return path.strip(), values.strip()
 

@@ -14,7 +14,7 @@ from typing import ClassVar, Final
 import msgspec
 
 from chainsim import wall_clock
-from chainsim.dashboard.cast import cast_of
+from chainsim.dashboard.cast import cast_of, planned
 from chainsim.dashboard.view_model import ViewModel
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
@@ -239,6 +239,8 @@ class LiveRun:
             expect = msgspec.structs.replace(scenario.expect, safety="ignore")
             scenario = msgspec.structs.replace(scenario, expect=expect)
         self.scenario = scenario
+        rows = planned(faults, len(self.given))
+        self.model.cast = msgspec.structs.replace(self.model.cast, faults=rows)
 
     # Executing
 

@@ -66,7 +66,7 @@ class ViewModel:
     """Listens to one execution from its first record on."""
 
     def __init__(self, cast: Cast, honest: frozenset[NodeId]) -> None:
-        self.cast: Final = cast
+        self.cast = cast
         agreement = (*cast.protocol.votes, cast.protocol.proposal)
         self._agreement: Final = frozenset(kind.TYPE for kind in agreement)
         """Signed messages that are about a slot."""

@@ -115,7 +115,7 @@ class Person:
         deadline = wall_clock.now_ns() + PATIENCE_NS
         while not (self.raw.endswith(FRAME_ENDS) and holds(self.text)):
             ended = self.process.poll() is not None
-            if not self.read() and (ended or wall_clock.now_ns() > deadline):
+            if (not self.read() and ended) or wall_clock.now_ns() > deadline:
                 raise AssertionError(f"never saw {wanted}; the screen was:\n{self.text}")
         return self.text
 

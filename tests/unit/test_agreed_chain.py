@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.results.agreed_chain import AgreedChain
+from chainsim.agreed_chain import AgreedChain  # its released path
 from chainsim.runs.build import build
 from nodes.block import Block
 from scenarios.loader import load

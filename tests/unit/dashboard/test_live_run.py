@@ -10,6 +10,7 @@ from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_BEHAVIOURS, LIVE
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.runs.build import build
 from chainsim.trace.records import Executed, Reached
+from scenarios.faults import FAULTS
 from tests.unit.dashboard.support import arrive, baseline, finish, live, small, until, unwatched
 
 ALL = {choice.label.partition(":")[0]: choice for choice in (*LIVE_FAULTS, *LIVE_BEHAVIOURS)}
@@ -42,6 +43,15 @@ def test_steps_alone_come_to_the_same_end() -> None:
     result, alone = run.leave(), build(scenario).run()
     assert (result.digest, result.ended) == (alone.digest, alone.ended)
     assert result.virtual_time_us == alone.virtual_time_us == 700_000
+
+
+def test_a_live_fault_is_in_the_timeline_at_once_and_so_is_its_end() -> None:
+    run = live()
+    run.inject(FAULTS["isolate"](node=run.model.cast.ids[1], at=1_000))
+    until(run, 2_000)
+    run.end_live(len(run.given))
+    row = run.model.cast.faults[-1]
+    assert (row.kind, row.live, row.until_us) == ("isolate", True, run.now_us + 1)
 
 
 def test_a_step_is_one_event() -> None:

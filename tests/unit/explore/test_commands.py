@@ -153,3 +153,10 @@ def test_seeds_and_combinations() -> None:
     ]
     with pytest.raises(Refused, match="twice"):
         combinations(("a=1", "a=2"))
+
+
+def test_a_wrong_value_names_its_own_option_or_file(chainsim: Chainsim, base: str) -> None:
+    assert "--limit: " in chainsim("shrink", base, "--limit", "soon").stderr
+    done = chainsim("bench", "replicas-4", "--save", "nowhere/bench.json")
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "nowhere" in done.stderr
