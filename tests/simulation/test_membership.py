@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import msgspec
 import pytest
 
@@ -56,10 +58,11 @@ def test_rule_27_seats_come_and_go_while_money_moves() -> None:
 
 def test_rule_29_clients_know_the_committee_of_today() -> None:
     simulation, _ = run("add-and-remove-validator")
+    planned = Counter(submission.party for submission, _ in simulation.plan)
     busy = [
         host.node
         for host in simulation.world.hosts[1:]
-        if isinstance(host.node, Client) and host.node.submitted > 3
+        if isinstance(host.node, Client) and planned[host.node.party] > 3
     ]
     assert busy
     assert {client.committee.epoch for client in busy} == {2}

@@ -6,7 +6,6 @@ import pytest
 
 from chainsim.testing import CheckFailed, Cluster, cluster
 from consensus.qbft import rounds
-from consensus.qbft.messages import RoundChange
 from tests.simulation.runs import Run
 
 
@@ -62,7 +61,7 @@ def test_a_prepared_block_that_a_round_change_leaves_out_is_noticed(
 ) -> None:
     """Long before two validators decide different blocks."""
     _without_commits().check("remembered-commits")
-    monkeypatch.setattr(rounds, "RoundChange", lambda *where, **_: RoundChange(*where[:5]))
+    monkeypatch.setattr(rounds, "replace", lambda unprepared, **_: unprepared)
     with pytest.raises(CheckFailed, match="sent a COMMIT in round 0, but its ROUND-CHANGE"):
         _without_commits().check("remembered-commits")
 

@@ -26,7 +26,7 @@ def test_new_writes_a_valid_scenario_and_never_over_another(tmp_path: Path) -> N
     written = path.read_text()
     code, text = invoke("new", str(path))
     assert (code, path.read_text()) == (2, written)
-    assert "exists already" in text
+    assert "exists already" in " ".join(text.replace("│", " ").split())
 
 
 @pytest.mark.parametrize(

@@ -154,7 +154,7 @@ def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
     for package in PACKAGES:
         shutil.copytree(ROOT / package, other / package)
     chunks = other / "chainsim/explore/chunks.py"
-    chunks.write_text(chunks.read_text().replace("digest.hexdigest()", '"of other runs"'))
+    chunks.write_text(chunks.read_text().replace("hexdigest()", "hexdigest()[::-1]"))
     said: list[str] = []
     job = a_job()
     with (

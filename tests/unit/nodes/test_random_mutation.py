@@ -8,7 +8,6 @@ from contextlib import AbstractContextManager
 import pytest
 
 from chainsim.simulation.swaps import swapped
-from consensus.configurations import Configurations
 from consensus.crypto import Signer
 from consensus.events import Receive
 from consensus.messages import NULL_BATCH, Commit, Message, Prepare, PrePrepare, signed
@@ -117,16 +116,14 @@ def only(mutation: str) -> Patch:
 def any_member_will_do() -> Patch:
     """A signature counts if some member's key made it, whoever is named as the sender."""
 
-    def core(self: Core, message: Message) -> bool:
-        return authentic(self.configurations, message, self.committee)
-
-    def authentic(self: Configurations, message: Message, committee: Committee) -> bool:
+    def authentic(self: Core, message: Message) -> bool:
+        committee = self.committee
         signature: bytes = message.signature  # type: ignore[attr-defined]
         keys = (member.public_key for member in committee.members)
         named = message.epoch == committee.epoch and message.sender in committee
         return named and any(self._verify(key, message.signing_bytes, signature) for key in keys)
 
-    return swapped((Core, "authentic", core), (Configurations, "authentic", authentic))
+    return swapped((Core, "authentic", authentic))
 
 
 V3_HEARS_LATE = """
