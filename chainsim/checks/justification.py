@@ -18,7 +18,8 @@ Fail = Callable[[int, NodeId, Sequence, str, str], None]
 
 class Justifications:
     """An honest validator accepts a batch after the first view only if somebody sent a proposal of
-    it that is justified. Signatures and the size of quorums aren't judged here."""
+    it that is justified. Signatures and the size of quorums aren't judged here, nor is a
+    proposal that only one honest validator accepts."""
 
     def __init__(self, context: CheckContext, fail: Fail) -> None:
         self._context: Final = context

@@ -12,6 +12,7 @@ from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
 from nodes.ledger.transactions import KeyRecover, Transaction, decode
+from scenarios.schema import client_id
 
 CHANGES: Final = ("VALIDATOR_UPDATE", VALIDATOR_REMOVAL)
 """Transactions after which the primary must fill the slots up to the end of the epoch."""
@@ -31,8 +32,9 @@ class Waiting:
         parties = () if context.genesis is None else context.genesis.parties
         self._keys: Final = {party.id: party.public_key for party in parties}
         """The only key that a party's hostile client has."""
-        self._locked_out: dict[str, bool] = {}
-        """By party: whether others have replaced that key."""
+        self._validators: Final = context.committee.ids
+        self._locked_out: dict[NodeId, bool] = {}
+        """By client: whether others have replaced that key."""
         self._accepted: dict[NodeId, Sequence] = {}
         """The highest slot for which a validator accepted requests in its view."""
         self._changing = False
@@ -78,7 +80,8 @@ class Waiting:
             if receipt.type == "KEY_RECOVER" and receipt.code == "OK":
                 match decode(request.operation):
                     case Transaction(body=KeyRecover(party=party, public_key=new)):
-                        self._locked_out[party] = self._keys.get(party, new) != new
+                        client = client_id(party, self._validators)
+                        self._locked_out[client] = self._keys.get(party, new) != new
         if any(receipt.type == EPOCH_END for receipt in block.system_receipts):
             self._changing = False
         for receipt in (*block.receipts, *block.system_receipts):

@@ -53,21 +53,22 @@ class Chain(msgspec.Struct, frozen=True):
 
 
 @contextmanager
-def opened(path: Path) -> Iterator[sqlite3.Connection]:
-    """A connection that only reads. Raises ``Unreadable``, also for what is read through it."""
+def opened(path: Path, *damage: type[Exception]) -> Iterator[sqlite3.Connection]:
+    """A connection that only reads. Raises ``Unreadable``, also for what is read through it;
+    ``damage`` are further errors that mean a damaged file."""
     if not path.is_file():
         raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
     uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
     try:
         with closing(sqlite3.connect(uri, uri=True)) as connection:
             yield connection
-    except (sqlite3.Error, msgspec.MsgspecError, KeyError, TypeError) as error:
+    except (sqlite3.Error, *damage) as error:
         raise Unreadable(f"{path} is no chain of a run: {error}") from None
 
 
 def read_chain(path: Path) -> Chain:
     """Raises ``Unreadable``."""
-    with opened(path) as connection:
+    with opened(path, msgspec.MsgspecError, KeyError, TypeError) as connection:
         return Chain(tuple(_entries(connection)), _balances(connection))
 
 
