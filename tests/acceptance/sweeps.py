@@ -86,19 +86,19 @@ def rows_of(mutants: Iterable[Mutant], scale: Scale) -> list[Mutant]:
     return planted[: scale.of(len(planted))]
 
 
-def hunt_steps(mutants: Iterable[Mutant], scale: Scale) -> list[Step]:
+def hunt_steps(mutants: Iterable[Mutant], scale: Scale, *options: str) -> list[Step]:
     """A hunt for each planted bug, with each strategy, to the first find."""
     return [
-        Step(f"mutant/{mutant.number}", partial(_hunt, mutant.number))
+        Step(f"mutant/{mutant.number}", partial(_hunt, mutant.number, options))
         for mutant in rows_of(mutants, scale)
     ]
 
 
-def _hunt(number: int) -> dict[str, Any]:
+def _hunt(number: int, options: Sequence[str]) -> dict[str, Any]:
     each = [word for strategy in STRATEGIES for word in ("--strategy", strategy)]
     _, printed = chainsim_json(
         "mutants", "--only", str(number), "--seeds", str(HUNT), "--jobs", str(CORES), *each,
-        out=False,
+        *options, out=False,
     )  # fmt: skip
     (row,) = printed["mutants"]
     return {

@@ -44,12 +44,6 @@ UNSEEN: Final = {
         "it costs the view of each primary that had heard of the failed proposal; the first that "
         "hadn't proposes the request, within the bound"
     ),
-    "each batch begins with the same client": (
-        "that client must send more than fits for longer than the bound, and floods are shorter"
-    ),
-    "a STATUS with less progress than before is never answered": (
-        "only who lost data reports less, and a validator with such a disk counts as hostile"
-    ),
     "who returns asks the committee that it knew alone": (
         "all members that it knew must leave office while it is away, and each change takes a "
         "dozen blocks"

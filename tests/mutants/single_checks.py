@@ -26,9 +26,6 @@ UNSEEN: Final = {
     "a prepared certificate may hold votes of another view": (
         "the liar must have led two views, and others must have prepared something else between"
     ),
-    "a NEW-VIEW may hold proposals of another view": (
-        "a hostile primary's first wrong NEW-VIEW ends its view, so few of its lies are judged"
-    ),
 }
 """Why exploring doesn't find it."""
 
