@@ -6,7 +6,7 @@ sequence may lose a decided batch; rule 34 would convict its sender. So this pro
 before two chains differ: when a crash took a certificate that wasn't durable, when it was dropped
 too early, or when it was never included.
 
-Where proposals carry such messages, ``justification`` checks that they follow the highest one.
+Where proposals carry such messages, honest validators accept only those that follow the highest.
 """
 
 from __future__ import annotations

@@ -59,10 +59,11 @@ def opened(path: Path, *damage: type[Exception]) -> Iterator[sqlite3.Connection]
     if not path.is_file():
         raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
     uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
+    errors: tuple[type[Exception], ...] = (sqlite3.Error, *damage)
     try:
         with closing(sqlite3.connect(uri, uri=True)) as connection:
             yield connection
-    except (sqlite3.Error, *damage) as error:
+    except errors as error:
         raise Unreadable(f"{path} is no chain of a run: {error}") from None
 
 

@@ -56,7 +56,8 @@ def changes_of(kind: Any) -> tuple[str, ...]:
                     visit(part, f"{name}.{place}")
             case inspect.UnionType(types=types):
                 for option in types:
-                    visit(option, name)
+                    if isinstance(option, inspect.StructType | inspect.IntType):
+                        visit(option, name)
 
     visit(inspect.type_info(kind), tag)
     return tuple(found)
