@@ -191,8 +191,7 @@ class App:
             return
         self._history.forget(0)
         last = self.run.undo()
-        kind = "" if last is None else str(type(last).__struct_config__.tag)
-        self.say(f"undone: {kind}" if kind else "no live fault to undo")
+        self.say(f"undone: {last.kind}" if last else "no live fault to undo")
 
     def _forbidden(self) -> bool:
         if self.recorded:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.dashboard.facts import Cast, PlannedFault, Seat
+from chainsim.dashboard.facts import Cast, PlannedFault
 from chainsim.runs.build import Simulation
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
@@ -17,7 +17,7 @@ def cast_of(simulation: Simulation, given: int) -> Cast:
         scenario=scenario.name,
         seed=scenario.seed,
         duration_us=scenario.duration,
-        seats=tuple(Seat(v.id, v.role, v.city) for v in ledger_nodes(scenario)),
+        seats=tuple(ledger_nodes(scenario)),
         committee=simulation.context.committee,
         protocol=simulation.context.protocol,
         faults=planned(scenario.faults, given),
@@ -39,7 +39,7 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
     if fault.ENDS_THEN:
         until_us = fault.at
     return PlannedFault(
-        kind=str(type(fault).__struct_config__.tag),
+        kind=fault.kind,
         what=_whom(fault),
         from_us=start_us,
         until_us=until_us,

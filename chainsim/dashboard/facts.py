@@ -9,17 +9,10 @@ import msgspec
 
 from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
+from scenarios.schema import Validator
 
 MILESTONES: Final = ("pre-prepare-accepted", "prepared", "committed")
 """``Reached`` events of a slot, in order."""
-
-
-class Seat(msgspec.Struct, frozen=True):
-    """One who keeps the ledger: a validator or an observer."""
-
-    id: NodeId
-    role: str
-    city: str
 
 
 class Cast(msgspec.Struct, frozen=True, kw_only=True):
@@ -28,7 +21,7 @@ class Cast(msgspec.Struct, frozen=True, kw_only=True):
     scenario: str
     seed: int
     duration_us: int
-    seats: tuple[Seat, ...]
+    seats: tuple[Validator, ...]
     """All who keep the ledger: the first committee in proposer order, then observers."""
     committee: Committee
     """The first one; whose turn it is later, ``ViewModel`` knows."""

@@ -107,4 +107,4 @@ def kind_of(fault: Fault) -> str:
     """A fault's name for people."""
     if isinstance(fault, ByzantineFault):
         return f"byzantine {fault.behaviour}"
-    return str(type(fault).__struct_config__.tag)
+    return fault.kind

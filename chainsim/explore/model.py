@@ -15,7 +15,6 @@ from consensus.declaration import Declaration
 from consensus.protocol import declaration_of
 from consensus.types import max_faulty
 from nodes.byzantine import BEHAVIOURS, IN_COMPANY
-from scenarios.faults import Fault
 from scenarios.genesis import merged
 from scenarios.genesis_spec import PARTY_ROLES
 from scenarios.schema import Scenario, Validator
@@ -165,11 +164,6 @@ def resized(scenario: Scenario, n: int) -> Scenario:
         return scenario
     validators = tuple(Validator(id=f"v{index}") for index in range(n))
     return msgspec.structs.replace(scenario, validators=validators)
-
-
-def kind_of(fault: Fault) -> str:
-    """The fault's name in a scenario."""
-    return str(type(fault).__struct_config__.tag)
 
 
 def hostile_in(scenario: Scenario) -> tuple[str, ...]:

@@ -12,7 +12,7 @@ import msgspec
 
 from chainsim.explore.drawing import DRAWERS, Draw, draw_faults, drawn_kinds, weighted
 from chainsim.explore.liars import single_changes
-from chainsim.explore.model import BYZANTINE, FaultModel, cast_of, hostile_in, kind_of
+from chainsim.explore.model import BYZANTINE, FaultModel, cast_of, hostile_in
 from chainsim.explore.passes import with_changed_fault
 from chainsim.explore.reseating import LEAVING, tolerated, with_joiner, without_idle_observers
 from scenarios.faults import Fault
@@ -50,7 +50,7 @@ def mutated(scenario: Scenario, donor: Scenario, model: FaultModel, stream: Stre
 
 def within_budget(scenario: Scenario) -> bool:
     """Whether at most f validators are hostile, even in the smallest committee that is possible."""
-    leaving = sum(kind_of(fault) in LEAVING for fault in scenario.faults)
+    leaving = sum(fault.kind in LEAVING for fault in scenario.faults)
     return len(hostile_in(scenario)) <= tolerated(len(scenario.validators), leaving)
 
 
@@ -97,7 +97,7 @@ def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scen
 def _times(fault: Fault) -> tuple[str, ...]:
     """The changeable fields of a fault's timing. Repeated faults, and those with a fixed end, have
     none."""
-    if fault.every is not None or fault.until is not None or kind_of(fault) == BYZANTINE:
+    if fault.every is not None or fault.until is not None or fault.kind == BYZANTINE:
         return ()
     names = ("at", "for_", "downtime", "when")
     return tuple(name for name in names if getattr(fault, name, None) is not None)

@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.checks import CheckResult
 from chainsim.explore.coverage import Coverage
-from chainsim.explore.model import FaultModel, kind_of
+from chainsim.explore.model import FaultModel
 from chainsim.explore.strategies import STRATEGIES
 from chainsim.results.expectations import SAFETY_KINDS
 from chainsim.runs.build import Simulation, build
@@ -166,7 +166,7 @@ def _against(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found
 
 def fault_kinds(scenario: Scenario) -> tuple[str, ...]:
     """The kinds of a scenario's faults, each once; of hostile validators the behaviour."""
-    return tuple(sorted({getattr(fault, "behaviour", kind_of(fault)) for fault in scenario.faults}))
+    return tuple(sorted({getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}))
 
 
 def _where(error: Exception) -> str:

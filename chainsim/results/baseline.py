@@ -6,7 +6,6 @@ Faults shift no draw of what they don't touch (law 3), so the two runs differ by
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
 
 from msgspec.structs import replace
 
@@ -15,8 +14,7 @@ from chainsim.results.measures import Measures
 from chainsim.results.summary import Baseline, Pace
 from scenarios.expect_spec import Expect
 from scenarios.schema import Scenario
-
-PPM: Final = 1_000_000
+from scenarios.units import PPM
 
 Wanted = tuple[str, int]
 """A client node and the ticket of what its user wanted."""

@@ -23,6 +23,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.schedule import schedule
 from scenarios.schema import Scenario
+from scenarios.units import PPM
 from scenarios.workload.days import Days
 
 PAID_IN_FULL: Final = "days_late"
@@ -34,7 +35,6 @@ Owed = tuple[int, int | None, bool]
 _COMES, _IS_SERVED, _GOES = 0, 1, 2
 """What happens to who waits; at one moment in this order."""
 
-PPM: Final = 1_000_000
 RECOVERIES_PER_DAY: Final = 12
 """The target is to be back within two hours of business time: a twelfth of a day."""
 

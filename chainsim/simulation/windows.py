@@ -41,7 +41,7 @@ class Planned:
     def __init__(self, index: int, fault: Fault, name: str) -> None:
         self.index: Final = index
         self.fault: Final = fault
-        self.kind: str = type(fault).__struct_config__.tag  # type: ignore[assignment]
+        self.kind = fault.kind
         self.primitives: Final = fault.primitives()
         self.name: Final = name
         """The same in every run that has this fault, whatever other faults it has; keys its random

@@ -5,13 +5,13 @@ A fault that something sets off has no time: it is told, not drawn.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 import msgspec
 
 from scenarios.faults import Fault, NodeFault, When
-from scenarios.faults.base import LineFault
+from scenarios.faults.base import LineFault, several
 from scenarios.faults.partition import Partition
 from scenarios.faults.windows import Window, windows
 from scenarios.genesis import make_genesis
@@ -19,7 +19,7 @@ from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.toml_writer import to_document
 from scenarios.units import show_duration
-from scenarios.workload.context import Context
+from scenarios.workload.plan import of_workload
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
 _WHOM: Final[dict[type[Fault], frozenset[str]]] = {
@@ -57,25 +57,17 @@ def loads(scenario: Scenario) -> Iterator[Load]:
     keys = Keys(scenario.seed, "fast")
     genesis = make_genesis(scenario, keys)
     for index, workload in enumerate(scenario.workload):
-        context = Context(
-            genesis=genesis,
-            keys=keys,
-            seed=scenario.seed,
-            duration_us=scenario.duration,
-            day_us=scenario.calendar.day,
-            index=index,
-        )
-        times = tuple(submission.at_us for submission in workload.submissions(context))
+        times = tuple(each.at_us for each in of_workload(scenario, genesis, keys, index))
         if times:
             count = f"{len(times):,} transaction{'s' if len(times) != 1 else ''}"
-            yield Load(_kind(workload), times, count)
+            yield Load(str(workload.__struct_config__.tag), times, count)
 
 
 def planned(scenario: Scenario) -> Iterator[Planned]:
     """A line for each fault, in the order of the file."""
     for fault in scenario.faults:
         yield Planned(
-            label=_kind(fault),
+            label=fault.kind,
             windows=tuple(windows(fault, scenario.duration)) if fault.when is None else (),
             note=_note(fault),
             hostile=fault.makes_hostile(),
@@ -98,10 +90,6 @@ def tick_us(horizon: int, most: int) -> int:
     return next((step for step in _STEPS_US if horizon // step <= most), horizon)
 
 
-def _kind(struct: msgspec.Struct) -> str:
-    return str(struct.__struct_config__.tag)
-
-
 def _note(fault: Fault) -> str:
     parts = [_whom(fault), *_details(fault)]
     if fault.every is not None:
@@ -116,13 +104,9 @@ def _whom(fault: Fault) -> str:
         groups = fault.groups if fault.asymmetric else sorted(fault.groups, key=len)
         return between.join(" ".join(group) for group in groups)
     if isinstance(fault, LineFault):
-        sources, targets = (" ".join(_several(ends)) for ends in (fault.from_, fault.to))
+        sources, targets = (" ".join(several(ends)) for ends in (fault.from_, fault.to))
         return f"{sources or 'others'} -> {targets or 'others'}" if sources or targets else ""
     return " ".join(fault.selectors()) if isinstance(fault, NodeFault) else ""
-
-
-def _several(ends: str | Sequence[str]) -> Sequence[str]:
-    return (ends,) if isinstance(ends, str) else ends
 
 
 def _details(fault: Fault) -> Iterator[str]:

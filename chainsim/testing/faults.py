@@ -22,7 +22,6 @@ from scenarios.validation import problems
 if TYPE_CHECKING:
     from chainsim.testing.control import Cluster
 
-BYZANTINE: Final = "byzantine"
 _FAR_US: Final = 1 << 60
 
 
@@ -62,23 +61,18 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
 def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
     """Raises ``WrongUse`` for unknown nodes, for a fault that begins in the past, and for what
     can't come while a run goes on."""
-    if kind_of(fault) in LASTING:
+    if fault.kind in LASTING:
         raise WrongUse(
-            f"{kind_of(fault)} changes the committee by transactions that are planned before the "
+            f"{fault.kind} changes the committee by transactions that are planned before the "
             "run: write it into a scenario"
         )
     alone = msgspec.structs.replace(base, faults=(fault,), workload=(), duration=_FAR_US)
     wrong = [str(error) for error in problems(alone) if error.path.startswith("faults")]
     if wrong:
-        raise WrongUse("; ".join(wrong).replace("faults[0]", kind_of(fault)))
+        raise WrongUse("; ".join(wrong).replace("faults[0]", fault.kind))
     begins_us = fault.begins_us()
     if begins_us is not None and begins_us < now_us:
-        raise WrongUse(f"{kind_of(fault)} begins at {begins_us} us, and it is {now_us} us already")
-
-
-def kind_of(fault: Fault) -> str:
-    """What a scenario calls it."""
-    return str(type(fault).__struct_config__.tag)
+        raise WrongUse(f"{fault.kind} begins at {begins_us} us, and it is {now_us} us already")
 
 
 def ended(fault: Fault, now_us: int) -> Fault | None:
@@ -87,7 +81,7 @@ def ended(fault: Fault, now_us: int) -> Fault | None:
     Hostile hands stay hostile: healing is about the network and its machines.
     """
     begins_us = fault.begins_us()
-    if kind_of(fault) == BYZANTINE or fault.ENDS_THEN or fault.every is not None:
+    if fault.kind == "byzantine" or fault.ENDS_THEN or fault.every is not None:
         return None
     if begins_us is None or begins_us >= now_us:
         return None

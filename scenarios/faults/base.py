@@ -120,6 +120,11 @@ class Fault(
         if (self.length_us() or 0) >= self.every:
             raise ValueError("for must be shorter than every")
 
+    @property
+    def kind(self) -> str:
+        """Its name in a scenario file."""
+        return str(self.__struct_config__.tag)
+
     def begins_us(self) -> int | None:
         """When it begins for the first time; None: when something happens."""
         if self.ENDS_THEN or (self.at is None and self.when is None):

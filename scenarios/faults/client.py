@@ -37,7 +37,7 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
         return (
             HostileClient(
                 nodes=self.selectors(),
-                attack=str(self.__struct_config__.tag),
+                attack=self.kind,
                 interval_us=_HOUR_US // self.rate,
                 receivers=self.receivers,
             ),

@@ -12,25 +12,25 @@ from scenarios.keys import Keys
 from scenarios.licences import revocations
 from scenarios.membership import membership_changes
 from scenarios.schema import Scenario
-from scenarios.workload import Submission, Workload
+from scenarios.workload import Submission
 from scenarios.workload.context import Context
 
 
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
     """What all workloads submit, in order of time; at one moment in the order of the file."""
-
-    def planned(index: int, workload: Workload) -> Iterator[Submission]:
-        context = Context(
-            genesis, keys, scenario.seed, scenario.duration, scenario.calendar.day, index
-        )
-        for submission in workload.submissions(context):
-            path = f"workload[{index}].{submission.path}"
-            yield msgspec.structs.replace(submission, path=path)
-
-    plans = [planned(index, workload) for index, workload in enumerate(scenario.workload)]
+    plans = [of_workload(scenario, genesis, keys, n) for n in range(len(scenario.workload))]
     plans.append(membership_changes(scenario, genesis, keys))
     plans.append(revocations(scenario, genesis))
     yield from heapq.merge(*plans, key=lambda submission: submission.at_us)
+
+
+def of_workload(
+    scenario: Scenario, genesis: Genesis, keys: Keys, index: int
+) -> Iterator[Submission]:
+    """What the workload at ``index`` submits, in order of time."""
+    context = Context(genesis, keys, scenario.seed, scenario.duration, scenario.calendar.day, index)
+    for submission in scenario.workload[index].submissions(context):
+        yield msgspec.structs.replace(submission, path=f"workload[{index}].{submission.path}")
 
 
 def number(plan: Iterator[Submission]) -> Iterator[tuple[Submission, int]]:

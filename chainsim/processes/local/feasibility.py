@@ -58,7 +58,7 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
 def simulated_only(scenario: Scenario) -> tuple[str, ...]:
     """The faults that can't happen to real processes, each with the reason."""
     return tuple(
-        f"faults[{index}], {fault.__struct_config__.tag} ({why})"
+        f"faults[{index}], {fault.kind} ({why})"
         for index, fault in enumerate(scenario.faults)
         if (why := _obstacle(fault))
     )

@@ -12,7 +12,7 @@ import pytest
 from chainsim.explore import guided, runner
 from chainsim.explore.guided import COVERAGE, Corpus
 from chainsim.explore.journal import Journal, folder_of, job_digest
-from chainsim.explore.model import BYZANTINE, FaultModel, kind_of, model_of
+from chainsim.explore.model import BYZANTINE, FaultModel, model_of
 from chainsim.explore.mutating import mutated, within_budget
 from chainsim.explore.outcome import run_scenario
 from chainsim.explore.planting import Planted, planted
@@ -146,7 +146,7 @@ def test_changed_scenarios_load_and_keep_the_fault_budget() -> None:
         different += changed.faults != scenario.faults
         leaving += any(isinstance(fault, RemoveValidator) for fault in changed.faults)
         for fault in changed.faults:
-            if kind_of(fault) not in (BYZANTINE, "late-start"):
+            if fault.kind not in (BYZANTINE, "late-start"):
                 assert fault.length_us() is not None or fault.until is not None or _ends(fault)
     assert different > 24
     assert leaving
@@ -168,7 +168,7 @@ def test_a_liar_gets_other_lies() -> None:
 
 def _ends(fault: object) -> bool:
     """Changes of the committee are an order, over when it is given."""
-    return kind_of(fault) in ("add-validator", "remove-validator", "rotate-key")  # type: ignore[arg-type]
+    return fault.kind in ("add-validator", "remove-validator", "rotate-key")  # type: ignore[arg-type]
 
 
 # What a state is

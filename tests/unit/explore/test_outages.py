@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.explore.model import FaultModel, kind_of, model_of
+from chainsim.explore.model import FaultModel, model_of
 from chainsim.explore.outages import OFTEN
 from chainsim.explore.strategies import random
 from chainsim.runs.build import build
@@ -23,7 +23,7 @@ def test_some_runs_have_them_and_rewrite_their_files_all_the_time() -> None:
     with_outages = [s for s in drawn if s.disk.rewrite_after == OFTEN]
     assert 5 <= len(with_outages) <= 40
     for scenario in with_outages:
-        kinds = [kind_of(fault) for fault in scenario.faults]
+        kinds = [fault.kind for fault in scenario.faults]
         assert "torn-write" in kinds
         assert kinds.count("power-loss") >= 2
 

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from chainsim.explore import rare_faults
-from chainsim.explore.model import FaultModel, hostile_in, kind_of, model_of
+from chainsim.explore.model import FaultModel, hostile_in, model_of
 from chainsim.explore.outcome import run_scenario
 from chainsim.explore.passes import fewer_validators
 from chainsim.explore.rare_faults import INTRUDER, RARE
@@ -38,7 +38,7 @@ def drawn(strategy: str, seed: int, model: FaultModel | None = None) -> Scenario
 
 
 def others(scenario: Scenario) -> list[Fault]:
-    return [fault for fault in scenario.faults if kind_of(fault) not in RARE]
+    return [fault for fault in scenario.faults if fault.kind not in RARE]
 
 
 @pytest.mark.parametrize("strategy", DRAWING)
@@ -60,7 +60,7 @@ def test_it_is_within_the_budget_ends_and_loads(strategy: str) -> None:
             scenario = drawn(strategy, seed)
             assert len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
             for fault in scenario.faults:
-                assert kind_of(fault) not in RARE or fault.for_
+                assert fault.kind not in RARE or fault.for_
             assert problems(scenario) == []
     assert load_text(resolved_toml(scenario)) == scenario
 
@@ -75,7 +75,7 @@ def test_few_seeds_have_any() -> None:
 def test_a_model_of_nothing_else_always_draws_them() -> None:
     model = FaultModel(kinds=("skew", "flood"))
     for seed in range(10):
-        kinds = {kind_of(fault) for fault in drawn("swarm", seed, model).faults}
+        kinds = {fault.kind for fault in drawn("swarm", seed, model).faults}
         assert kinds == {"skew", "flood"}
 
 
@@ -93,7 +93,7 @@ def test_where_nobody_keeps_accounts_no_client_attacks() -> None:
     )
     with chance(1_000_000):
         for seed in range(10):
-            kinds = {kind_of(f) for f in STRATEGIES["random"](bare, FaultModel(), seed).faults}
+            kinds = {f.kind for f in STRATEGIES["random"](bare, FaultModel(), seed).faults}
             assert not kinds & set(ATTACKS)
 
 

@@ -7,7 +7,7 @@ from functools import cache
 import msgspec
 import pytest
 
-from chainsim.explore.model import FaultModel, hostile_in, kind_of
+from chainsim.explore.model import FaultModel, hostile_in
 from chainsim.explore.outcome import run_seed
 from chainsim.explore.passes import PASSES
 from chainsim.explore.reseating import JOINER, LEAVING
@@ -35,7 +35,7 @@ def test_only_what_a_file_may_ask_for_is_drawn() -> None:
     for seed in SEEDS:
         scenario = reseated(seed)
         assert not problems(scenario), seed
-        kinds = [kind_of(fault) for fault in scenario.faults]
+        kinds = [fault.kind for fault in scenario.faults]
         assert kinds.count("add-validator") <= 1
         assert kinds.count("proactive-recovery") <= 1
         observers = [observer.id for observer in scenario.observers]
@@ -49,7 +49,7 @@ def test_the_hostile_budget_holds_for_the_smallest_committee() -> None:
     for seed in SEEDS:
         scenario = reseated(seed)
         n = len(scenario.validators)
-        leaving = sum(kind_of(fault) in LEAVING for fault in scenario.faults)
+        leaving = sum(fault.kind in LEAVING for fault in scenario.faults)
         smallest = min(n, max(4, n - leaving))
         assert len(hostile_in(scenario)) <= max_faulty(smallest), seed
         spent += bool(leaving) and len(hostile_in(scenario)) == max_faulty(smallest)
@@ -79,7 +79,7 @@ def test_committees_shrink_to_four_and_no_further() -> None:
     rows = {seed: drawn for seed, drawn in draws.items() if drawn.faults}
     assert 2 <= len(rows) <= 20
     assert all(len(drawn.faults) == 3 for drawn in rows.values())
-    assert {kind_of(fault) for drawn in rows.values() for fault in drawn.faults} == set(LEAVING)
+    assert {fault.kind for drawn in rows.values() for fault in drawn.faults} == set(LEAVING)
     smallest = set()
     for drawn in list(rows.values())[:5]:
         simulation = build(drawn)

@@ -14,7 +14,6 @@ from chainsim.explore.model import (
     FaultModel,
     cast_of,
     hostile_in,
-    kind_of,
     model_of,
 )
 from chainsim.explore.outcome import run_scenario, run_seed
@@ -129,7 +128,7 @@ def test_pct_orders_all_validators_with_few_change_points() -> None:
         (order,) = (fault for fault in scenario.faults if isinstance(fault, Priorities))
         assert sorted(order.order) == sorted(cast_of(scenario).ids)
         points.add(len(order.changes))
-        others = [f for f in scenario.faults if kind_of(f) not in (BYZANTINE, "priorities")]
+        others = [f for f in scenario.faults if f.kind not in (BYZANTINE, "priorities")]
         assert len(others) <= MOST_OTHERS
     assert points == set(range(DEPTH))
 

@@ -13,7 +13,6 @@ from chainsim.explore.model import (
     FaultModel,
     cast_of,
     hostile_in,
-    kind_of,
     model_of,
     resized,
 )
@@ -49,7 +48,7 @@ def test_every_draw_keeps_the_fault_budget(strategy: str) -> None:
         hostile = hostile_in(scenario)
         assert len(hostile) <= max_faulty(n) <= n - quorum_size(n)
         for fault in scenario.faults:
-            if kind_of(fault) not in (BYZANTINE, "late-start"):
+            if fault.kind not in (BYZANTINE, "late-start"):
                 assert fault.length_us() is not None, f"seed {seed}: {fault} never ends"
 
 
@@ -69,7 +68,7 @@ def test_everything_that_can_go_wrong_is_drawn() -> None:
     sizes: set[int] = set()
     for seed in range(400):
         scenario = STRATEGIES["random"](base, model_of(base), seed)
-        seen |= {getattr(fault, "behaviour", kind_of(fault)) for fault in scenario.faults}
+        seen |= {getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}
         sizes.add(len(scenario.validators))
     alone = set(IN_COMPANY) - {COALITION}
     assert sizes == {4, 5, 6, 7, 10}
@@ -105,7 +104,7 @@ def test_some_are_shown_both_of_an_equivocators_lies() -> None:
     for seed in range(100):
         for fault in STRATEGIES["random"](base, model, seed).faults:
             first, second = getattr(fault, "groups", ()) or ((), ())
-            if kind_of(fault) == BYZANTINE and first:
+            if fault.kind == BYZANTINE and first:
                 assert first != second
                 assert fault.node not in (*first, *second)  # type: ignore[attr-defined]
                 shared += not set(first).isdisjoint(second)
@@ -117,11 +116,11 @@ def test_some_are_shown_both_of_an_equivocators_lies() -> None:
 def test_swarm_leaves_kinds_out() -> None:
     base = shipped_base()
     several = [
-        {kind_of(fault) for fault in STRATEGIES["swarm"](base, model_of(base), seed).faults}
+        {fault.kind for fault in STRATEGIES["swarm"](base, model_of(base), seed).faults}
         for seed in range(100)
     ]
     by_random = [
-        {kind_of(fault) for fault in STRATEGIES["random"](base, model_of(base), seed).faults}
+        {fault.kind for fault in STRATEGIES["random"](base, model_of(base), seed).faults}
         for seed in range(100)
     ]
     assert sum(map(len, several)) < sum(map(len, by_random))
@@ -134,7 +133,7 @@ def test_a_model_that_is_narrowed_draws_nothing_else() -> None:
     model = FaultModel(kinds=("partition",), sizes=(6,))
     for seed in SEEDS:
         scenario = STRATEGIES["random"](quick_base(), model, seed)
-        assert {kind_of(fault) for fault in scenario.faults} == {"partition"}
+        assert {fault.kind for fault in scenario.faults} == {"partition"}
         assert len(scenario.validators) == 6
 
 
