@@ -9,8 +9,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
-from collections.abc import AsyncIterator, Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator
 from typing import Final
 
 import trio
@@ -21,6 +20,7 @@ from chainsim.dashboard.keys import KeyReader
 from chainsim.dashboard.rows import Painter
 from chainsim.dashboard.screen import Screen
 from chainsim.dashboard.terminal import GONE, Terminal, color_system, opened, shows_unicode
+from chainsim.simulation.scheduler import resting_collector
 
 FRAME_NS: Final = 66_000_000
 """Between two frames, at least."""
@@ -41,7 +41,8 @@ def watch(app: App) -> None:
     """Shows a run on the terminal until somebody leaves; the terminal is then as it was."""
     # Whoever closes the terminal ends the watching; what was done is still to be kept.
     before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    with opened() as terminal, _resting_collector():
+    gc.collect()
+    with opened() as terminal, resting_collector():
         event_loop.run(Watcher(app, terminal).run)
     if not app.gone:
         signal.signal(signal.SIGHUP, before)
@@ -161,18 +162,3 @@ class Watcher:
             return
         self._screen.forget()
         self._app.player.start()
-
-
-@contextmanager
-def _resting_collector() -> Iterator[None]:
-    """The garbage collector rests, as in any run: it would scan the whole world again and again."""
-    collecting = gc.isenabled()
-    gc.collect()
-    gc.freeze()
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.unfreeze()
-        if collecting:
-            gc.enable()

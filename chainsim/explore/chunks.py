@@ -20,6 +20,7 @@ from chainsim.explore.outcome import Outcome, run_scenario
 from chainsim.explore.planting import Planted, planted
 from chainsim.explore.states import ProtocolStates
 from chainsim.explore.strategies import drawn
+from chainsim.simulation.scheduler import resting_collector
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
@@ -83,18 +84,8 @@ def run_chunk(job: Job, first: int, count: int, parents: tuple[Parents, ...] = (
     ``parents``: for each seed, as ``guided`` takes them.
     """
     start_ns = wall_clock.cpu_ns()
-    collecting = gc.isenabled()
-    if collecting:
-        # What is there already stays: the collector looks only at what runs leave.
-        gc.freeze()
-        gc.disable()
-    try:
-        with planted(job.mutant):
-            outcomes, states = _run(job, first, count, parents or ((),) * count)
-    finally:
-        if collecting:
-            gc.enable()
-            gc.unfreeze()
+    with resting_collector(), planted(job.mutant):
+        outcomes, states = _run(job, first, count, parents or ((),) * count)
     busy_ns = wall_clock.cpu_ns() - start_ns
     failures = [outcome for outcome in outcomes if outcome.found]
     lines = "".join(f"{outcome.seed} {outcome.digest}\n" for outcome in outcomes)

@@ -9,7 +9,8 @@ node (0 is the world itself). Its counter belongs to the world and survives rest
 from __future__ import annotations
 
 import gc
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from heapq import heapify, heappop, heappush
 from typing import Any, Final
 
@@ -143,16 +144,10 @@ class Scheduler:
             return
         heappush(self.heap, (until_us, END, 0, self.finish, None))
         heappush(self._looks, until_us)
-        collecting = gc.isenabled()
-        if collecting:  # else somebody rests it for longer, and thaws what is frozen
-            gc.freeze()
-            gc.disable()
         try:
-            self._loop(look)
+            with resting_collector():
+                self._loop(look)
         finally:
-            if collecting:
-                gc.enable()
-                gc.unfreeze()
             self._forget_end()
 
     def catch_up(self, now_us: int) -> None:
@@ -192,3 +187,18 @@ class Scheduler:
         if len(kept) != len(self.heap):
             self.heap[:] = kept
             heapify(self.heap)
+
+
+@contextmanager
+def resting_collector() -> Iterator[None]:
+    """Turns the garbage collector off; ``gc.collect`` then scans only newer objects."""
+    if not gc.isenabled():  # somebody rests it for longer, and thaws what is frozen
+        yield
+        return
+    gc.freeze()
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.enable()
+        gc.unfreeze()

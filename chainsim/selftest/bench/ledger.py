@@ -12,7 +12,7 @@ from datetime import date
 from typing import Final
 
 from chainsim import wall_clock
-from chainsim.selftest.bench.measure import resting_collector
+from chainsim.simulation.scheduler import resting_collector
 from chainsim.simulation.swaps import swapped
 from consensus.messages import Batch, Request
 from nodes.ledger.execution import Ledger

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import Final
 
@@ -125,15 +124,3 @@ class Stopwatch:
             wall_clock.now_ns() - self._start_ns[1],
         )
         return Work(unit=unit, count=count, cpu_ns=cpu_ns, wall_ns=wall_ns)
-
-
-@contextmanager
-def resting_collector() -> Iterator[None]:
-    """The garbage collector rests, as it does during a run."""
-    gc.freeze()
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()
-        gc.unfreeze()

@@ -8,13 +8,9 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.runs.settings import parameters
-from chainsim.selftest.bench.measure import (
-    BenchmarkFailed,
-    Stopwatch,
-    Work,
-    resting_collector,
-)
+from chainsim.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.selftest.bench.network import BLOCKS_PER_S, steady
+from chainsim.simulation.scheduler import resting_collector
 from consensus.checkpoint_state import CheckpointState
 from consensus.effects import Broadcast, Deliver, Effect, Send
 from consensus.events import Boot, Executed, Receive
