@@ -39,7 +39,7 @@ def command(
 
     folder = run_folder.find(run)
 
-    recorded = recorded_of(folder / run_folder.SUMMARY)
+    recorded = recorded_of(folder)
     if recorded is not None and recorded.real:
         raise Refused(f"{folder}: {REAL}. Its summary and its trace are in the folder.")
     scenario = load(str(folder / run_folder.SCENARIO))

@@ -6,8 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.results import run_folder
-from chainsim.runs.replay import Comparison, recorded_of
+from chainsim.runs.replay import Comparison, comparison_with, recorded_of
 from chainsim.trace.recorder import Recorder
 
 
@@ -15,8 +14,8 @@ class ReplayCheck:
     """Compares each milestone with the trace of a run folder, and at the end the digests."""
 
     def __init__(self, folder: Path) -> None:
-        self._trace: Final = folder / run_folder.TRACE
-        recorded = recorded_of(folder / run_folder.SUMMARY)
+        self._folder: Final = folder
+        recorded = self._recorded = recorded_of(folder)
         self._digest: Final = (
             recorded.digest if recorded and recorded.ended != "interrupted" else None
         )
@@ -26,10 +25,7 @@ class ReplayCheck:
     def recorder(self) -> Recorder:
         """For a new execution."""
         recorder = Recorder()
-        self._comparison = None
-        if self._trace.exists():
-            self._comparison = Comparison(self._trace, prefix=self._digest is None)
-            self._comparison.listen_to(recorder)
+        self._comparison = comparison_with(self._folder, self._recorded, recorder)
         return recorder
 
     def equal(self, run: LiveRun) -> bool:

@@ -19,10 +19,8 @@ from chainsim.report.comparison_words import in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
-from chainsim.runs.replay import UNREADABLE, Difference
+from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.text.quantities import seconds
-from chainsim.trace.recorder import read_trace
-from chainsim.trace.records import NOTES, MessageMoved, Record
 
 ABSENT: Final = "(none)"
 """What a run doesn't have."""
@@ -227,34 +225,20 @@ def _partings(
 
 def _parting(name: str, first: Path, second: Path) -> Parting:
     compared = 0
-    for mine, other in zip_longest(_milestones(first), _milestones(second)):
+    for mine, other in zip_longest(milestones(first), milestones(second)):
         if mine != other:
-            return Parting(name, Difference(compared, _text(mine), _text(other)), compared)
+            return Parting(
+                name, Difference(compared, record_text(mine), record_text(other)), compared
+            )
         compared += 1
     return Parting(name, None, compared)
-
-
-def _milestones(trace: Path) -> Iterator[Record | str]:
-    """The milestones; a damaged file ends with a text that says so."""
-    try:
-        for record in read_trace(trace):
-            if not isinstance(record, (MessageMoved, *NOTES)):
-                yield record
-    except UNREADABLE as error:
-        yield f"unreadable ({error})"
-
-
-def _text(record: Record | str | None) -> str:
-    if record is None or isinstance(record, str):
-        return record or ""
-    return msgspec.json.encode(record).decode()
 
 
 def verdict(compared: Comparison) -> str:
     """The verdict, in one line."""
     if compared.equal:
-        milestones = max((parting.compared for parting in compared.partings), default=0)
-        recorded = f" and {milestones:,} milestones" if milestones else ""
+        count = max((parting.compared for parting in compared.partings), default=0)
+        recorded = f" and {count:,} milestones" if count else ""
         return f"equal: {len(compared.rows):,} values{recorded}"
     count = len(compared.differing)
     return f"{count:,} of {len(compared.rows):,} values differ"

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import sqlite3
-from contextlib import closing
 from pathlib import Path
 
 import msgspec
 
+from chainsim.export.chain import Unreadable, opened
 from chainsim.results import run_folder
 from scenarios.units import Amount, show_amount
 
@@ -33,11 +32,8 @@ EMPTY = LedgerMeasures((), (), (), 0)
 
 def measures(folder: Path) -> LedgerMeasures | None:
     """Of the chain in a run's folder; None if there is none that can be read."""
-    path = folder / run_folder.CHAIN
-    if not path.is_file():
-        return None
     try:
-        with closing(sqlite3.connect(path)) as chain:
+        with opened(folder / run_folder.CHAIN) as chain:
             receipts = chain.execute(
                 "SELECT type, code, count(*) FROM receipts GROUP BY type, code ORDER BY type, code"
             ).fetchall()
@@ -45,7 +41,7 @@ def measures(folder: Path) -> LedgerMeasures | None:
                 "SELECT account, asset, partition, amount FROM balances"
                 " ORDER BY account, asset, partition"
             ).fetchall()
-    except sqlite3.Error:
+    except Unreadable:
         return None
     held: dict[str, tuple[int, set[str]]] = {}
     for account, asset, _, amount in rows:

@@ -11,7 +11,6 @@ are still those of the recording; forks after that are known from the recorded m
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -23,9 +22,15 @@ from chainsim.results.summary import MisbehaviourLine, from_json
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.evidence import Origin
 from chainsim.runs.recorded import origin_of, play
-from chainsim.runs.replay import CHANGED, REAL, UNREADABLE, Comparison, recorded_of
+from chainsim.runs.replay import (
+    CHANGED,
+    REAL,
+    comparison_with,
+    milestones,
+    recorded_of,
+)
 from chainsim.simulation.standing import Progress
-from chainsim.trace.recorder import Recorder, read_trace
+from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
 from consensus.evidence import Rules
 from consensus.forensics import Decision, Findings, Log, forks_of, investigate
@@ -146,15 +151,11 @@ def investigate_run(
     Raises ``NotTheRun`` if what is played differs from what was recorded, and the folder has no
     trace that says how.
     """
-    recorded = recorded_of(folder / run_folder.SUMMARY)
+    recorded = recorded_of(folder)
     if recorded is not None and recorded.real:
         raise NotTheRun(REAL)
-    trace = folder / run_folder.TRACE
     simulation = build(scenario, Recorder())
-    comparison = None
-    if recorded is not None and trace.exists():
-        comparison = Comparison(trace, prefix=recorded.ended == "interrupted")
-        comparison.listen_to(simulation.recorder)
+    comparison = comparison_with(folder, recorded, simulation.recorder)
     archive = Archive(simulation)
     result, _ = play(simulation, progress)
     whole = recorded is not None and "interrupted" not in (recorded.ended, result.ended)
@@ -176,7 +177,7 @@ def investigate_run(
 def _completed(known: Investigation, folder: Path, parted: str) -> Investigation:
     """With the forks that only the recorded milestones show, and the proofs that were kept."""
     seen = {fork.first.sequence for fork in known.findings.forks}
-    decided = _milestones(folder / run_folder.TRACE, frozenset(known.honest))
+    decided = _decisions(folder / run_folder.TRACE, frozenset(known.honest))
     forks = (*known.findings.forks, *(f for f in forks_of(decided) if f.first.sequence not in seen))
     try:
         kept = from_json((folder / run_folder.SUMMARY).read_bytes()).misbehaviour
@@ -189,18 +190,14 @@ def _completed(known: Investigation, folder: Path, parted: str) -> Investigation
     )
 
 
-def _milestones(trace: Path, honest: frozenset[NodeId]) -> list[Decision]:
+def _decisions(trace: Path, honest: frozenset[NodeId]) -> list[Decision]:
     """What honest validators committed, without the votes: no file has them. Heights go on through
     all epochs, so these are taken for one."""
-    found: set[tuple[int, int, bytes]] = set()
-    with suppress(*UNREADABLE):
-        for record in read_trace(trace):
-            if (
-                isinstance(record, Reached)
-                and record.event == "committed"
-                and record.node in honest
-            ):
-                found.add((record.sequence, record.view, record.digest))
+    found = {
+        (record.sequence, record.view, record.digest)
+        for record in milestones(trace)
+        if isinstance(record, Reached) and record.event == "committed" and record.node in honest
+    }
     return [
         Decision(epoch=0, view=view, sequence=sequence, digest=digest, votes={})
         for sequence, view, digest in sorted(found)

@@ -171,14 +171,10 @@ def replay(
     ``listen`` may subscribe to the run before it starts. ``until_us``: only so far, as a run
     that was cut short.
     """
-    recorded = recorded_of(folder / run_folder.SUMMARY)
-    trace = folder / run_folder.TRACE
-    whole = recorded is not None and recorded.ended != "interrupted"
-    comparison = Comparison(trace, prefix=not whole) if trace.exists() else None
+    recorded = recorded_of(folder)
     recorder = Recorder()
     simulation = build(scenario, recorder, further=recorded.further if recorded else ())
-    if comparison is not None:
-        comparison.listen_to(recorder)
+    comparison = comparison_with(folder, recorded, recorder)
     if listen is not None:
         listen(recorder)
     result, wall_s = play(simulation, progress, until_us)
@@ -193,10 +189,22 @@ def replay(
     )
 
 
-def recorded_of(summary: Path) -> Recorded | None:
-    """What a summary says; None if there is none, or no whole one."""
+def comparison_with(
+    folder: Path, recorded: Recorded | None, recorder: Recorder
+) -> Comparison | None:
+    """Compares what ``recorder`` will take with the trace in ``folder``; None if it has none."""
+    trace = folder / run_folder.TRACE
+    if not trace.exists():
+        return None
+    comparison = Comparison(trace, prefix=recorded is None or recorded.ended == "interrupted")
+    comparison.listen_to(recorder)
+    return comparison
+
+
+def recorded_of(folder: Path) -> Recorded | None:
+    """What a run's summary says; None if there is none, or no whole one."""
     try:
-        return msgspec.json.decode(summary.read_bytes(), type=Recorded)
+        return msgspec.json.decode((folder / run_folder.SUMMARY).read_bytes(), type=Recorded)
     except (OSError, msgspec.MsgspecError):
         return None
 
@@ -211,7 +219,7 @@ class Comparison:
         self.difference: Difference | None = None
         self.compared = 0
         self._prefix = prefix
-        self._recorded = _milestones(trace)
+        self._recorded = milestones(trace, prefix=prefix)
         self._ended = False
 
     def listen_to(self, recorder: Recorder) -> None:
@@ -223,7 +231,7 @@ class Comparison:
         """Takes one record of the replay, in trace order."""
         if self.difference is not None or self._ended:
             return
-        recorded = self._next()
+        recorded = next(self._recorded, None)
         if recorded is None and self._prefix:
             self._ended = True
             return
@@ -236,7 +244,7 @@ class Comparison:
     def finish(self) -> Difference | None:
         """The replay is over: the recording must be too."""
         if self.difference is None and not self._ended:
-            left = self._next()
+            left = next(self._recorded, None)
             if left is not None:
                 self._part(left, None)
         return self.difference
@@ -244,24 +252,24 @@ class Comparison:
     def _part(self, recorded: Record | str | None, replayed: Record | None) -> None:
         times = [record.at_us for record in (recorded, replayed) if isinstance(record, Record)]
         self.difference = Difference(
-            self.compared, _text(recorded), _text(replayed), min(times, default=None)
+            self.compared, record_text(recorded), record_text(replayed), min(times, default=None)
         )
 
-    def _next(self) -> Record | str | None:
-        """The next recorded milestone; a text if the file can't be read on, None at its end."""
-        try:
-            return next(self._recorded, None)
-        except UNREADABLE as error:
-            return None if self._prefix else f"unreadable ({error})"
+
+def milestones(trace: Path, *, prefix: bool = False) -> Iterator[Record | str]:
+    """The recorded ones. A damaged file ends with a text that says so, unless it is known to be
+    only a ``prefix`` of its run."""
+    try:
+        for record in read_trace(trace):
+            if not isinstance(record, (MessageMoved, *NOTES)):
+                yield record
+    except UNREADABLE as error:
+        if not prefix:
+            yield f"unreadable ({error})"
 
 
-def _milestones(trace: Path) -> Iterator[Record]:
-    for record in read_trace(trace):
-        if not isinstance(record, (MessageMoved, *NOTES)):
-            yield record
-
-
-def _text(record: Record | str | None) -> str:
+def record_text(record: Record | str | None) -> str:
+    """One side of a ``Difference``."""
     if record is None or isinstance(record, str):
         return record or ""
     return msgspec.json.encode(record).decode()
