@@ -300,9 +300,7 @@ class ViewModel:
     # Clients
 
     def _on_final(self, record: trace.Final) -> None:
-        order = self.demand.on_final(record)
-        waited_us = record.latency_us if order is None else self.demand.waited_us(order)
-        self.pulse.final(record.at_us, waited_us)
+        self.pulse.final(record.at_us, self.demand.on_final(record))
         self._log(record)
         if record.code != "OK":
             self.news.append(record)

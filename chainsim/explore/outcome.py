@@ -13,7 +13,7 @@ from chainsim.checks import CheckResult
 from chainsim.explore.coverage import Coverage
 from chainsim.explore.model import FaultModel
 from chainsim.explore.strategies import STRATEGIES
-from chainsim.results.expectations import SAFETY_KINDS
+from chainsim.results.expectations import tolerated
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
@@ -147,11 +147,6 @@ def run_scenario(
 
 def _against(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
     """The violations that the scenario doesn't expect."""
-    unwanted: list[str] = []
-    if scenario.expect.safety == "holds":
-        unwanted += SAFETY_KINDS
-    if scenario.expect.liveness == "recovers":
-        unwanted.append("liveness")
     return tuple(
         Found(
             check.name,
@@ -160,7 +155,7 @@ def _against(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found
             next((finding.category for finding in check.findings), ""),
         )
         for check in verdicts
-        if not check.ok and check.kind in unwanted
+        if not check.ok and check.kind != "coverage" and not tolerated(check, scenario.expect)
     )
 
 

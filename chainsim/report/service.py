@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final
 
 import msgspec
 
@@ -13,9 +11,7 @@ from chainsim.results import run_folder
 from chainsim.results.demand import Demand
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import UNREADABLE
-from chainsim.trace import records
-from chainsim.trace.recorder import read_trace
-from chainsim.trace.records import NodeChanged, Offered, Refused, Submitted
+from chainsim.trace.recorder import Recorder, read_trace
 
 
 class Order(msgspec.Struct, frozen=True):
@@ -45,18 +41,12 @@ class Service(msgspec.Struct, frozen=True):
 def service(folder: Path, label: str) -> Service:
     """Raises ``NoSummary`` if the folder lacks the summary or a readable trace."""
     summary = read_summary(folder)
-    demand = Demand()
-    take: Final[dict[type, Callable[[Any], object]]] = {
-        Offered: demand.on_offered,
-        Submitted: demand.on_submitted,
-        records.Final: demand.on_final,
-        Refused: demand.on_refused,
-        NodeChanged: demand.on_node,
-    }
+    demand, recorder = Demand(), Recorder()
+    recorder.seal()  # no digest is needed
+    demand.listen(recorder)
     try:
         for record in read_trace(folder / run_folder.TRACE):
-            if type(record) in take:
-                take[type(record)](record)
+            recorder.take(record)
     except UNREADABLE as error:
         raise NoSummary(f"{folder} has no trace that can be read: {error}") from error
     demand.now_us = max(demand.now_us, summary.virtual_time_us)

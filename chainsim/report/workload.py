@@ -69,8 +69,7 @@ class Workload:
             self._demand.on_node(record)
         else:
             assert isinstance(record, trace.Final)
-            order = self._demand.on_final(record)
-            waited_us = record.latency_us if order is None else self._demand.waited_us(order)
+            waited_us = self._demand.on_final(record)
             self.final[self._bin(record.at_us)] += 1
             self.finality.append((record.at_us, waited_us, record.code == "OK"))
 

@@ -97,13 +97,14 @@ class Demand:
         self._sent[client, record.number] = order
         self.now_us = max(self.now_us, record.at_us)
 
-    def on_final(self, record: records.Final) -> Order | None:
-        """A user has a result: of what."""
+    def on_final(self, record: records.Final) -> int:
+        """A user has a result. Returns how long it waited, in microseconds."""
         self.now_us = max(self.now_us, record.at_us)
         order = self._sent.get((record.node, record.number))
-        if order is not None:
-            order.final_us = record.at_us
-        return order
+        if order is None:
+            return record.latency_us
+        order.final_us = record.at_us
+        return self.waited_us(order)
 
     def on_refused(self, record: Refused) -> None:
         """A user will have no result."""

@@ -19,7 +19,7 @@ from chainsim.text.quantities import per_second, seconds
 from consensus.types import Committee
 from nodes.ledger.codes import E_CALENDAR
 from nodes.ledger.receipts import Receipt
-from scenarios.expect_spec import ExpectReceipts
+from scenarios.expect_spec import Expect, ExpectReceipts
 from scenarios.metrics import DURATION, METRICS, RATE, comparable, shown
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount, show_amount, show_duration
@@ -61,6 +61,13 @@ def violated(facts: Facts) -> bool:
 def stalled(facts: Facts) -> bool:
     """Whether a liveness property is broken."""
     return any(not check.ok for check in facts.checks if check.kind == "liveness")
+
+
+def tolerated(check: CheckResult, expect: Expect) -> bool:
+    """Whether the scenario expects or ignores that this property is broken."""
+    if check.kind in SAFETY_KINDS:
+        return expect.safety != "holds"
+    return check.kind == "liveness" and expect.liveness != "recovers"
 
 
 def exit_code(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from chainsim.checks import CheckResult
-from chainsim.results.expectations import SAFETY_KINDS
+from chainsim.results.expectations import SAFETY_KINDS, tolerated
 from chainsim.results.run_result import RunResult
 from chainsim.simulation.world import World
 from scenarios.expect_spec import Expect
@@ -16,7 +16,7 @@ def complaints(result: RunResult, expect: Expect, names: Collection[str]) -> lis
     scenario doesn't expect it, and for each of its expectations."""
     if names:
         return [_line(check) for check in result.checks if check.name in names and not check.ok]
-    lines = [_line(check) for check in result.checks if not check.ok and not _wanted(check, expect)]
+    lines = [_line(c) for c in result.checks if not c.ok and not tolerated(c, expect)]
     lines += [
         f"expected {row.name}: wanted {row.wanted}, got {row.got}"
         for row in result.expectations
@@ -27,12 +27,6 @@ def complaints(result: RunResult, expect: Expect, names: Collection[str]) -> lis
     if expect.liveness == "stalls" and all(c.ok for c in result.checks if c.kind == "liveness"):
         lines.append("expected a stall, and the network lives")
     return lines
-
-
-def _wanted(check: CheckResult, expect: Expect) -> bool:
-    if check.kind in SAFETY_KINDS:
-        return expect.safety != "holds"
-    return check.kind == "liveness" and expect.liveness != "recovers"
 
 
 def _line(check: CheckResult) -> str:
