@@ -9,6 +9,7 @@ from typing import Any
 import msgspec
 
 from chainsim.runs.settings import parameters
+from chainsim.text.quantities import plural
 from consensus.crypto import Verifier
 from consensus.lazy import lazy
 from consensus.messages import Batch, Message, Request, ViewChange, signed
@@ -61,9 +62,9 @@ class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def words(self) -> str:
         """The bound for people."""
-        parts = [f"n = {len(self.names)}", counted(self.requests, "request")]
+        parts = [f"n = {len(self.names)}", plural(self.requests, "request")]
         parts.append("view 0" if self.views == 1 else f"views 0 to {self.views - 1}")
-        parts.append(f"at most {counted(self.timeouts, 'time-out')} per replica")
+        parts.append(f"at most {plural(self.timeouts, 'time-out')} per replica")
         if self.hostile:
             parts.append(f"equivocating: {', '.join(self.hostile)}")
         return ", ".join(parts)
@@ -81,11 +82,6 @@ class Setting(msgspec.Struct, frozen=True):
     requests: tuple[Request, ...]
     batches: tuple[Batch, ...]
     """A, then B: what an equivocator may propose. An honest primary proposes A."""
-
-
-def counted(number: int, what: str) -> str:
-    """``1 request``, ``2 requests``."""
-    return f"{number} {what}{'' if number == 1 else 's'}"
 
 
 def bound_of(

@@ -11,9 +11,9 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.explore.bug_table import BugTable, Cell, Row, Share, best_strategy, shares
+from chainsim.terminal.layout import grid
 
 HEADINGS: Final = ("#", "bug", "breaks", "found by")
-RIGHT: Final = frozenset({"#", "size", "alone", "lost"})
 
 
 def seeds_of(cell: Cell | None) -> str:
@@ -94,16 +94,9 @@ def render(table: BugTable) -> RenderableType:
     return Lines(*lines)
 
 
-def _columns(names: Sequence[str], right: Sequence[str] = ()) -> Table:
-    table = Table(box=None, header_style="dim", pad_edge=False)
-    for name in names:
-        table.add_column(name, justify="right" if name in RIGHT or name in right else "left")
-    return table
-
-
 def _bugs(found: BugTable) -> Table:
     strategies = [name for name in found.strategies if _tried(found, name)]
-    table = _columns((*HEADINGS, *strategies, "size", ""), strategies)
+    table = grid(">#", *HEADINGS[1:], *(f">{name}" for name in strategies), ">size", "")
     for row in found.mutants:
         cells = {cell.strategy: seeds_of(cell) for cell in row.cells}
         style = "green" if row.found else "bold red" if row.applicable else "dim"
@@ -124,7 +117,7 @@ def _tried(found: BugTable, strategy: str) -> bool:
 
 
 def _shares(found: Sequence[Share], of: int) -> Table:
-    table = _columns(("property", f"alone finds, of {of}", "without it survive"))
+    table = grid("property", f"alone finds, of {of}", "without it survive")
     for share in found:
         table.add_row(share.check, numbers(share.alone), numbers(share.lost))
     return table

@@ -18,6 +18,7 @@ from chainsim.explore.finds import Group
 from chainsim.explore.model import BYZANTINE
 from chainsim.explore.runner import Sweep
 from chainsim.explore.strategies import kinds_of
+from chainsim.terminal.layout import grid
 
 GROUPS_SHOWN = 12
 
@@ -139,10 +140,10 @@ def render(reports: Sequence[SweepReport], shrink_line: str) -> RenderableType:
 
 def _table(reports: Sequence[SweepReport]) -> Table:
     """One row for each combination of ``--vary``."""
-    table = Table(box=None, header_style="dim", pad_edge=False)
     paths = tuple(reports[0].varied)
-    for column in (*paths, "runs", "failures", "view changes", "stalls", "seeds/s", "never seen"):
-        table.add_column(column, justify="left" if column in paths else "right")
+    table = grid(
+        *paths, ">runs", ">failures", ">view changes", ">stalls", ">seeds/s", ">never seen"
+    )
     for one in reports:
         stalls = sum(group.count for group in one.groups if group.kind == "liveness")
         table.add_row(
@@ -193,9 +194,7 @@ def _verdict(one: SweepReport) -> Text:
 
 
 def _groups(one: SweepReport) -> Table:
-    table = Table(box=None, header_style="dim", pad_edge=False)
-    for column in ("violated", "runs", "seed", "faults", "first says"):
-        table.add_column(column, justify="right" if column in ("runs", "seed") else "left")
+    table = grid("violated", ">runs", ">seed", "faults", "first says")
     for group in one.groups[:GROUPS_SHOWN]:
         faults = ", ".join(group.faults)
         what = group.check

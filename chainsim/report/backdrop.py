@@ -8,7 +8,6 @@ from chainsim.report import style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
 from chainsim.report.timeline import Lead
-from chainsim.report.words import acted, fault_words
 
 Box = tuple[str, float, float, float, float]
 COLUMNS: Final = ("text", "left", "right", "top", "bottom")
@@ -55,13 +54,13 @@ def _led(lead: Lead) -> str:
 def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
     """Faults, hatched: over all lanes where the network is hit, else on those of the nodes."""
     boxes: list[Box] = []
-    for fault in acted(observed.summary):
+    for fault in observed.summary.effective_faults:
         until = span_s if fault.until_us is None else seconds(fault.until_us)
         hit = sorted(lanes[node] for node in fault.nodes if node in lanes)
         spans = [(lane - 0.8, lane + 0.8) for lane in hit]
         if not hit or len(hit) >= len(observed.validators):
             spans = [(-1, lowest(lanes))]
-        boxes += [(fault_words(fault), seconds(fault.from_us), until, *span) for span in spans]
+        boxes += [(fault.label, seconds(fault.from_us), until, *span) for span in spans]
     boxes = style.longest(boxes)
     _draw(
         main,

@@ -26,6 +26,7 @@ from chainsim.report.plain_words import (
     within,
 )
 from chainsim.results.summary import CheckLine, ExpectationLine, FaultLine, RunSummary
+from chainsim.text.quantities import plural
 
 NAMED: Final = 3
 """Institutions, troubles or broken rules that are named; more are counted."""
@@ -215,7 +216,7 @@ def _auctions(summary: RunSummary) -> Iterator[str]:
         yield f"an auction of {series} was not settled: its bidders got no securities"
     lapsed = sum(row.outcome == "lapsed" for one in auctions for row in one.rows)
     if lapsed:
-        yield f"{lapsed:,} winning {'bid' if lapsed == 1 else 'bids'} lapsed at settlement"
+        yield f"{plural(lapsed, 'winning bid')} lapsed at settlement"
 
 
 def _broken(summary: RunSummary) -> list[str]:
@@ -282,7 +283,7 @@ def _affected(summary: RunSummary) -> Iterator[str]:
         )
     own = summary.load.waits_us.get("client-down")
     if own is not None and own.max >= NOTICED_US:
-        count = "1 transaction" if own.requests == 1 else f"{own.requests:,} transactions"
+        count = plural(own.requests, "transaction")
         yield f"besides, {count} waited up to {spoken(own.max)} while users' own machines were down"
     outage_us = summary.settlement.market.get("longest_recovery_us", 0)
     if outage_us >= NOTICED_US:

@@ -18,7 +18,6 @@ import msgspec
 
 from chainsim.report.messages import Flight
 from chainsim.report.observed import Observed
-from chainsim.report.words import acted, fault_words
 
 CPU, SENDS, ARRIVALS, VIEW, STATE, PROTOCOL = range(1, 7)
 TRACKS: Final = {
@@ -91,10 +90,10 @@ def _slice(pid: int, tid: int, at_us: int, lasts_us: int, name: str, **arguments
 
 
 def _faults(observed: Observed) -> Iterator[Event]:
-    for number, fault in enumerate(acted(observed.summary), start=1):
+    for number, fault in enumerate(observed.summary.effective_faults, start=1):
         until_us = fault.until_us
         end_us = observed.summary.virtual_time_us if until_us is None else until_us
-        fields = {"cat": "fault", "id": f"0x{number:x}", "name": fault_words(fault)}
+        fields = {"cat": "fault", "id": f"0x{number:x}", "name": fault.label}
         for phase, at_us in (("b", fault.from_us), ("e", max(end_us, fault.from_us + 1))):
             yield _event(phase, FAULTS, 0, at_us, **fields, args={"nodes": fault.nodes})
 

@@ -19,7 +19,6 @@ from chainsim.report.narrative import trouble
 from chainsim.report.plain_words import spoken, within
 from chainsim.report.service import Service
 from chainsim.report.style import SERIES
-from chainsim.report.words import acted
 
 SIZE: Final = (10, 5.6)
 """Inches: 16 to 9."""
@@ -92,7 +91,7 @@ def _over_time(axes: Any, runs: Sequence[Service]) -> int:
     axes.set_xlabel("seconds since the beginning")
     if len(runs) == 1:
         summary = runs[0].summary
-        for number, fault in enumerate(acted(summary)[:SHADED]):
+        for number, fault in enumerate(summary.effective_faults[:SHADED]):
             until_us = span_us if fault.until_us is None else fault.until_us
             axes.axvspan(
                 fault.from_us / SECOND_US,

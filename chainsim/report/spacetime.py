@@ -33,7 +33,6 @@ from chainsim.report.messages import Flight
 from chainsim.report.observed import Observed
 from chainsim.report.recording import Recording
 from chainsim.report.style import Stroke, Strokes, seconds
-from chainsim.report.words import acted
 from consensus.declaration import Declaration
 
 LANE: Final = 17
@@ -111,7 +110,7 @@ def _window(observed: Observed) -> tuple[float, float]:
     span_us = observed.summary.virtual_time_us
     at_us = next(
         (moment.at_us for moment in observed.timeline.moments if moment.kind == "view change"),
-        next((fault.from_us for fault in acted(observed.summary)), None),
+        next((fault.from_us for fault in observed.summary.effective_faults), None),
     )
     if observed.summary.first_violation is not None:
         at_us = observed.summary.first_violation.at_us
@@ -299,7 +298,7 @@ def _overview(observed: Observed, span_s: float, shown: Range1d) -> Any:
     )
     top = max([*sent, 1])
     overview.y_range = Range1d(0, top * 1.1)
-    for fault in acted(observed.summary):
+    for fault in observed.summary.effective_faults:
         until = span_s if fault.until_us is None else seconds(fault.until_us)
         overview.quad(
             left=[seconds(fault.from_us)],

@@ -14,9 +14,8 @@ import msgspec
 from chainsim.report.observed import Observed
 from chainsim.report.style import Strokes
 from chainsim.report.timeline import Moment
-from chainsim.report.words import fault_words
 from chainsim.results.summary import Auction, FaultLine, RunSummary, Settlement
-from chainsim.text.quantities import per_second, percent, seconds
+from chainsim.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
 
 MOMENTS: Final = 150
@@ -70,9 +69,8 @@ def meanings(summary: RunSummary) -> list[Number]:
     ]
     if "availability_ppm" in market:
         share = market["availability_ppm"]
-        text = f"{share // 10_000}.{share % 10_000 // 100:02d} %"
         path = "settlement.market.availability_ppm"
-        rows.append(Number("of the time users were served", text, share, path))
+        rows.append(Number("of the time users were served", ppm_percent(share), share, path))
         outage_us = market["longest_recovery_us"] or None
         path = "settlement.market.longest_recovery_us"
         rows.append(_time("was the longest time without service", outage_us, path))
@@ -89,8 +87,8 @@ def baseline(summary: RunSummary) -> list[tuple[Number, Number, str]]:
     rows = [(*_both("throughput", "throughput_per_hour", rates, per_second), percent(*rates))]
     for name in ("p50", "p99", "max"):
         times = getattr(one.finality_us, name), getattr(other.finality_us, name)
-        pair = _both(f"finality {name}", f"finality_us.{name}", times, _seconds_or_never)
-        rows.append((*pair, "-" if None in times else percent(*times)))
+        pair = _both(f"finality {name}", f"finality_us.{name}", times, seconds)
+        rows.append((*pair, percent(*times)))
     for name in ("submitted", "final", "view_changes"):
         counts = getattr(one, name), getattr(other, name)
         rows.append((*_both(say(name.replace("_", " ")), name, counts, "{:,}".format), ""))
@@ -106,10 +104,6 @@ def _both(
         for name, value in zip(names, values, strict=True)
     )
     return one, other
-
-
-def _seconds_or_never(us: int | None) -> str:
-    return "never" if us is None else seconds(us)
 
 
 def _count(label: str, value: int, path: str) -> Number:
@@ -140,20 +134,14 @@ def faults(summary: RunSummary) -> list[dict[str, Any]]:
     """As they acted."""
     return [
         {
-            "what": fault_words(fault),
+            "what": fault.label,
             "from_us": fault.from_us,
-            "from": seconds(fault.from_us) if fault.began else "never",
-            "until": _until(fault),
+            "from": fault.period[0],
+            "until": fault.period[1],
             "did": f"nothing: {fault.nothing}" if fault.nothing else _touched(fault),
         }
         for fault in summary.faults
     ]
-
-
-def _until(fault: FaultLine) -> str:
-    if not fault.began:
-        return ""
-    return "the end" if fault.until_us is None else seconds(fault.until_us)
 
 
 def _touched(fault: FaultLine) -> str:

@@ -240,6 +240,23 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     hostile: bool = False
     """Whether its nodes lie because of it, or lose what they acknowledged."""
 
+    @property
+    def who(self) -> str:
+        """``a, b``, or of a partition ``a, b | c``."""
+        return " | ".join(", ".join(group) for group in self.groups or (self.nodes,))
+
+    @property
+    def label(self) -> str:
+        """``partition: a, b | c``, ``crash: mof``, ``byzantine (equivocate): sbp``."""
+        kind = f"{self.kind} ({self.behaviour})" if self.behaviour else self.kind
+        return f"{kind}: {self.who}" if self.who else kind
+
+    @property
+    def period(self) -> tuple[str, str]:
+        """From when and until when, for people."""
+        until = "the end" if self.until_us is None else seconds(self.until_us)
+        return (seconds(self.from_us), until) if self.began else ("never", "")
+
 
 class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
     """What a light observer had proven to it, up to ``height``; each thing counts once."""
@@ -339,6 +356,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """``consensus.protocol`` of the scenario."""
     world: WorldKind = "simulated"
 
+    @property
+    def effective_faults(self) -> list[FaultLine]:
+        """Those that did something: pictures show no others."""
+        return [fault for fault in self.faults if not fault.nothing]
+
     def waits(self) -> dict[str, str]:
         """What nodes wait for that aren't level or are between views; if the network stalls, what
         all of them wait for. By name."""
@@ -353,8 +375,6 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     def finality(self, name: str) -> str:
         """A value of ``finality_us``, for people."""
         value = getattr(self.finality_us, name)
-        if value is None:
-            return "never"
         return f"over {seconds(value)}" if name in self.finality_over else seconds(value)
 
 

@@ -23,13 +23,8 @@ def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
         ("finality p99", one.finality_us.p99, other.finality_us.p99),
     )
     for name, mine, theirs in latencies:
-        share = "-" if mine is None or theirs is None else percent(mine, theirs)
-        table.add_row(name, _time(mine), _time(theirs), share)
+        table.add_row(name, seconds(mine), seconds(theirs), percent(mine, theirs))
     final = (f"{pace.final:,} of {pace.offered or pace.submitted:,}" for pace in (one, other))
     table.add_row("final", *final, "")
     table.add_row(protocol.say("view changes"), str(one.view_changes), str(other.view_changes), "")
     return table
-
-
-def _time(us: int | None) -> str:
-    return "never" if us is None else seconds(us)

@@ -29,7 +29,7 @@ from chainsim.results.verdict import STEP, counted, fails_unasked, judges, verdi
 from chainsim.terminal.auction import AuctionView
 from chainsim.terminal.baseline import baseline_table
 from chainsim.terminal.layout import grid, section
-from chainsim.text.quantities import per_second, seconds
+from chainsim.text.quantities import per_second, plural, ppm_percent, seconds
 from consensus.protocol import known
 
 WORTH_TELLING_US: Final = 1_000
@@ -144,14 +144,11 @@ def _nodes(summary: RunSummary, marks: Marks, *, wide: bool) -> Table:
 def _faults(faults: Iterable[FaultLine]) -> Table:
     table = grid("fault", "nodes", ">from", ">until")
     for fault in faults:
-        until = "the end" if fault.until_us is None else seconds(fault.until_us)
-        groups = fault.groups or (fault.nodes,)
-        nodes = Text(" | ".join(", ".join(group) for group in groups))
+        nodes = Text(fault.who)
         if fault.nothing:
             nodes.append("\n" if nodes else "").append(f"did nothing: {fault.nothing}", "yellow")
         kind = f"{fault.kind}: {fault.behaviour}" if fault.behaviour else fault.kind
-        times = (seconds(fault.from_us), until) if fault.began else ("never", "")
-        table.add_row(kind, nodes, *times)
+        table.add_row(kind, nodes, *fault.period)
     return table
 
 
@@ -216,9 +213,9 @@ def _load(load: Load, gap: str) -> Iterable[tuple[str, RenderableType]]:
 
 def _market(market: Mapping[str, int]) -> Iterable[str]:
     """The measures of a market infrastructure that people ask for first."""
-    yield f"available {_percent(market['availability_ppm'])}"
+    yield f"available {ppm_percent(market['availability_ppm'])}"
     if "final_by_value_date_ppm" in market:
-        yield f"final by value date {_percent(market['final_by_value_date_ppm'])}"
+        yield f"final by value date {ppm_percent(market['final_by_value_date_ppm'])}"
     late, longest = market["late_coupon_days"], market["longest_recovery_us"]
     if late:
         yield f"coupons {late} days late"
@@ -230,34 +227,25 @@ def _market(market: Mapping[str, int]) -> Iterable[str]:
         yield f"longest recovery {over}{seconds(longest)}{target}"
 
 
-def _percent(ppm: int) -> str:
-    """``999_500`` as ``99.95 %``."""
-    return f"{ppm // 10_000}.{ppm % 10_000 // 100:02d} %"
-
-
 def _watchers(watchers: Iterable[WatcherLine], marks: Marks) -> Table:
     """What each had proven to it."""
     table = grid("", "", header=False)
     for watcher in watchers:
         words = (
-            f"{_many(watcher.receipts, 'receipt')} and {_many(watcher.balances, 'balance')} "
+            f"{plural(watcher.receipts, 'receipt')} and {plural(watcher.balances, 'balance')} "
             f"proven up to height {watcher.height}"
         )
         if watcher.committee_changes:
-            words += f" through {_many(watcher.committee_changes, 'committee change')}"
+            words += f" through {plural(watcher.committee_changes, 'committee change')}"
         text = Text(words)
         if watcher.skipped:
-            text.append(f" {marks.dot} {_many(watcher.skipped, 'block')} skipped", style="yellow")
+            text.append(f" {marks.dot} {plural(watcher.skipped, 'block')} skipped", style="yellow")
         if watcher.liars:
             text.append(f" {marks.dot} caught lying: {', '.join(watcher.liars)}", style="yellow")
         if watcher.stopped:
             text.append(f" {marks.dot} {marks.bad} stopped: {watcher.stopped}", style="red")
         table.add_row(Text(watcher.id, style="bold"), text)
     return table
-
-
-def _many(count: int, word: str) -> str:
-    return f"{count:,} {word}" if count == 1 else f"{count:,} {word}s"
 
 
 def _counts(counts: Mapping[str, int], first: tuple[str, ...] = ()) -> Columns:

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import msgspec
 
+from chainsim.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import LineFault, several
 from scenarios.faults.partition import Partition
@@ -59,8 +60,9 @@ def loads(scenario: Scenario) -> Iterator[Load]:
     for index, workload in enumerate(scenario.workload):
         times = tuple(each.at_us for each in of_workload(scenario, genesis, keys, index))
         if times:
-            count = f"{len(times):,} transaction{'s' if len(times) != 1 else ''}"
-            yield Load(str(workload.__struct_config__.tag), times, count)
+            yield Load(
+                str(workload.__struct_config__.tag), times, plural(len(times), "transaction")
+            )
 
 
 def planned(scenario: Scenario) -> Iterator[Planned]:

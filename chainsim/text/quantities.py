@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 
-def seconds(us: int) -> str:
-    """A duration for people: ``812 us``, ``41.3 ms``, ``2.5 s``, ``120 s``; rounded half up."""
+def seconds(us: int | None) -> str:
+    """A duration for people: ``812 us``, ``41.3 ms``, ``2.5 s``, ``120 s``; rounded half up.
+    None is ``never``."""
+    if us is None:
+        return "never"
     if us < 1000:
         return f"{us} us"
     if us < 1_000_000:
@@ -29,9 +32,9 @@ def per_second(per_hour: int) -> str:
     return f"{_tenths(per_hour, 3600)}/s"
 
 
-def percent(part: int, whole: int) -> str:
+def percent(part: int | None, whole: int | None) -> str:
     """``62 %``, or ``21 times`` from three times on; "-" of nothing."""
-    if not whole:
+    if part is None or not whole:
         return "-"
     if part >= 3 * whole:
         return f"{(part + whole // 2) // whole:,} times"
@@ -44,3 +47,13 @@ def byte_count(count: int) -> str:
         if count >= size:
             return f"{_tenths(count, size)} {unit}"
     return f"{count} B"
+
+
+def ppm_percent(ppm: int) -> str:
+    """``999_500`` as ``99.95 %``."""
+    return f"{ppm // 10_000}.{ppm % 10_000 // 100:02d} %"
+
+
+def plural(count: int, noun: str) -> str:
+    """``1 request``, ``2,000 requests``."""
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"
