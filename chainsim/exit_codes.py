@@ -32,6 +32,10 @@ class Refused(Exception):
     """The caller's mistake, in one or more lines. A command prints it and exits with ``USAGE``."""
 
 
+class Interrupted(Exception):
+    """Ends a run or a sweep in good order; raised from the callback that is told its progress."""
+
+
 _PRECEDENCE: Final = (
     ExitCode.INTERNAL,
     ExitCode.INTERRUPTED,

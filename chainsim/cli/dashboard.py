@@ -61,18 +61,15 @@ def possible(*, as_json: bool) -> bool:
 
 def player(speed: int | None) -> Player:
     """Runs a scenario under the dashboard."""
-    from chainsim import wall_clock
     from chainsim.dashboard.app import App
     from chainsim.dashboard.live_run import LiveRun
     from chainsim.runs.recorded import Played
     from chainsim.trace.recorder import Recorder
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
-        start_ns = wall_clock.now_ns()
         run = LiveRun(scenario, new_recorder)
         _watch(App(run, speed))
-        result = run.leave()
-        return Played(run.scenario, run.simulation, result, wall_clock.seconds_since(start_ns))
+        return Played(run.scenario, run.simulation, run.leave())
 
     return play
 
@@ -123,7 +120,6 @@ def replay_live(
 ) -> tuple[bool, str]:
     """Shows a recorded run; (whether it was like its recording as far as it was played, words)."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.live import watch
     from chainsim.dashboard.live_run import LiveRun
     from chainsim.dashboard.replay_check import ReplayCheck
 
@@ -133,7 +129,5 @@ def replay_live(
     if at_us is not None:
         app.player.playing = False
         run.go_to(at_us)
-    watch(app)
-    if app.gone:
-        output.discard(sys.stderr)
+    _watch(app)
     return held.equal(run), held.words(run)

@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from concurrent.futures import Executor
 
     from chainsim.explore.chunks import Job
-    from chainsim.explore.finds import Group
     from chainsim.explore.model import FaultModel
     from chainsim.explore.report import SweepReport
     from scenarios.schema import Scenario
@@ -222,11 +221,12 @@ def save(job: Job, done: SweepReport, out: Path, *, shrink: bool, regressions: b
     """Runs the first failure of each group again, recorded. The first of each class is shrunk and
     kept as a regression, if that is asked for."""
     from chainsim.cli.sweeping import keep_regression, shrinking
+    from chainsim.explore.strategies import scenario_of_find
     from chainsim.runs.recorded import RunFailed, run_recorded
 
     classes: set[tuple[str, str]] = set()
     for group in done.groups[:SAVED]:
-        drawn = drawn_of(job, group)
+        drawn = scenario_of_find(job.base, job.strategy, job.model, group.seed, group.scenario)
         try:
             group.run_dir = run_recorded(drawn, out, "milestones", further=job.further).run_dir
         except RunFailed as failed:
@@ -240,13 +240,6 @@ def save(job: Job, done: SweepReport, out: Path, *, shrink: bool, regressions: b
             small = load(group.shrunk) if group.shrunk else drawn
             origin = f"explore {job.base.name} --strategy {job.strategy}, seed {group.seed}"
             keep_regression(small, group.check, f"{origin}: {group.detail}")
-
-
-def drawn_of(job: Job, group: Group) -> Scenario:
-    """The scenario of a group's first failure."""
-    from chainsim.explore.strategies import scenario_of_find
-
-    return scenario_of_find(job.base, job.strategy, job.model, group.seed, group.scenario)
 
 
 def _show(reports: list[SweepReport], *, as_json: bool) -> None:

@@ -15,7 +15,7 @@ from typing import Final
 
 from chainsim import wall_clock
 from chainsim.cli import output
-from chainsim.runs.recorded import Interrupted
+from chainsim.exit_codes import Interrupted
 from chainsim.simulation.standing import Progress
 from consensus.protocol import known
 from scenarios.schema import Scenario
@@ -39,12 +39,11 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
     shown_ns, messages = wall_clock.now_ns(), 0
     if output.animated():
         shown_ns -= REDRAW_NS  # a bar is drawn at once
-    with interrupts() as interrupted, display(scenario.duration) as (show, _):
+    with interrupts() as checkpoint, display(scenario.duration) as (show, _):
 
         def watch(progress: Progress) -> None:
             nonlocal shown_ns, messages
-            if interrupted():
-                raise Interrupted
+            checkpoint()
             passed_ns = wall_clock.now_ns() - shown_ns
             if passed_ns >= interval_ns:
                 rate = (progress.messages - messages) * 10**9 // passed_ns
@@ -55,8 +54,8 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
 
 
 @contextmanager
-def interrupts(finishing: str = "") -> Iterator[Callable[[], bool]]:
-    """What tells whether Ctrl-C was pressed; pressed again, it is a ``KeyboardInterrupt``.
+def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
+    """A function that raises ``Interrupted`` after Ctrl-C; a second one is a ``KeyboardInterrupt``.
 
     ``finishing`` is said at once, where it takes a while until somebody asks. Without it, Ctrl-C
     is a ``KeyboardInterrupt`` also as long as nobody has asked yet.
@@ -74,18 +73,19 @@ def interrupts(finishing: str = "") -> Iterator[Callable[[], bool]]:
             ):  # not by sys.stderr: the signal may have come amid a write to it
                 os.write(2, f"\n{finishing}\n".encode())
 
-    def interrupted() -> bool:
+    def checkpoint() -> None:
         nonlocal asked
         asked = True
-        return wanted
+        if wanted:
+            raise Interrupted
 
     try:
         before = signal.signal(signal.SIGINT, remember)
     except ValueError:  # not in the main thread: Ctrl-C isn't ours
-        yield lambda: False
+        yield lambda: None
         return
     try:
-        yield interrupted
+        yield checkpoint
     finally:
         signal.signal(signal.SIGINT, before)
 

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
-from chainsim import wall_clock
 from chainsim.cli import dashboard, output
 from chainsim.cli.entry import keep_traceback
 from chainsim.cli.progress import watching
@@ -37,7 +36,6 @@ def recorded(
     """Runs it, and leaves its folder."""
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
-        start_ns = wall_clock.now_ns()
         with started(scenario, new_recorder()) as run:
             if live and dashboard.possible(as_json=as_json):
                 scenario = dashboard.watch_real(run)
@@ -52,7 +50,7 @@ def recorded(
                 f"Processes stood still for {seconds(stood_us)}: this machine slept or was too "
                 "busy. Faults may have come late, and expectations may fail for that alone."
             )
-        return Played(scenario, run.simulation, result, wall_clock.seconds_since(start_ns))
+        return Played(scenario, run.simulation, result)
 
     try:
         return run_recorded(scenario, out, level, player=play)

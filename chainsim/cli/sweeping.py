@@ -13,7 +13,7 @@ from chainsim.cli import output
 from chainsim.cli.progress import display, interrupts
 from chainsim.explore.finds import Group
 from chainsim.explore.outcome import NothingFails
-from chainsim.explore.runner import Interrupted, Sweep
+from chainsim.explore.runner import Sweep
 from chainsim.explore.shrink import Step, shrink
 from chainsim.runs import regressions
 from scenarios.loader import resolved_toml
@@ -36,7 +36,7 @@ def watching_sweep(
 ) -> Iterator[Callable[[Sweep], None]]:
     """What to call with a sweep under way; with ``finds`` each is told at once, on its line."""
     printed = 0
-    with interrupts(FINISHING) as interrupted, _display(total) as (show, say):
+    with interrupts(FINISHING) as checkpoint, _display(total) as (show, say):
 
         def tell(found: Sweep) -> None:
             nonlocal printed
@@ -44,8 +44,7 @@ def watching_sweep(
                 say(_find(group))
                 printed += 1
             show(found.runs, f"{title}: {_words(found, total)}")
-            if interrupted():
-                raise Interrupted
+            checkpoint()
 
         yield tell
 
@@ -78,12 +77,11 @@ def shrinking(scenario: Scenario, check: str, folder: Path, limit_s: float) -> s
 @contextmanager
 def watching(what: str) -> Iterator[Callable[[int, int], None]]:
     """What to call with how many are done, of how many."""
-    with interrupts(FINISHING) as interrupted, _display(100) as (show, _say):
+    with interrupts(FINISHING) as checkpoint, _display(100) as (show, _say):
 
         def tell(done: int, total: int) -> None:
             show(done * 100 // max(1, total), f"{done} of {total} {what}")
-            if interrupted():
-                raise Interrupted
+            checkpoint()
 
         yield tell
 

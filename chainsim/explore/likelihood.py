@@ -15,10 +15,10 @@ from typing import Final
 
 import msgspec
 
+from chainsim.exit_codes import Interrupted
 from chainsim.explore.judges import judges_of
 from chainsim.explore.outcome import Found, Outcome, run_scenario
 from chainsim.explore.planting import Planted, planted
-from chainsim.explore.runner import Interrupted
 from chainsim.explore.statistics import wilson
 from chainsim.runs.build import Simulation
 from chainsim.trace.recorder import Recorder

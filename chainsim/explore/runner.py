@@ -25,6 +25,7 @@ from multiprocessing import get_context
 from typing import Any, Final
 
 from chainsim import wall_clock
+from chainsim.exit_codes import Interrupted
 from chainsim.explore.chunks import CHUNK, Chunk, Job, run_chunk
 from chainsim.explore.finds import Findings
 from chainsim.explore.guided import COVERAGE, Corpus, Parents
@@ -36,10 +37,6 @@ AHEAD: Final = 3
 """Chunks per worker that are handed out at a time, including the one in progress."""
 LOOK_S: Final = 0.1
 """The interval of progress reports while no chunk finishes."""
-
-
-class Interrupted(Exception):
-    """Ends the sweep; raised from ``tell``."""
 
 
 class _Lost(Exception):

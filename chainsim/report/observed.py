@@ -14,14 +14,13 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.exit_codes import Refused
+from chainsim.exit_codes import Interrupted, Refused
 from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary, from_json
-from chainsim.runs.recorded import Interrupted
 from chainsim.runs.replay import REAL, replay
 from chainsim.simulation.standing import Progress
 from chainsim.trace.recorder import Recorder

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import msgspec
 
 from chainsim import __version__, wall_clock
+from chainsim.exit_codes import Interrupted
 from chainsim.export.sqlite import write_chain
 from chainsim.results import run_folder, seats
 from chainsim.results.run_result import RunResult
@@ -36,10 +37,6 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 
-class Interrupted(Exception):
-    """A watcher wants the run to end; raised from ``progress``, between two events."""
-
-
 class RunFailed(Exception):
     """A bug of ours ended a run; its cause is chained, and ``folder`` holds what was done."""
 
@@ -54,7 +51,6 @@ class Played(NamedTuple):
     scenario: Scenario
     simulation: Simulation
     result: RunResult
-    wall_s: float
 
 
 Player = Callable[[Scenario, Callable[[], Recorder]], Played]
@@ -94,14 +90,17 @@ def run_recorded(
             raise run_folder.Unwritable(f"can't write to {folder}: {error.strerror}") from error
         try:
             if player is not None:
+                start_ns = wall_clock.now_ns()
                 played = player(scenario, new_recorder)
+                wall_s = wall_clock.seconds_since(start_ns)
             else:
                 simulation = build(scenario, recorder, further=further)
                 if listen is not None:
                     listen(simulation)
-                played = Played(scenario, simulation, *play(simulation, progress))
+                result, wall_s = play(simulation, progress)
+                played = Played(scenario, simulation, result)
             recorder.close()
-            return _keep(folder, played)
+            return _keep(folder, played, wall_s)
         except RunFailed:
             raise  # after the folder got its name
         except BaseException as error:
@@ -134,9 +133,9 @@ def play(
     return result, wall_clock.seconds_since(start_ns)
 
 
-def _keep(folder: Path, played: Played) -> RunSummary:
+def _keep(folder: Path, played: Played, wall_s: float) -> RunSummary:
     """Writes the rest of the folder and gives it its name."""
-    scenario, simulation, result, wall_s = played
+    scenario, simulation, result = played
     (folder / run_folder.SCENARIO).write_text(resolved_toml(scenario), encoding="utf-8")
     misbehaviour = write_evidence(folder, result.measures.evidence, origin_of(simulation))
     meta = {

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from chainsim import wall_clock
+from chainsim.exit_codes import Interrupted
 from chainsim.results import run_folder
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
@@ -40,7 +41,7 @@ def cut_short(scenario: Scenario, code: str) -> str:
 
 
 def _recorded(cluster: Cluster, code: str) -> str:
-    from chainsim.runs.recorded import Interrupted, RunFailed, run_recorded
+    from chainsim.runs.recorded import RunFailed, run_recorded
 
     start_ns = wall_clock.now_ns()
 

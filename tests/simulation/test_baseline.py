@@ -10,10 +10,11 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from chainsim.cli.group import cli
+from chainsim.exit_codes import Interrupted
 from chainsim.results import baseline
 from chainsim.results.summary import Baseline, ExpectationLine, Finality, Pace
 from chainsim.runs.build import build
-from chainsim.runs.recorded import Interrupted, play
+from chainsim.runs.recorded import play
 from chainsim.simulation import scheduler
 from chainsim.simulation.world import Progress
 from scenarios.loader import load, load_text

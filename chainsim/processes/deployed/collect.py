@@ -13,7 +13,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.checks import CheckResult, CheckSuite
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.results import outcome_of
@@ -89,7 +88,6 @@ class Collection:
 
     def play(self, scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         """Judges them, as a ``Player``. Time 0 of the result is the first record."""
-        start_ns = wall_clock.now_ns()
         judge = _Judge(self, new_recorder())
         # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
@@ -112,7 +110,7 @@ class Collection:
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
         result = judge.judge(ended, last, last, instead=instead)
-        return Played(scenario, judge, result, wall_clock.seconds_since(start_ns))
+        return Played(scenario, judge, result)
 
     def _told(self, recorder: Recorder) -> Iterator[Record]:
         """All records, while ``recorder`` takes them. For it, the end of a trace is no crash."""

@@ -15,6 +15,7 @@ from typing import Final, TypeVar
 
 from chainsim import wall_clock
 from chainsim.checks.context import RunEnd
+from chainsim.exit_codes import Interrupted
 from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.commands import Read
 from chainsim.processes.local.supervisor import SILENT_US
@@ -23,7 +24,6 @@ from chainsim.results.baseline import undisturbed
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import Baseline, Ending
 from chainsim.runs.build import Reading, Simulation
-from chainsim.runs.recorded import Interrupted
 from chainsim.simulation.standing import Progress
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario

@@ -11,8 +11,8 @@ from chainsim import wall_clock
 from chainsim.cli import output, sweeping
 from chainsim.cli.progress import LINE_NS, watching
 from chainsim.cli.sweeping import watching_sweep
+from chainsim.exit_codes import Interrupted
 from chainsim.explore.runner import Sweep
-from chainsim.runs.recorded import Interrupted
 from chainsim.simulation.standing import Progress
 from scenarios import loader
 

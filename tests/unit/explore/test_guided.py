@@ -9,6 +9,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from chainsim.exit_codes import Interrupted
 from chainsim.explore import guided, runner
 from chainsim.explore.guided import COVERAGE, Corpus
 from chainsim.explore.journal import Journal, folder_of, job_digest
@@ -16,7 +17,7 @@ from chainsim.explore.model import BYZANTINE, FaultModel, model_of
 from chainsim.explore.mutating import mutated, within_budget
 from chainsim.explore.outcome import run_scenario
 from chainsim.explore.planting import Planted, planted
-from chainsim.explore.runner import Here, Interrupted, Sweep, sweep
+from chainsim.explore.runner import Here, Sweep, sweep
 from chainsim.explore.states import ProtocolStates
 from chainsim.explore.strategies import STRATEGIES, drawn
 from chainsim.trace.recorder import Recorder

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from chainsim.cli import output, when
+from chainsim.exit_codes import Interrupted
 from chainsim.explore.likelihood import (
     Likelihood,
     Point,
@@ -21,7 +22,7 @@ from chainsim.explore.likelihood import (
 from chainsim.explore.model import FaultModel
 from chainsim.explore.outcome import NothingFails, run_scenario
 from chainsim.explore.planting import Planted, planted
-from chainsim.explore.runner import Here, Interrupted
+from chainsim.explore.runner import Here
 from chainsim.explore.strategies import STRATEGIES
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder

@@ -12,11 +12,12 @@ from typing import Any
 import pytest
 
 from chainsim import wall_clock
+from chainsim.exit_codes import Interrupted
 from chainsim.explore.chunks import CHUNK, run_chunk
 from chainsim.explore.journal import Journal, WrongJournal, folder_of
 from chainsim.explore.outcome import run_scenario, run_seed
 from chainsim.explore.report import report
-from chainsim.explore.runner import Here, Interrupted, Sweep, executor_for, sweep
+from chainsim.explore.runner import Here, Sweep, executor_for, sweep
 from chainsim.runs.recorded import run_recorded
 from tests.unit.explore.support import a_job
 

@@ -9,10 +9,11 @@ from typing import Any
 
 import pytest
 
+from chainsim.exit_codes import Interrupted
 from chainsim.report import ledger
 from chainsim.report.observed import Diverged, NoSummary, Observed, Stopped, observe
 from chainsim.report.workload import Workload
-from chainsim.runs.recorded import Interrupted, run_recorded
+from chainsim.runs.recorded import run_recorded
 from chainsim.simulation.standing import Progress
 from chainsim.trace.records import Worked
 from scenarios.loader import load, load_text
