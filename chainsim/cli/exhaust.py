@@ -15,8 +15,9 @@ from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
-    from chainsim.exhaust import Bound, Coverage
+    from chainsim.exhaust.bound import Bound
     from chainsim.exhaust.schedule import Schedule
+    from chainsim.exhaust.search import Coverage
 
 LINE_NS: Final = 5_000_000_000
 """Between two plain lines, where nothing can redraw itself."""
@@ -73,9 +74,9 @@ def command(
     """
     if file.endswith(".json"):
         return _play_again(Path(file))
-    from chainsim.exhaust import NotExplorable, Search, Stop, bound_of
-    from chainsim.exhaust.bound import setting_of
+    from chainsim.exhaust.bound import NotExplorable, bound_of, setting_of
     from chainsim.exhaust.schedule import schedule_of, write
+    from chainsim.exhaust.search import Search, Stop
 
     scenario = load(file, overrides)
     try:
@@ -145,7 +146,7 @@ def _show(
     *,
     as_json: bool,
 ) -> None:
-    from chainsim.exhaust import Stop
+    from chainsim.exhaust.search import Stop
 
     complete = coverage.stop is Stop.COMPLETE
     if as_json:

@@ -11,7 +11,8 @@ from chainsim.cli import options, output
 from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
-    from chainsim.selftest.goals import Line, Readings
+    from chainsim.selftest.goals.readings import Readings
+    from chainsim.selftest.goals.rows import Line
 
 QUICK: Final = 32
 """Seeds of a sample."""
@@ -52,8 +53,8 @@ def command(
     instead. Exits with 1 unless every goal is reached.
     """
     from chainsim.selftest.commit import ROOT
-    from chainsim.selftest.goals import lines_of, read
-    from chainsim.selftest.goals.readings import BUGS, JOURNALS
+    from chainsim.selftest.goals.readings import BUGS, JOURNALS, read
+    from chainsim.selftest.goals.rows import lines_of
     from chainsim.selftest.goals.saved import SAVED, filled, load
 
     table = bugs or ROOT / BUGS
@@ -75,9 +76,8 @@ def command(
 def _sample(jobs: int, bugs: Path) -> Readings:
     """A little of each, now; the table of planted bugs is taken as it was saved."""
     from chainsim.explore.planting import NoMutants
-    from chainsim.selftest.goals import Readings
     from chainsim.selftest.goals.measure import samples
-    from chainsim.selftest.goals.readings import bug_table
+    from chainsim.selftest.goals.readings import Readings, bug_table
 
     results = {}
     try:

@@ -15,10 +15,3 @@ that it could sign within the bound may arrive anywhere at any time.
 Replicas are driven only through ``handle``. Two paths after which all fields of a replica are equal
 lead to one state. To extend a path, it is executed again from the start, so no replica is copied.
 """
-
-from __future__ import annotations
-
-from chainsim.exhaust.bound import Bound, NotExplorable, bound_of
-from chainsim.exhaust.search import Counterexample, Coverage, Search, Stop
-
-__all__ = ["Bound", "Counterexample", "Coverage", "NotExplorable", "Search", "Stop", "bound_of"]

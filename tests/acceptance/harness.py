@@ -13,10 +13,11 @@ from functools import partial
 from typing import Final
 
 from chainsim.explore.strategies import STRATEGIES
-from chainsim.selftest.goals import Readings, State
 from chainsim.selftest.goals import measure as goals
+from chainsim.selftest.goals.readings import Readings
 from chainsim.selftest.goals.rows import GOALS, HARNESS
 from chainsim.selftest.goals.runs import CLEAN, FORKS, TWICE
+from chainsim.selftest.goals.verdict import State
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.mutants import MUTANTS

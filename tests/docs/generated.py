@@ -20,8 +20,8 @@ from chainsim.explore.bug_table import BugTable, shares
 from chainsim.selftest.bench import goals as bench_goals
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
-from chainsim.selftest.goals import lines_of
 from chainsim.selftest.goals.readings import BUGS, Readings, bug_table
+from chainsim.selftest.goals.rows import lines_of
 from chainsim.selftest.goals.saved import SAVED, filled, load
 from consensus.declaration import Declaration
 from consensus.encoding import encode

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 import consensus.types
-from chainsim.exhaust import Bound, Coverage, NotExplorable, Search, Stop, bound_of
-from chainsim.exhaust.bound import setting_of
+from chainsim.exhaust.bound import Bound, NotExplorable, bound_of, setting_of
 from chainsim.exhaust.schedule import BadSchedule, Move, Schedule, play, read, schedule_of, write
+from chainsim.exhaust.search import Coverage, Search, Stop
 from chainsim.explore.planting import MODULE, Planted, planted
 from chainsim.simulation.swaps import swapped
 from scenarios.loader import load_text
@@ -245,6 +245,6 @@ def test_a_schedule_says_what_it_needs(tmp_path: Path) -> None:
 
 
 def found_nothing():  # type: ignore[no-untyped-def]
-    from chainsim.exhaust import Counterexample
+    from chainsim.exhaust.search import Counterexample
 
     return Counterexample("", "safety", "", ())

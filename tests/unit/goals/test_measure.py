@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.selftest.goals import Readings, State, measure, overthrow
+from chainsim.selftest.goals import measure, overthrow
+from chainsim.selftest.goals.readings import Readings
 from chainsim.selftest.goals.rows import GOALS
+from chainsim.selftest.goals.verdict import State
 from consensus.forensics import Findings
 from consensus.types import max_faulty
 from scenarios.loader import load

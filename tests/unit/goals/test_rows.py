@@ -10,8 +10,10 @@ import pytest
 
 from chainsim.explore.bug_table import BugTable, Row, row_of
 from chainsim.explore.hunt import Hunt
-from chainsim.selftest.goals import GOALS, Readings, State, lines_of, read, saved
-from chainsim.selftest.goals.readings import bug_table
+from chainsim.selftest.goals import saved
+from chainsim.selftest.goals.readings import Readings, bug_table, read
+from chainsim.selftest.goals.rows import GOALS, lines_of
+from chainsim.selftest.goals.verdict import State
 from tests.mutants import MUTANTS
 
 GOAL = {goal.goal: goal for goal in GOALS}
