@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
 
 from rich.console import Group as Lines
 from rich.console import RenderableType
@@ -12,8 +11,6 @@ from rich.text import Text
 
 from chainsim.explore.bug_table import BugTable, Cell, Row, Share, best_strategy, shares
 from chainsim.terminal.layout import grid
-
-HEADINGS: Final = ("#", "bug", "breaks", "found by")
 
 
 def seeds_of(cell: Cell | None) -> str:
@@ -96,7 +93,8 @@ def render(table: BugTable) -> RenderableType:
 
 def _bugs(found: BugTable) -> Table:
     strategies = [name for name in found.strategies if _tried(found, name)]
-    table = grid(">#", *HEADINGS[1:], *(f">{name}" for name in strategies), ">size", "")
+    seeds = (f">{name}" for name in strategies)
+    table = grid(">#", "bug", "breaks", "found by", *seeds, ">size", "")
     for row in found.mutants:
         cells = {cell.strategy: seeds_of(cell) for cell in row.cells}
         style = "green" if row.found else "bold red" if row.applicable else "dim"

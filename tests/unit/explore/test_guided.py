@@ -169,7 +169,7 @@ def test_a_liar_gets_other_lies() -> None:
 
 def _ends(fault: object) -> bool:
     """Changes of the committee are an order, over when it is given."""
-    return fault.kind in ("add-validator", "remove-validator", "rotate-key")  # type: ignore[arg-type]
+    return fault.kind in ("add-validator", "remove-validator", "rotate-key")  # type: ignore[attr-defined]
 
 
 # What a state is
