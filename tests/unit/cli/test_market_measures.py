@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.dvp import STRANDED
 from chainsim.results.market import Obligation, late_coupon_days, market, obligations
-from chainsim.terminal import summary
+from chainsim.text.quantities import ppm_percent
 from nodes.ledger.genesis import Genesis
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
@@ -155,4 +155,4 @@ def test_findings_are_counted() -> None:
 
 @pytest.mark.parametrize(("ppm", "shown"), [(1_000_000, "100.00 %"), (999_590, "99.95 %")])
 def test_percent(ppm: int, shown: str) -> None:
-    assert summary._percent(ppm) == shown
+    assert ppm_percent(ppm) == shown
