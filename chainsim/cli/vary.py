@@ -49,6 +49,9 @@ def command(request: Request) -> ExitCode:
     if request.chart is not None:
         _check_chart(request.chart)
     varied = [_split(text) for text in request.vary]
+    for path, count in Counter(path for path, _ in varied).items():
+        if count > 1:
+            raise Refused(f'--vary: "{path}" is varied twice')
     ranges = [(path, values) for path, values in varied if RANGE in values]
     answer = ""
     with executor_for(os.cpu_count() or 1) as executor:

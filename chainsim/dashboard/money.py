@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from chainsim.results.settlement import DVP_STEPS
+from chainsim.results.settlement import DVP_STEPS, cancelled_by
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
 
@@ -56,6 +56,7 @@ class Money:
                 continue
             if receipt.postings or receipt.minted:
                 self._post(receipt)
+            self.dvp["cancelled"] += cancelled_by(receipt)
             step = DVP_STEPS.get(receipt.type)
             if step is not None:
                 self.dvp[step] += 1

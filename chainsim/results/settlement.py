@@ -49,6 +49,11 @@ COMPARED: Final = (
 MINOR_PER_MILLION: Final = 100_000_000
 
 
+def cancelled_by(receipt: Receipt) -> int:
+    """How many trades of others a transaction has cancelled."""
+    return sum(name == "dvp" for name, _ in receipt.data) if receipt.type in CANCELLING else 0
+
+
 def settlement(scenario: Scenario, blocks: Iterable[Block]) -> Settlement:
     """What the blocks of a chain (in order of height) settled."""
     steps: Counter[str] = Counter()
@@ -57,7 +62,7 @@ def settlement(scenario: Scenario, blocks: Iterable[Block]) -> Settlement:
         if receipt.type in DVP_STEPS and receipt.code == "OK":
             steps[DVP_STEPS[receipt.type]] += 1
         elif receipt.type in CANCELLING and receipt.code == "OK":
-            steps["cancelled"] += sum(name == "dvp" for name, _ in receipt.data)
+            steps["cancelled"] += cancelled_by(receipt)
         elif receipt.type in TELLING:
             auctions.append(receipt)
     logs = {

@@ -139,6 +139,7 @@ def test_a_row_for_each_setting(chainsim: Chainsim, small: str, tmp_path: Path) 
     [
         (["--vary", "network.loss=0,7"], "network.loss: wanted a probability"),
         (["--vary", "network.loss=,"], "--vary wants PATH=A,B,C"),
+        (["--vary", "seed=1,2", "--vary", "seed=3"], "is varied twice"),
         (["--vary", "network.loss"], "--vary wants PATH=A,B,C"),
         (["--vary", "network.loss=0..0.5"], "a search wants one range and a limit"),
         (["--vary", "network.loss=0,1", "--chart", "x.gif"], ".svg, .png or .pdf"),
