@@ -92,6 +92,10 @@ class Participation(Check):
     def _on_block(self, record: Executed) -> None:
         """A block was decided: who voted neither for it nor for a later one?"""
         height, now_us = record.sequence, record.at_us
+        committee = self._circumstances.committee
+        for node in [node for node in self._missed if node not in committee]:
+            if node not in self._absent:
+                del self._missed[node]  # it left office before its vote was overdue
         for node in self._members():
             if self._voted.get(node, (0, 0))[0] < height:
                 self._missed.setdefault(node, (height, now_us))
