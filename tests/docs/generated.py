@@ -351,6 +351,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "disk-example": disk_example,
     "planted-bugs": lambda: planted_bugs(bugs()),
     "further-bugs": lambda: planted_bugs(bug_table(ROOT / FURTHER)),
+    "qbft-bugs": lambda: planted_bugs(bug_table(ROOT / "docs/qbft-bugs.json")),
     "bench-rows": bench_rows,
     "harness-goals": harness_goals,
     "properties": properties,

@@ -22,13 +22,6 @@ FIRST: Final = 201
 
 _BATCH = '"batch", self.time_us, tuple(r.digest for r in self.requests)'
 
-UNSEEN: Final = {
-    "a prepared certificate may hold votes of another view": (
-        "the liar must have led two views, and others must have prepared something else between"
-    ),
-}
-"""Why exploring doesn't find it."""
-
 _ROWS: Final[tuple[Row, ...]] = (
     (
         "the order of requests isn't part of a batch's digest",
@@ -112,7 +105,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     ),
 )
 
-MUTANTS: Final = table(FIRST, _ROWS, UNSEEN)
+MUTANTS: Final = table(FIRST, _ROWS)
 
 
 def without(name: str) -> Planting:
