@@ -18,23 +18,13 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.types import NodeId
+from scenarios.expect_spec import SOMETIMES
 
 NEVER_SAW: Final = "never saw"
 
 _MILESTONES: Final = {"checkpoint-stable": "checkpoint", "state-transferred": "state-transfer"}
 
-COVERAGE: Final = (
-    "view-change",
-    "checkpoint",
-    "state-transfer",
-    "timeout",
-    "crash",
-    "restart",
-    "block",
-    "null-request",
-    "retransmission",
-    "misbehaviour",
-)
+COVERAGE: Final = SOMETIMES
 """Events that ``expect.sometimes`` can name; besides them any milestone's or fault's own name. A
 fault that touched nothing hasn't happened."""
 
