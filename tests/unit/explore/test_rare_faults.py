@@ -106,9 +106,15 @@ def test_who_attacks_no_more_is_taken_out_of_a_smaller_scenario() -> None:
     assert next(iter(fewer_validators(scenario))).genesis == scenario.genesis
 
 
+@pytest.mark.parametrize("loss", [0, 1])
 @pytest.mark.parametrize(("bug", "seed"), [(320, 382), (321, 1)])
-def test_a_view_that_a_locked_out_client_costs_shows_once_all_is_calm(bug: int, seed: int) -> None:
+def test_a_view_that_a_locked_out_client_costs_shows_once_all_is_calm(
+    bug: int, seed: int, loss: int
+) -> None:
+    """On lines that may lose a request, only the replaced key shows that nothing waits."""
     scenario = drawn("random", seed, FaultModel(kinds=tuple(ATTACKS), begin_us=1_500_000))
+    network = msgspec.structs.replace(scenario.network, loss=loss)
+    scenario = msgspec.structs.replace(scenario, network=network)
     with further.MUTANTS[bug].apply():
         assert [each.check for each in run_scenario(scenario).found] == ["no-needless-view-change"]
     assert not run_scenario(scenario).found
