@@ -6,69 +6,47 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.checks.base import Finding, seconds
+from chainsim.checks.block_times import BlockTime, floor_doublings
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.patience import FSYNCS
 from chainsim.checks.steadiness import Steadiness
-from chainsim.trace.records import Executed, Reached
-from consensus.types import NodeId, Sequence
-
-BLOCK_TIMES: Final = 4
-"""So many times what a block took, after a block interval, are no longer than a time-out needs to
-be."""
+from chainsim.trace.records import Reached
+from consensus.types import NodeId
 
 
 class LastingTimeouts:
-    """Follows how long each honest validator's last block took, from proposal to execution."""
-
-    EVENTS: Final = ("pre-prepare-accepted", "committed")
-    """The events to hand to ``agreed``."""
+    """Compares each honest validator's time-outs with the time of its last block."""
 
     def __init__(self, context: CheckContext, steadiness: Steadiness) -> None:
         self._context: Final = context
         self._steadiness: Final = steadiness
-        self._accepted: dict[NodeId, dict[Sequence, int]] = {}
-        self._decided: dict[NodeId, dict[Sequence, int]] = {}
-        """When each accepted the proposals that it then decided by the votes of that very view."""
-        self._took: dict[NodeId, tuple[int, int]] = {}
-        """(when its last block was proposed, how long that took), if nobody left a view since."""
+        self._left_us: dict[NodeId, int] = {}
+        self._took: dict[NodeId, BlockTime] = {}
+        """The time of each one's last block, if it has left no view since the proposal."""
 
-    def agreed(self, record: Reached) -> None:
-        """A validator accepted a proposal, or decided it."""
-        accepted = self._accepted.setdefault(record.node, {})
-        decided = self._decided.setdefault(record.node, {})
-        if record.event != "committed":
-            accepted[record.sequence] = record.at_us
-            decided.pop(record.sequence, None)
-        elif record.sequence in accepted:
-            decided[record.sequence] = accepted.pop(record.sequence)
-
-    def executed(self, record: Executed) -> None:
-        """A validator executed a block. One that others decided, or an earlier view, tells nothing
-        of time-outs."""
-        self._accepted.get(record.node, {}).pop(record.sequence, None)
-        accepted_us = self._decided.get(record.node, {}).pop(record.sequence, None)
-        if accepted_us is None:
-            self._took.pop(record.node, None)
+    def executed(self, node: NodeId, time: BlockTime | None) -> None:
+        """A validator executed a block. One without a time tells nothing of time-outs."""
+        if time is None or time.accepted_us <= self._left_us.get(node, -1):
+            self._took.pop(node, None)
         else:
-            self._took[record.node] = accepted_us, record.at_us - accepted_us
+            self._took[node] = time
 
-    def view_left(self, node: NodeId) -> None:
+    def view_left(self, record: Reached) -> None:
         """Time-outs may double, until the next block."""
-        self._took.pop(node, None)
-        self._accepted.pop(node, None)
-        self._decided.pop(node, None)
+        self._took.pop(record.node, None)
+        self._left_us[record.node] = record.at_us
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         """Whose time-outs are longer than its last block gave reason for, though nothing waits."""
-        configured_us = self._context.parameters.request_timeout_us
+        parameters = self._context.parameters
         for node, (accepted_us, took_us) in self._took.items():
             status = end.nodes[node]
             calm = self._steadiness.disturbed_us(node) < accepted_us
             if not calm or not status.active or status.requests is None or status.requests:
                 continue
             # The record of its proposal may have waited for the disk, and that of its end not.
-            longest_us = configured_us << self._doublings(took_us + FSYNCS * self._context.fsync_us)
-            if status.request_timeout_us > longest_us:
+            doublings = floor_doublings(parameters, took_us + FSYNCS * self._context.fsync_us)
+            if status.request_timeout_us > parameters.request_timeout_us << doublings:
                 what = (
                     f"a request would wait {seconds(status.request_timeout_us)} here before it "
                     f"costs the next primary that fails its view: time-outs were doubled and "
@@ -76,10 +54,3 @@ class LastingTimeouts:
                     f"{seconds(took_us)} (rule 20)"
                 )
                 yield Finding(end.at_us, node, status.executed, what, "long-timeouts")
-
-    def _doublings(self, took_us: int) -> int:
-        """How often the configured time-outs must double for blocks that take so long."""
-        parameters = self._context.parameters
-        shortest_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
-        needed_us = parameters.block_interval_us + BLOCK_TIMES * took_us
-        return (needed_us // max(1, shortest_us)).bit_length()

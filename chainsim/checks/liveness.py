@@ -14,6 +14,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from chainsim.checks.base import Check, Finding, seconds
+from chainsim.checks.block_times import BlockTimes
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.disturbances import Disturbances
 from chainsim.checks.epochs import Epochs
@@ -92,7 +93,7 @@ class Liveness(Check):
         "view-change-started",
         "new-view-entered",
         "epoch-entered",
-        *LastingTimeouts.EVENTS,
+        *BlockTimes.EVENTS,
         Repetition.SENT,
     )
 
@@ -107,7 +108,8 @@ class Liveness(Check):
         self._steadiness = Steadiness(context.committee, context.honest)
         self._patience = Patience(context)
         self._stall = Stall(context, self._steadiness)
-        self._views = RestlessViews(context, self._steadiness, self._stall)
+        self._views = RestlessViews(context, self._steadiness, self._patience, self._stall)
+        self._times = BlockTimes()
         self._timeouts = LastingTimeouts(context, self._steadiness)
         self._repetition = Repetition(context, self._steadiness)
         self._overdue: dict[tuple[NodeId, int], int] = {}
@@ -125,9 +127,9 @@ class Liveness(Check):
                 if record.node in self.context.honest:
                     self._on_step(record)
             case Reached():
-                if record.event in LastingTimeouts.EVENTS:
+                if record.event in BlockTimes.EVENTS:
                     if record.node in self.context.honest:
-                        self._timeouts.agreed(record)
+                        self._times.agreed(record)
                 elif record.event != "view-change-started":
                     self._patience.view_entered(record)
                     if record.event == "epoch-entered":
@@ -137,6 +139,8 @@ class Liveness(Check):
             case Offered():
                 self._requests.offered(record)
             case Submitted():
+                if not any(self._requests.senders()):
+                    self._views.traffic_resumed(record.at_us, self._requests.final_us)
                 self._requests.submitted(record)
             case Signed():
                 # One that waited for the client's disk may leave after its result has come.
@@ -158,6 +162,7 @@ class Liveness(Check):
 
     def forget(self, last: Sequence) -> None:
         self._progress.forget(last)
+        self._times.forget(last)
 
     def _on_step(self, record: Executed | Installed) -> None:
         height = self._progress.top
@@ -167,7 +172,9 @@ class Liveness(Check):
             self._late[record.node, 0] = (record.at_us, record.at_us - behind_us, words)
         if isinstance(record, Executed):
             self._patience.executed(record)
-            self._timeouts.executed(record)
+            time = self._times.executed(record)
+            self._timeouts.executed(record.node, time)
+            self._views.timeouts.executed(record, time, self._disturbed_us)
             if record.sequence > height:
                 self._stall.progressed(record.at_us)
                 self._learn(record)
@@ -186,7 +193,7 @@ class Liveness(Check):
         self._patience.view_change_started(record)
         self._stall.view_change_started(record)
         self._views.started(record, self._progress.heights[record.node])
-        self._timeouts.view_left(record.node)
+        self._timeouts.view_left(record)
 
     def _on_result(self, record: Final | Refused) -> None:
         oldest = self._requests.oldest(record.node)

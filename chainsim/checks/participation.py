@@ -9,6 +9,7 @@ lower one (rule 12): it is asked for nothing until others come to its view. docs
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
@@ -19,6 +20,9 @@ from chainsim.trace.records import Executed, Reached, Record, Signed
 from consensus.types import NodeId, Sequence, View
 
 FETCHES: Final = "state-transfer-started"
+CHANCES: Final = 4
+"""A member is absent only if so many blocks in a row were decided without its vote. One vote may
+come after the decision, or be overtaken by it, however long the network was idle before."""
 _Place = tuple[int, View]
 """(epoch, view)"""
 
@@ -56,6 +60,10 @@ class Participation(Check):
         """The highest block for which each sent the vote that decides, and when."""
         self._missed: dict[NodeId, tuple[Sequence, int]] = {}
         """The first block since then that was decided without its vote, and when."""
+        self._chances: deque[int] = deque([-1] * CHANCES, CHANCES)
+        """When the last blocks were decided that every member could vote for."""
+        self._proposer: NodeId = ""
+        """The proposer that the last block names."""
         self._places: dict[NodeId, _Place] = {}
         """Where each is, or on its way to."""
         self._newest: tuple[_Place, int] = (0, 0), 0
@@ -96,6 +104,9 @@ class Participation(Check):
         for node in [node for node in self._missed if node not in committee]:
             if node not in self._absent:
                 del self._missed[node]  # it left office before its vote was overdue
+        if not self._is_chance(record):
+            return
+        self._chances.append(now_us)
         for node in self._members():
             if self._voted.get(node, (0, 0))[0] < height:
                 self._missed.setdefault(node, (height, now_us))
@@ -103,9 +114,20 @@ class Participation(Check):
         for node, (first, since_us) in self._missed.items():
             if since_us < soonest_us and node not in self._absent:
                 absence = self._absence(node, since_us, led=True)
-                if absence is not None and absence.due_us < now_us:
+                if absence and absence.due_us < now_us and absence.begun_us <= self._chances[0]:
                     self._absent[node] = absence
                     self._first_missed[node] = first
+
+    def _is_chance(self, record: Executed) -> bool:
+        """Whether all were asked to vote for this block. Where each block has another leader, a
+        hostile one may pass members over. (``_held_until_us`` excuses them under a primary.)"""
+        protocol, block = self.context.protocol, record.block
+        if not protocol.rounds or block is None:
+            return True
+        committee = self._circumstances.epochs.at(record.sequence)
+        leader = protocol.leader(committee, block.certificate.view, self._proposer)
+        self._proposer = block.batch.proposer
+        return leader in self.context.honest
 
     def _on_reached(self, record: Reached) -> None:
         node = record.node

@@ -106,26 +106,20 @@ class Patience:
         quiet_us = self.return_us + RETURNS * delay_us
         return quiet_us * PPM**MESSAGES // arrives_ppm**MESSAGES
 
-    def deposing_us(self, since_us: int, leaders: int) -> int:
-        """How long after that an honest leader may still be left, by somebody who had been away, or
-        because time-outs are too short for the network."""
-        if self._is_slow(since_us):
-            return self.bound_us(since_us, leaders)
-        return self.returned_us(since_us)
-
     def in_time(self, since_us: int) -> bool:
         """Whether what a leader is told, once, is executed within the configured time-outs: no
         message was lost since then, and neither lines nor disks take too long."""
-        delay_us, arrives_ppm = self._worst_lines(since_us)
+        _, arrives_ppm = self._worst_lines(since_us)
+        return arrives_ppm == PPM and not self.is_slow(since_us)
+
+    def is_slow(self, since_us: int) -> bool:
+        """Whether lines or disks were so slow since then that a configured time-out may expire
+        under an honest leader."""
+        delay_us, _ = self._worst_lines(since_us)
         parameters = self._context.parameters
         step_us = delay_us + FSYNCS * self._context.fsync_us
-        takes_us = parameters.block_interval_us + MESSAGES * step_us
-        in_time = takes_us <= parameters.request_timeout_us and not self._is_slow(since_us)
-        return in_time and arrives_ppm == PPM
-
-    def _is_slow(self, since_us: int) -> bool:
-        delay_us, _ = self._worst_lines(since_us)
-        return DELAYS * delay_us > self._timeout_us
+        takes_us = max(parameters.block_interval_us + MESSAGES * step_us, DELAYS * delay_us)
+        return takes_us > min(parameters.request_timeout_us, parameters.view_change_timeout_us)
 
     def bound_us(self, since_us: int, leaders: int) -> int:
         """How long a wait may last that began at ``since_us``, if ``leaders`` in a row fail."""

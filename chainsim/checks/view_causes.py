@@ -194,12 +194,14 @@ class ViewCauses:
         return self._of_leader(timer, stay)
 
     def _of_leader(self, timer: TimerExpired, stay: _Stay) -> str:
-        """After the bound, no time-out in force is too short for an honest primary."""
-        context = self._context
+        """Once all have caught up, an honest primary meets the deadlines, unless the network loses
+        messages or is too slow for them."""
+        patience = self._circumstances.patience
         for quorum in self._common_quorums(timer, stay):
             begun_us = max(quorum.since_us, stay.entered_us or 0)
-            bound_us = self._circumstances.patience.deposing_us(begun_us, quorum.leaders_outside)
-            if context.lossless and timer.at_us - begun_us > bound_us:
+            bound_us = patience.returned_us(begun_us)
+            is_timely = self._context.lossless and not patience.is_slow(begun_us)
+            if is_timely and timer.at_us - begun_us > bound_us:
                 leader = self._circumstances.leader(self._epochs.get(timer.node, 0), stay.view)
                 return (
                     f"{leader}, which is honest, had led it for {seconds(timer.at_us - begun_us)}, "
