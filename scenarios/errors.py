@@ -39,6 +39,9 @@ class ScenarioErrors(Exception):
         self.errors = tuple(errors)
         super().__init__("\n".join(str(error) for error in self.errors))
 
+    def __reduce__(self) -> tuple[type[ScenarioErrors], tuple[object, ...]]:
+        return type(self), (self.source, self.errors)
+
 
 def nearest(wrong: str, known: Iterable[str]) -> str:
     """``'; did you mean "mof"?'`` with the nearest of ``known``; empty if none is near."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import pickle
 
 import pytest
 
@@ -294,3 +295,16 @@ def test_later_rules_pass_over_what_cannot_be_read(override: str, path: str) -> 
     with pytest.raises(ScenarioErrors) as wrong:
         load("sovereign-day", [override])
     assert [error.path for error in wrong.value.errors] == [path]
+
+
+def test_errors_cross_from_one_process_to_another() -> None:
+    """A pool of processes waits for ever for an exception that it can't unpickle."""
+    with pytest.raises(ScenarioErrors) as caught:
+        load_text(SMALL, overrides=("duration=soon",))
+    raised = caught.value
+    copied = pickle.loads(pickle.dumps(raised))
+    assert (str(copied), copied.source, copied.errors) == (
+        str(raised),
+        raised.source,
+        raised.errors,
+    )
