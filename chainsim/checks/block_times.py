@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from chainsim.checks.context import CheckContext
+from chainsim.checks.patience import FSYNCS
 from chainsim.trace.records import Executed, Reached
 from consensus.protocol import Parameters
 from consensus.types import NodeId, Sequence
@@ -17,6 +19,8 @@ class BlockTime(NamedTuple):
 
     accepted_us: int
     took_us: int
+    error_us: int
+    """How far the validator's own measurement may differ: records wait for the CPU and the disk."""
 
 
 class BlockTimes:
@@ -25,7 +29,8 @@ class BlockTimes:
     EVENTS: Final = ("pre-prepare-accepted", "committed")
     """The events to hand to ``agreed``."""
 
-    def __init__(self) -> None:
+    def __init__(self, context: CheckContext) -> None:
+        self._context: Final = context
         self._accepted: dict[tuple[NodeId, Sequence], int] = {}
         self._decided: dict[tuple[NodeId, Sequence], int] = {}
 
@@ -43,7 +48,10 @@ class BlockTimes:
         slot = record.node, record.sequence
         self._accepted.pop(slot, None)
         accepted_us = self._decided.pop(slot, None)
-        return None if accepted_us is None else BlockTime(accepted_us, record.at_us - accepted_us)
+        if accepted_us is None:
+            return None
+        step_us = self._context.fsync_us + self._context.cpu_us * max(1, record.transactions)
+        return BlockTime(accepted_us, record.at_us - accepted_us, FSYNCS * step_us)
 
     def forget(self, last: Sequence) -> None:
         """Drops proposals up to ``last``: a validator may skip blocks, or vote on them again."""

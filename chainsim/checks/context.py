@@ -60,6 +60,8 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     """What the protocol says of itself."""
     genesis: Genesis | None = None
     """Parties, licences, series and policies at height 0; None: a chain of its own kind."""
+    cpu_us: int = 0
+    """CPU time of one round of votes on one transaction, without any fault."""
 
 
 class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):

@@ -8,7 +8,6 @@ from typing import Final
 from chainsim.checks.base import Finding, seconds
 from chainsim.checks.block_times import BlockTime, floor_doublings
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.patience import FSYNCS
 from chainsim.checks.steadiness import Steadiness
 from chainsim.trace.records import Reached
 from consensus.types import NodeId
@@ -39,13 +38,12 @@ class LastingTimeouts:
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         """Whose time-outs are longer than its last block gave reason for, though nothing waits."""
         parameters = self._context.parameters
-        for node, (accepted_us, took_us) in self._took.items():
+        for node, (accepted_us, took_us, error_us) in self._took.items():
             status = end.nodes[node]
             calm = self._steadiness.disturbed_us(node) < accepted_us
             if not calm or not status.active or status.requests is None or status.requests:
                 continue
-            # The record of its proposal may have waited for the disk, and that of its end not.
-            doublings = floor_doublings(parameters, took_us + FSYNCS * self._context.fsync_us)
+            doublings = floor_doublings(parameters, took_us + error_us)
             if status.request_timeout_us > parameters.request_timeout_us << doublings:
                 what = (
                     f"a request would wait {seconds(status.request_timeout_us)} here before it "

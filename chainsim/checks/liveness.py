@@ -109,8 +109,10 @@ class Liveness(Check):
         self._patience = Patience(context)
         self._stall = Stall(context, self._steadiness)
         self._views = RestlessViews(context, self._steadiness, self._patience, self._stall)
-        self._times = BlockTimes()
+        self._times = BlockTimes(context)
         self._timeouts = LastingTimeouts(context, self._steadiness)
+        self._timeout_us = 0
+        """The longest request time-out of an honest validator at the end."""
         self._repetition = Repetition(context, self._steadiness)
         self._overdue: dict[tuple[NodeId, int], int] = {}
         """What was reported, a client's request or a validator's height: how many findings there
@@ -139,7 +141,7 @@ class Liveness(Check):
             case Offered():
                 self._requests.offered(record)
             case Submitted():
-                if not any(self._requests.senders()):
+                if record.node in self.context.clients and not any(self._requests.senders()):
                     self._views.traffic_resumed(record.at_us, self._requests.final_us)
                 self._requests.submitted(record)
             case Signed():
@@ -283,6 +285,8 @@ class Liveness(Check):
 
     def at_end(self, end: RunEnd) -> None:
         self._judge(end.at_us)
+        honest = (status for node, status in end.nodes.items() if node in self.context.honest)
+        self._timeout_us = max((status.request_timeout_us for status in honest), default=0)
         self._explain(end)
         self._judge_promise()
         for finding in self._repetition.at_end(end):
@@ -376,9 +380,10 @@ class Liveness(Check):
         detail = f"{self._requests.finals} requests final"
         if self._disturbed_us:
             detail += f"; the last disturbance was at {seconds(self._disturbed_us)}"
-        if self._patience.doublings:
+        factor = self._timeout_us // max(1, self.context.parameters.request_timeout_us)
+        if factor > 1:
             detail += (
-                f"; time-outs are still {1 << self._patience.doublings} times as long: the next "
-                f"leader that fails costs {seconds(self._patience.request_timeout_us)}"
+                f"; time-outs are still up to {factor} times as long: the next leader that fails "
+                f"costs up to {seconds(self._timeout_us)}"
             )
         return detail

@@ -110,6 +110,11 @@ class NeedlessViewChanges(Check):
         return super().unjudged()
 
     def empty(self) -> str:
+        if self._causes.doubtful:
+            return (
+                "an honest primary was left, but request_timeout may be too short for these "
+                "lines, disks and CPUs"
+            )
         return "" if self._circumstances.top or self._changes else "nothing was executed"
 
     def held(self) -> str:

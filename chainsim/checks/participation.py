@@ -75,6 +75,7 @@ class Participation(Check):
         self._absent: dict[NodeId, _Absence] = {}
         """Whom others had to do without for longer than the bound."""
         self._first_missed: dict[NodeId, Sequence] = {}
+        """The first block of each one's last wait beyond the bound, however few it missed."""
 
     # -- while the run goes on ---------------------------------------------------------
 
@@ -104,7 +105,9 @@ class Participation(Check):
         for node in [node for node in self._missed if node not in committee]:
             if node not in self._absent:
                 del self._missed[node]  # it left office before its vote was overdue
-        if not self._is_chance(record):
+        is_chance = self._is_chance(record)
+        self._proposer = record.block.batch.proposer if record.block else ""
+        if not is_chance:
             return
         self._chances.append(now_us)
         for node in self._members():
@@ -114,9 +117,11 @@ class Participation(Check):
         for node, (first, since_us) in self._missed.items():
             if since_us < soonest_us and node not in self._absent:
                 absence = self._absence(node, since_us, led=True)
-                if absence and absence.due_us < now_us and absence.begun_us <= self._chances[0]:
+                if absence is None or absence.due_us >= now_us:
+                    continue
+                self._first_missed[node] = first
+                if absence.begun_us <= self._chances[0]:
                     self._absent[node] = absence
-                    self._first_missed[node] = first
 
     def _is_chance(self, record: Executed) -> bool:
         """Whether all were asked to vote for this block. Where each block has another leader, a
@@ -126,7 +131,6 @@ class Participation(Check):
             return True
         committee = self._circumstances.epochs.at(record.sequence)
         leader = protocol.leader(committee, block.certificate.view, self._proposer)
-        self._proposer = block.batch.proposer
         return leader in self.context.honest
 
     def _on_reached(self, record: Reached) -> None:
@@ -266,6 +270,9 @@ class Participation(Check):
                 yield node, held_us, self._voted.get(node, (0, -1))[1] >= held_us
 
     def empty(self) -> str:
+        for node, (first, _) in self._missed.items():
+            if self._first_missed.get(node) == first:
+                return f"{node} hasn't voted since block {first}, but too few followed to tell why"
         owing = list(self._owing())
         silent = [(node, held_us) for node, held_us, has_voted in owing if not has_voted]
         if silent:

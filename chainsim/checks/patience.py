@@ -29,7 +29,8 @@ class Patience:
     """The bound B = (2^(r+2) T + 4 status intervals + 2 client retries) / (1-p)^4.
 
     r: leaders in a row that may fail to lead. T: the longest time-out in force when the wait began,
-    at least 8 message delays. Delay and loss p are the worst since then, faults included.
+    at least what an honest leader needs. Delay and loss p are the worst since then, faults
+    included.
     """
 
     def __init__(self, context: CheckContext) -> None:
@@ -108,25 +109,28 @@ class Patience:
 
     def in_time(self, since_us: int) -> bool:
         """Whether what a leader is told, once, is executed within the configured time-outs: no
-        message was lost since then, and neither lines nor disks take too long."""
+        message was lost since then, and nothing is too slow for them."""
         _, arrives_ppm = self._worst_lines(since_us)
         return arrives_ppm == PPM and not self.is_slow(since_us)
 
     def is_slow(self, since_us: int) -> bool:
-        """Whether lines or disks were so slow since then that a configured time-out may expire
-        under an honest leader."""
+        """Whether lines, disks or CPUs were so slow since then that the configured request
+        time-out may expire under an honest leader."""
         delay_us, _ = self._worst_lines(since_us)
-        parameters = self._context.parameters
-        step_us = delay_us + FSYNCS * self._context.fsync_us
-        takes_us = max(parameters.block_interval_us + MESSAGES * step_us, DELAYS * delay_us)
-        return takes_us > min(parameters.request_timeout_us, parameters.view_change_timeout_us)
+        return self._needed_us(delay_us) > self._context.parameters.request_timeout_us
+
+    def _needed_us(self, delay_us: int) -> int:
+        """The time-out that an honest leader needs on lines with this delay."""
+        context = self._context
+        step_us = delay_us + FSYNCS * context.fsync_us + context.cpu_us
+        return max(context.parameters.block_interval_us + MESSAGES * step_us, DELAYS * delay_us)
 
     def bound_us(self, since_us: int, leaders: int) -> int:
         """How long a wait may last that began at ``since_us``, if ``leaders`` in a row fail."""
         first = bisect_right(self._longest, since_us, key=lambda entry: entry[0]) - 1
         timeout_us = self._timeout_us << self._longest[first][1]
         delay_us, arrives_ppm = self._worst_lines(since_us)
-        quiet_us = (max(timeout_us, DELAYS * delay_us) << (leaders + 2)) + self._rest_us
+        quiet_us = (max(timeout_us, self._needed_us(delay_us)) << (leaders + 2)) + self._rest_us
         bound_us = quiet_us * PPM**MESSAGES // arrives_ppm**MESSAGES
         return max(bound_us, self._context.within_us or 0)
 

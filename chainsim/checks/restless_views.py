@@ -14,6 +14,9 @@ from chainsim.checks.steadiness import Steadiness
 from chainsim.trace.records import Reached
 from consensus.types import NodeId, Sequence
 
+PAUSE_PERCENT: Final = 25
+"""A pause of the traffic matters if it is longer than this share of the shortest bound."""
+
 
 class RestlessViews:
     """Follows the view changes of honest validators."""
@@ -34,7 +37,7 @@ class RestlessViews:
     def traffic_resumed(self, at_us: int, idle_since_us: int) -> None:
         """Only a request shows that a primary has failed, so the bound begins again after a pause
         that would use up much of it."""
-        if at_us - idle_since_us > self._patience.shortest_us // 4:
+        if at_us - idle_since_us > self._patience.shortest_us * PAUSE_PERCENT // 100:
             self._afresh_us = at_us
 
     def epoch_entered(self, record: Reached) -> None:
@@ -60,10 +63,11 @@ class RestlessViews:
             cause = self.timeouts.at_end(end, healed_us)
             if not cause:
                 return
+        begun_us = healed_us if cause else max(healed_us, self._afresh_us)
         for node, (record, height) in self._last.items():
             if rounds and end.nodes[node].executed > height:
                 continue  # it led to a block; a hostile proposer may cost a round at each turn
-            if record.at_us > max(healed_us, self._afresh_us) + bound_us:
+            if record.at_us > begun_us + bound_us:
                 what = f"still changing views (to {record.view}: {_why(record)}) "
                 what += f"{seconds(record.at_us - healed_us)} after the last disturbance"
                 what += f": {cause}" if cause else ""

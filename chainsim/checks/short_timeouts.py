@@ -9,12 +9,14 @@ import msgspec
 from chainsim.checks.base import seconds
 from chainsim.checks.block_times import BlockTime, floor_doublings
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.patience import FSYNCS
 from chainsim.trace.records import Executed, Reached
 from consensus.types import NodeId, Sequence
 
 EXPIRED: Final = "in time"
-"""The cause of a view change ends with these words if the validator's own timer started it."""
+"""The cause of a view change ends with these words if the validator's own timer started it. (The
+record of a timer doesn't show that: the request timer also fires when no deadline has passed.)"""
+TRUSTED_PERCENT: Final = 75
+"""The share of a block's time that counts. The rest is a margin for clocks and queues."""
 
 
 class _Growth(msgspec.Struct):
@@ -45,8 +47,7 @@ class ShortTimeouts:
         if time is not None:
             if growth is None or growth.since_us <= disturbed_us:
                 growth = self._growth[record.node] = _Growth(time.accepted_us)
-            # The record waited for the CPU and the disk, so the validator measured less.
-            least_us = max(0, time.took_us * 3 // 4 - FSYNCS * self._context.fsync_us)
+            least_us = max(0, time.took_us * TRUSTED_PERCENT // 100 - time.error_us)
             growth.took_us = time.took_us
             growth.floor = floor_doublings(self._context.parameters, least_us)
             growth.doublings = min(growth.doublings, growth.floor)

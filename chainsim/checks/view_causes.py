@@ -66,6 +66,8 @@ class ViewCauses:
         """When something durable was told of each last, and at the moment before."""
         self._clocks: set[NodeId] = set()
         """Whose clock was ever touched."""
+        self.doubtful = 0
+        """How often an honest primary was left where the time-outs may have been too short."""
 
     # What happens
 
@@ -200,8 +202,10 @@ class ViewCauses:
         for quorum in self._common_quorums(timer, stay):
             begun_us = max(quorum.since_us, stay.entered_us or 0)
             bound_us = patience.returned_us(begun_us)
-            is_timely = self._context.lossless and not patience.is_slow(begun_us)
-            if is_timely and timer.at_us - begun_us > bound_us:
+            if self._context.lossless and timer.at_us - begun_us > bound_us:
+                if patience.is_slow(begun_us):
+                    self.doubtful += 1
+                    break
                 leader = self._circumstances.leader(self._epochs.get(timer.node, 0), stay.view)
                 return (
                     f"{leader}, which is honest, had led it for {seconds(timer.at_us - begun_us)}, "

@@ -332,6 +332,7 @@ def _check_context(simulation: Simulation, hostile: frozenset[str]) -> CheckCont
         delay_us=simulation.world.network.longest_us(),
         loss_ppm=scenario.network.loss,
         fsync_us=simulation.world.settings.disk.longest_us if is_simulated else REAL_FSYNC_US,
+        cpu_us=scenario.cpu.sign + committee.n * scenario.cpu.verify + scenario.cpu.execute,
         sometimes=scenario.expect.sometimes,
         genesis=simulation.genesis,
         watchers=frozenset(observer.id for observer in light_observers(scenario)),

@@ -8,6 +8,7 @@ from typing import Any, Final
 from chainsim.checks import SPECIFICATION
 from chainsim.selftest.goals.readings import Readings
 from chainsim.selftest.goals.verdict import MISSING, Verdict, some, verdict
+from chainsim.text.quantities import plural
 
 CLEAN: Final = 100_000
 SEEDS_PER_CORE_S: Final = 35
@@ -34,7 +35,7 @@ def clean(readings: Readings) -> Verdict:
     runs = sum(chunk["runs"] for chunk in chunks)
     alarms = [alarm for chunk in chunks for alarm in chunk["alarms"]]
     names = dict.fromkeys(name.partition("/")[0] for name in readings.below("sweep"))
-    words = f"{len(alarms)} alarms in {runs:,} seeds of {', '.join(names)}"
+    words = f"{plural(len(alarms), 'alarm')} in {runs:,} seeds of {', '.join(names)}"
     if alarms:
         words += f": {some(alarms)}"
     return verdict(not alarms, words, whole=runs >= CLEAN)

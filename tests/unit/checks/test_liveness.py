@@ -454,3 +454,39 @@ def test_clients_send_again_what_nobody_answers() -> None:
     assert not silences(told_too(sending(1, 9, final_s=12), late), end_s=40)
     down = [NodeChanged(s * SECOND, "alice", state) for s, state in ((3, "down"), (8, "up"))]
     assert not silences(told_too(sending(1, 10, 17), *down))
+
+
+def test_the_bound_on_view_changes_begins_again_after_a_pause_of_the_traffic() -> None:
+    def changing(at_s: int, asked_s: int) -> CheckResult:
+        story = told((asked_s + 1) * SECOND, asked_s * SECOND)
+        story.add(Reached(at_s * SECOND, "v2", "view-change-started", 1, 1, b"", "bored"))
+        return verdict(story, 90 * SECOND)
+
+    assert changing(30 + BOUND_S, asked_s=30).ok
+    assert not changing(31 + BOUND_S, asked_s=30).ok
+    assert not changing(1 + BOUND_S, asked_s=BOUND_S // 4).ok
+
+
+def test_on_a_slow_network_late_view_changes_count_only_if_time_outs_do_not_grow() -> None:
+    """A block takes 2 s, so the floor is above 4 s: two expiries must double 2 s twice."""
+    accepted = Reached(2 * SECOND, "v2", "pre-prepare-accepted", 0, 1, b"")
+
+    def after(causes: list[str], timeout_s: int, *more: Record) -> CheckResult:
+        left = [
+            Reached((60 + view) * SECOND, "v2", "view-change-started", view, 1, b"", cause)
+            for view, cause in enumerate(causes, 1)
+        ]
+        story = told_too(told(4 * SECOND), accepted, *left, *more)
+        v2 = replace(status(1), request_timeout_us=timeout_s * SECOND)
+        return verdict(story, 90 * SECOND, v2=v2, delay_us=SECOND)
+
+    expired, followed = "no valid NEW-VIEW in time", "2 others changed view"
+    assert after([followed], 2).ok
+    assert after([expired, followed], 4).ok
+    assert after([expired] * 5, 8).ok
+    result = after([expired] * 2, 4)
+    assert result.findings[0].category == "livelock"
+    assert "v2 gives a request 4 s" in result.detail
+    assert "double to 8 s" in result.detail
+    assert after([expired] * 2, 4, held(5, machines=("v2",)), held(6)).ok
+    assert after([expired] * 2, 4, Reached(5 * SECOND, "v2", "epoch-entered", 0, 1, b"")).ok

@@ -324,7 +324,9 @@ def test_an_honest_primary_that_nothing_disturbs_is_not_deposed_for_ever() -> No
     result = deposed(BOUND_S + 1)
     assert "v0, which is honest, had led it for 13 s, and no fault touched them" in result.detail
     assert deposed(BOUND_S + 1, lossless=False).ok
-    assert deposed(BOUND_S + 1, delay_us=SECOND // 2).ok  # its time-outs must grow first
+    for slow in ("delay_us", "fsync_us", "cpu_us"):  # time-outs grow only when they expire
+        unknown = deposed(59, **{slow: SECOND})
+        assert (unknown.ok, unknown.judged) == (True, False)
     assert deposed(BOUND_S + 1, honest=frozenset(NAMES[1:])).ok
     assert deposed(BOUND_S + 1, Hindered(5 * SECOND, "", (), (("v0", "v1"),), 0, 0)).ok
 

@@ -19,12 +19,12 @@ OTHERS = NAMES[:3]
 
 
 class Blocks:
-    """A block every second; ``without`` gives the seconds in which v3 doesn't vote."""
+    """Blocks at even intervals; ``without`` gives the seconds in which v3 doesn't vote."""
 
-    def __init__(self, last_s: int, without: range = range(0)) -> None:
+    def __init__(self, last_s: int, without: range = range(0), every_s: int = 1) -> None:
         self.story = Story()
         self.records: list[Record] = [NodeChanged(0, name, "up") for name in NAMES]
-        for second in range(1, last_s + 1):
+        for second in range(1, last_s + 1, every_s):
             block = self.story.block(second * SECOND, [Act("alice", second)])
             names = OTHERS if second in without else NAMES
             self.story.decide(second * SECOND, block, names)
@@ -75,6 +75,22 @@ def test_one_that_votes_for_nothing_while_others_decide_is_out() -> None:
     assert "So it votes for nothing since block 5, and others decide up to 18" in finding.what
     assert "at height 4, view 0, behind the others (PBFT rules 17 and 22" in finding.what
     assert finding.what.startswith("waits for a state piece from v1. So it votes")
+
+
+def test_a_few_missed_blocks_are_no_absence_however_far_apart() -> None:
+    assert Blocks(81, range(21, 42), every_s=20).verdict().detail.endswith("took part to the end")
+    unknown = Blocks(61, range(21, 62), every_s=20).verdict()
+    assert not unknown.judged
+    assert unknown.detail.startswith("v3 hasn't voted since block 2, but too few")
+    blocks = Blocks(101, range(21, 62), every_s=20)
+    assert "voted for nothing from block 2 on" in blocks.verdict().detail
+    assert blocks.verdict(NodeChanged(at(20), "v3", "down"), NodeChanged(at(22), "v3", "up")).ok
+
+
+def test_no_vote_is_owed_for_the_block_of_a_hostile_proposer() -> None:
+    blocks, rounds = Blocks(6 + BOUND_S, range(5, 100)), Declaration(rounds=True)
+    assert blocks.verdict(protocol=rounds, honest=frozenset(NAMES) - {"v0"}).ok
+    assert not blocks.verdict(protocol=rounds, honest=frozenset(NAMES) - {"v1"}).ok
 
 
 def test_what_a_vote_ends() -> None:
