@@ -426,6 +426,9 @@ def test_time_outs_fall_back_to_what_a_block_takes(
     assert (finding.node, finding.height, finding.category) == ("v2", 1, "long-timeouts")
     assert f"would wait {2 * timeout_s} s" in finding.what
     assert after(story, 2 * longest_us, requests={"bob": 3}).ok
+    busy = replace(status(1), requests={}, request_timeout_us=2 * longest_us)
+    result = verdict(story, 3 * SECOND, v2=busy, cpu_us=2 * SECOND)  # its records were late
+    assert result.detail.endswith(f"the next leader that fails costs up to {2 * timeout_s} s")
     assert after(told(2 * SECOND), 2 * longest_us).ok  # others decided it: it took no time here
     left_view = Reached(2 * SECOND, "v2", "view-change-started", 1, 1, b"")
     assert after(told_too(story, left_view), 2 * longest_us).ok
@@ -490,3 +493,5 @@ def test_on_a_slow_network_late_view_changes_count_only_if_time_outs_do_not_grow
     assert "double to 8 s" in result.detail
     assert after([expired] * 2, 4, held(5, machines=("v2",)), held(6)).ok
     assert after([expired] * 2, 4, Reached(5 * SECOND, "v2", "epoch-entered", 0, 1, b"")).ok
+    quick = [r for r in told(70 * SECOND).records if r.node == "v2"]
+    assert after([expired] * 2, 2, replace(accepted, at_us=70 * SECOND - 100), *quick).ok
