@@ -191,7 +191,7 @@ def headlines() -> str:
             "[docs/planted-bugs.md](docs/planted-bugs.md)",
         ),
         (
-            "unexplained alarms of PBFT without a planted bug",
+            "alarms of PBFT without a planted bug",
             alarms.replace(" alarms", "").replace(" seeds", " runs").split(" of random")[0],
             "[docs/harness.md](docs/harness.md)",
         ),
