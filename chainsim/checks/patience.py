@@ -77,14 +77,9 @@ class Patience:
             self._longest.append((record.at_us, longest))
 
     @property
-    def doublings(self) -> int:
-        """How often the longest time-out in force is doubled."""
-        return self._longest[-1][1]
-
-    @property
     def request_timeout_us(self) -> int:
-        """The longest request time-out that an honest validator has now."""
-        return self._context.parameters.request_timeout_us << self.doublings
+        """The longest request time-out that an honest validator may have now."""
+        return self._context.parameters.request_timeout_us << self._longest[-1][1]
 
     @property
     def last_replies_us(self) -> int:

@@ -66,8 +66,8 @@ class ViewCauses:
         """When something durable was told of each last, and at the moment before."""
         self._clocks: set[NodeId] = set()
         """Whose clock was ever touched."""
-        self.doubtful = 0
-        """How often an honest primary was left where the time-outs may have been too short."""
+        self.doubtful = False
+        """Whether an honest primary was left where the time-outs may have been too short."""
 
     # What happens
 
@@ -204,7 +204,7 @@ class ViewCauses:
             bound_us = patience.returned_us(begun_us)
             if self._context.lossless and timer.at_us - begun_us > bound_us:
                 if patience.is_slow(begun_us):
-                    self.doubtful += 1
+                    self.doubtful = True
                     break
                 leader = self._circumstances.leader(self._epochs.get(timer.node, 0), stay.view)
                 return (
