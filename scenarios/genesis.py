@@ -19,7 +19,8 @@ from msgspec.structs import asdict, replace
 
 from nodes.ledger.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat, TrustedIssuers
-from nodes.ledger.instruments import EARLIEST_YEAR, LATEST_YEAR
+from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
+from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.records import (
     NO_RULES,
     OPEN_ENDED,
@@ -30,9 +31,7 @@ from nodes.ledger.records import (
     Rules,
     Series,
 )
-from nodes.ledger.schedule import payment_day
 from scenarios.calendars import shipped_holidays
-from scenarios.conversion import FAILED, Converter, whole
 from scenarios.data_files import data_names, data_text
 from scenarios.genesis_spec import (
     PARTY_ROLES,
@@ -48,6 +47,7 @@ from scenarios.genesis_spec import (
 from scenarios.keys import Keys
 from scenarios.schema import MatrixLatency, Scenario, ledger_nodes, seats
 from scenarios.seating import city_key
+from scenarios.syntax.conversion import FAILED, Converter, whole
 from scenarios.units import parse_amount
 from scenarios.workload.bodies import ten_thousandths
 

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import LicenceSet
-from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.revoke_licence import RevokeLicence
 from scenarios.schema import Scenario
+from scenarios.syntax.conversion import entries, whole
 from scenarios.workload.base import Submission
 
 LICENSOR = "pvara"

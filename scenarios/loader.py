@@ -16,19 +16,19 @@ from typing import Any, Final, NoReturn
 
 import msgspec
 
-from scenarios import overrides as setting
 from scenarios import seating
-from scenarios.conversion import Converter, Families
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.faults import FAULTS, Fault
 from scenarios.files.references import expand, named_files
 from scenarios.genesis import first_business_day, merged
-from scenarios.line_numbers import key_lines, line_of
 from scenarios.schema import Scenario
-from scenarios.toml_writer import to_document, to_toml
-from scenarios.validation import problems
-from scenarios.validation_protocol import declared
+from scenarios.syntax import overrides as setting
+from scenarios.syntax.conversion import Converter, Families
+from scenarios.syntax.line_numbers import key_lines, line_of
+from scenarios.syntax.toml_writer import to_document, to_toml
+from scenarios.validation.protocol import declared
+from scenarios.validation.rules import problems
 from scenarios.workload import WORKLOADS, Workload
 
 __all__ = [

@@ -14,12 +14,12 @@ from typing import Final
 from consensus.types import Committee, NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
-from scenarios.conversion import entries
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import MembershipFault
 from scenarios.faults.proactive_recovery import ProactiveRecovery
 from scenarios.keys import Keys
 from scenarios.schema import Scenario, seats
+from scenarios.syntax.conversion import entries
 from scenarios.workload.base import Submission
 
 

@@ -16,10 +16,10 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from consensus.protocol import DEFAULT
-from scenarios.conversion import entries, whole
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.genesis_spec import GenesisSpec
+from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Name, Positive, Role, Table
 from scenarios.units import (
     Bandwidth,

@@ -12,9 +12,9 @@ import msgspec
 from msgspec import inspect
 
 from consensus.declaration import Declaration
-from scenarios.conversion import Converter, struct_type
-from scenarios.descriptions import descriptions
 from scenarios.errors import ScenarioError, did_you_mean, join
+from scenarios.syntax.conversion import Converter, struct_type
+from scenarios.syntax.descriptions import descriptions
 from scenarios.units import UNITS, Duration, Probability
 
 PATH: Final = "consensus.tuning"

@@ -270,7 +270,7 @@ def takes_file(use: str) -> msgspec.Meta:
     return msgspec.Meta(extra_json_schema={"x-file": use})
 
 
-# "x-unit" is what a file holds; ``scenarios.json_schema`` puts it in the place of "type".
+# "x-unit" is what a file holds; ``scenarios.syntax.json_schema`` puts it in the place of "type".
 Duration = Annotated[int, _text("duration", _DURATION, "2s")]
 SignedDuration = Annotated[int, _text("signed-duration", _DURATION, "-2s")]
 Rate = Annotated[int, _text("rate", _RATE, "50/s")]

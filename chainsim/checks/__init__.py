@@ -10,14 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
-from chainsim.checks.accused import Accusations
-from chainsim.checks.agreement import Agreement
-from chainsim.checks.authority import Authority
 from chainsim.checks.base import Check, CheckResult, Finding, Kind
-from chainsim.checks.bounded_memory import BoundedMemory
-from chainsim.checks.chain_integrity import ChainIntegrity
-from chainsim.checks.client_history import ClientHistory
-from chainsim.checks.conservation import Conservation
+from chainsim.checks.conformance.specification import FollowsSpecification
 from chainsim.checks.context import (
     BalanceKey,
     CheckContext,
@@ -25,29 +19,35 @@ from chainsim.checks.context import (
     NodeStatus,
     RunEnd,
 )
-from chainsim.checks.coupons import Coupons
-from chainsim.checks.durability import Durability
-from chainsim.checks.dvp import DeliveryVersusPayment
-from chainsim.checks.entitlements import Entitlements
-from chainsim.checks.exactly_once import ExactlyOnce
-from chainsim.checks.left_behind import LeftBehind
-from chainsim.checks.light_observers import LightObservers
-from chainsim.checks.liveness import Liveness
-from chainsim.checks.needless_views import NeedlessViewChanges
-from chainsim.checks.participation import Participation
-from chainsim.checks.prepared import OnePrepared
-from chainsim.checks.programme_cap import ProgrammeCap
-from chainsim.checks.remembered import RememberedCommits
-from chainsim.checks.replayed import Replayed
-from chainsim.checks.restraints import Restraints
+from chainsim.checks.liveness.check import Liveness
+from chainsim.checks.liveness.needless_views import NeedlessViewChanges
+from chainsim.checks.liveness.participation import Participation
+from chainsim.checks.money.authority import Authority
+from chainsim.checks.money.conservation import Conservation
+from chainsim.checks.money.coupons import Coupons
+from chainsim.checks.money.dvp import DeliveryVersusPayment
+from chainsim.checks.money.entitlements import Entitlements
+from chainsim.checks.money.programme_cap import ProgrammeCap
+from chainsim.checks.money.restraints import Restraints
+from chainsim.checks.money.securities import Securities
+from chainsim.checks.pruning import LeftBehind
 from chainsim.checks.results import Chain, ChainProperty
-from chainsim.checks.securities import Securities
-from chainsim.checks.signing import OneSigned
+from chainsim.checks.safety.accused import Accusations
+from chainsim.checks.safety.agreement import Agreement
+from chainsim.checks.safety.bounded_memory import BoundedMemory
+from chainsim.checks.safety.chain_integrity import ChainIntegrity
+from chainsim.checks.safety.client_history import ClientHistory
+from chainsim.checks.safety.durability import Durability
+from chainsim.checks.safety.exactly_once import ExactlyOnce
+from chainsim.checks.safety.light_observers import LightObservers
+from chainsim.checks.safety.prepared import OnePrepared
+from chainsim.checks.safety.remembered import RememberedCommits
+from chainsim.checks.safety.replayed import Replayed
+from chainsim.checks.safety.signing import OneSigned
+from chainsim.checks.safety.state_roots import StateRoots
+from chainsim.checks.safety.true_votes import TrueVotes
+from chainsim.checks.safety.validity import Validity
 from chainsim.checks.sometimes import COVERAGE, Sometimes
-from chainsim.checks.specification import FollowsSpecification
-from chainsim.checks.state_roots import StateRoots
-from chainsim.checks.true_votes import TrueVotes
-from chainsim.checks.validity import Validity
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Violation
 from consensus.types import NodeId

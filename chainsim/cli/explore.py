@@ -19,9 +19,9 @@ from chainsim.exit_codes import ExitCode, Refused, decisive
 if TYPE_CHECKING:
     from concurrent.futures import Executor
 
-    from chainsim.explore.chunks import Job
-    from chainsim.explore.model import FaultModel
-    from chainsim.explore.report import SweepReport
+    from chainsim.explore.generate.model import FaultModel
+    from chainsim.explore.sweep.chunks import Job
+    from chainsim.explore.sweep.report import SweepReport
     from scenarios.schema import Scenario
 
 STRATEGIES: Final = ("random", "swarm", "twins", "byzzfuzz", "pct", "coverage")
@@ -111,11 +111,11 @@ def command(
     Failures are grouped, and the first of each group is saved as a run, for replay and shrink. Seed
     i gives the same run whatever the number of jobs. Exits with 3 or 4 if a run fails.
     """
-    from chainsim.explore.chunks import Job
-    from chainsim.explore.guided import COVERAGE
-    from chainsim.explore.journal import as_begun
-    from chainsim.explore.judges import judges
-    from chainsim.explore.model import model_of
+    from chainsim.explore.generate.model import model_of
+    from chainsim.explore.sweep.chunks import Job
+    from chainsim.explore.sweep.guided import COVERAGE
+    from chainsim.explore.sweep.journal import as_begun
+    from chainsim.explore.sweep.judges import judges
 
     first, last = seed_range(seeds)
     rows = combinations(vary)
@@ -154,8 +154,8 @@ def command(
 
 @contextmanager
 def _executor(where: str, jobs: int, *, twice: bool) -> Iterator[tuple[Executor, int]]:
-    from chainsim.explore.cluster import NoCluster
-    from chainsim.explore.executors import LOCAL, opened
+    from chainsim.explore.sweep.cluster import NoCluster
+    from chainsim.explore.sweep.executors import LOCAL, opened
 
     if where != LOCAL and jobs > 1:
         raise Refused("--jobs is for processes here; a cluster has its workers")
@@ -168,7 +168,7 @@ def _executor(where: str, jobs: int, *, twice: bool) -> Iterator[tuple[Executor,
 
 def specified(base: Scenario) -> tuple[str, ...]:
     """The further check that ``--spec`` asks for. Raises ``Refused`` for another protocol."""
-    from chainsim.explore.judges import judges
+    from chainsim.explore.sweep.judges import judges
 
     found = judges(base)
     if not found:
@@ -180,8 +180,8 @@ def specified(base: Scenario) -> tuple[str, ...]:
 def refuse_if_nothing_to_draw(job: Job, seed: int) -> None:
     """Raises ``Refused`` if the strategy can't do anything with some size of the base."""
 
-    from chainsim.explore.ground import CantDraw
-    from chainsim.explore.strategies import STRATEGIES
+    from chainsim.explore.generate.environment import CantDraw
+    from chainsim.explore.generate.strategies import STRATEGIES
 
     sizes: list[tuple[int, ...]] = [(n,) for n in dict.fromkeys(job.model.sizes)]
     for each in sizes or [()]:
@@ -204,9 +204,9 @@ def _sweep(
     out: Path,
 ) -> SweepReport:
     from chainsim.cli.sweeping import watching_sweep
-    from chainsim.explore.journal import Journal, folder_of
-    from chainsim.explore.report import report
-    from chainsim.explore.runner import sweep
+    from chainsim.explore.sweep.journal import Journal, folder_of
+    from chainsim.explore.sweep.report import report
+    from chainsim.explore.sweep.runner import sweep
 
     title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
     journal = Journal(folder_of(out, job), job, resume=resume)
@@ -221,7 +221,7 @@ def save(job: Job, done: SweepReport, out: Path, *, shrink: bool, regressions: b
     """Runs the first failure of each group again, recorded. The first of each class is shrunk and
     kept as a regression, if that is asked for."""
     from chainsim.cli.sweeping import keep_regression, shrinking
-    from chainsim.explore.strategies import scenario_of_find
+    from chainsim.explore.generate.strategies import scenario_of_find
     from chainsim.runs.recorded import RunFailed, run_recorded
 
     classes: set[tuple[str, str]] = set()
@@ -246,7 +246,7 @@ def _show(reports: list[SweepReport], *, as_json: bool) -> None:
     if as_json:
         output.write_json({"sweeps": reports})
         return
-    from chainsim.explore.report import render
+    from chainsim.explore.sweep.report import render
 
     output.console().print(render(reports, f"{output.invocation()} shrink"))
 
@@ -292,9 +292,9 @@ def restricted(
     ``fixed_size``: the number of validators is varied, so that it can't be drawn too.
     """
 
-    from chainsim.explore.drawing import drawn_kinds
-    from chainsim.explore.model import behaviours_of
-    from chainsim.explore.rare_faults import RARE
+    from chainsim.explore.generate.drawing import drawn_kinds
+    from chainsim.explore.generate.model import behaviours_of
+    from chainsim.explore.generate.rare_faults import RARE
 
     changes: dict[str, object] = {}
     if fixed_size:

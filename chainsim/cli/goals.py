@@ -75,7 +75,7 @@ def command(
 
 def _sample(jobs: int, bugs: Path) -> Readings:
     """A little of each, now; the table of planted bugs is taken as it was saved."""
-    from chainsim.explore.planting import NoMutants
+    from chainsim.explore.mutation.mutants import NoMutants
     from chainsim.selftest.goals.measure import samples
     from chainsim.selftest.goals.readings import Readings, bug_table
 

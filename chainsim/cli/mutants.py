@@ -15,10 +15,10 @@ from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
-    from chainsim.explore.bug_table import BugTable
-    from chainsim.explore.hunt import Hunt
-    from chainsim.explore.hunting import HuntJournal, Plan
-    from chainsim.explore.planting import Mutant
+    from chainsim.explore.mutation.campaign import HuntJournal, Plan
+    from chainsim.explore.mutation.mutants import Mutant
+    from chainsim.explore.mutation.search import Hunt
+    from chainsim.explore.mutation.table import BugTable
 
 BEST: Final = "swarm"
 """The strategy of the quick pass: that found most, soonest, in the last full table."""
@@ -92,10 +92,17 @@ def command(
     needs. --full keeps its results, and the same command continues. Exits with 1 if a bug isn't
     found.
     """
-    from chainsim.explore import planting
-    from chainsim.explore.bug_table import encoded
-    from chainsim.explore.hunting import NAME, Base, HuntJournal, Plan, folder_of, table_of
-    from chainsim.explore.model import model_of
+    from chainsim.explore.generate.model import model_of
+    from chainsim.explore.mutation import mutants as planting
+    from chainsim.explore.mutation.campaign import (
+        NAME,
+        Base,
+        HuntJournal,
+        Plan,
+        folder_of,
+        table_of,
+    )
+    from chainsim.explore.mutation.table import encoded
     from chainsim.selftest.commit import commit
 
     off = _checks(without)
@@ -151,7 +158,7 @@ def _checks(text: str | None) -> frozenset[str]:
     if text is None:
         return frozenset()
     from chainsim.checks import CHECKS, ON_REQUEST
-    from chainsim.explore.outcome import BROKEN
+    from chainsim.explore.sweep.outcome import BROKEN
 
     return frozenset(options.names("--without", text, (*CHECKS, *ON_REQUEST, BROKEN)))
 
@@ -162,8 +169,8 @@ def _checks(text: str | None) -> frozenset[str]:
 def _hunt(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> bool:
     """Hunts what isn't done yet; True if somebody interrupted it."""
     from chainsim.cli.sweeping import watching_sweep
-    from chainsim.explore.hunting import hunt_all
-    from chainsim.explore.runner import executor_for
+    from chainsim.explore.mutation.campaign import hunt_all
+    from chainsim.explore.sweep.runner import executor_for
 
     watch = partial(watching_sweep, finds=False)
     with executor_for(plan.jobs) as executor:
@@ -181,7 +188,7 @@ def _line(found: Hunt) -> str:
 
 
 def _shrink(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> None:
-    from chainsim.explore.hunting import shrink_all
+    from chainsim.explore.mutation.campaign import shrink_all
 
     for mutant, small in shrink_all(plan, chosen, journal):
         sizes = f"size {small.sizes[0]} -> {small.sizes[1]} in {small.wall_s} s"
@@ -193,7 +200,7 @@ def _shrink(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> None:
 
 def _saved(source: Path) -> BugTable:
 
-    from chainsim.explore.bug_table import BugTable
+    from chainsim.explore.mutation.table import BugTable
 
     try:
         return msgspec.json.decode(source.read_bytes(), type=BugTable)
@@ -203,7 +210,7 @@ def _saved(source: Path) -> BugTable:
 
 def _show(table: BugTable, *, as_json: bool, texts: bool) -> ExitCode:
     """Prints the table; the exit code says whether every bug was found."""
-    from chainsim.explore.bug_report import render, size_of
+    from chainsim.explore.mutation.report import render, size_of
 
     if as_json:
         output.write_json(table)

@@ -12,7 +12,7 @@ from chainsim.cli.scenario_argument import as_argument, load_run_or_file
 from chainsim.exit_codes import Refused
 
 if TYPE_CHECKING:
-    from chainsim.explore.shrink import Shrunk
+    from chainsim.explore.shrink.shrinker import Shrunk
 
 
 @click.command("shrink")
@@ -34,8 +34,8 @@ def command(
     file that needs no strategy.
     """
     from chainsim.cli.sweeping import SMALLEST, keep_regression, watching_shrink
-    from chainsim.explore.outcome import NothingFails
-    from chainsim.explore.shrink import shrink
+    from chainsim.explore.shrink.shrinker import shrink
+    from chainsim.explore.sweep.outcome import NothingFails
     from scenarios.loader import resolved_toml
 
     source, scenario = load_run_or_file(run)

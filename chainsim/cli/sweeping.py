@@ -11,10 +11,10 @@ from typing import Final
 from chainsim import wall_clock
 from chainsim.cli import output
 from chainsim.cli.progress import display, interrupts
-from chainsim.explore.finds import Group
-from chainsim.explore.outcome import NothingFails
-from chainsim.explore.runner import Sweep
-from chainsim.explore.shrink import Step, shrink
+from chainsim.explore.shrink.shrinker import Step, shrink
+from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.outcome import NothingFails
+from chainsim.explore.sweep.runner import Sweep
 from chainsim.runs import regressions
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario

@@ -18,7 +18,7 @@ from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.variation_table import NOTE, tables
 from chainsim.exit_codes import ExitCode, Refused
-from chainsim.explore.runner import executor_for
+from chainsim.explore.sweep.runner import executor_for
 from chainsim.runs.variation import Limit, Point, Row, Search, grid, measure, parse_limit
 
 RANGE: Final = ".."

@@ -14,7 +14,7 @@ from chainsim.exit_codes import ExitCode, Refused
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
-    from chainsim.explore.likelihood import Likelihood
+    from chainsim.explore.shrink.likelihood import Likelihood
 
 WIDTH: Final = 30
 """Of a full bar."""
@@ -53,9 +53,9 @@ def command(
     something decisive happened.
     """
     from chainsim.cli.sweeping import watching
-    from chainsim.explore.likelihood import likelihood
-    from chainsim.explore.outcome import NothingFails
-    from chainsim.explore.runner import executor_for
+    from chainsim.explore.shrink.likelihood import likelihood
+    from chainsim.explore.sweep.outcome import NothingFails
+    from chainsim.explore.sweep.runner import executor_for
 
     source, scenario = load_run_or_file(run)
     try:

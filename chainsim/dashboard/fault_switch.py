@@ -18,8 +18,8 @@ from scenarios.faults.flapping import Flapping
 from scenarios.faults.isolate import Isolate
 from scenarios.faults.link import Link
 from scenarios.faults.partition import Partition
-from scenarios.hostile_budget import committees, hostile_count
 from scenarios.schema import seats
+from scenarios.validation.fault_budget import committees, hostile_count
 
 CUTTING: Final = (Clog, Flapping, Isolate, Link, Partition)
 """Faults of lines that healing ends."""

@@ -12,9 +12,9 @@ from functools import lru_cache
 import msgspec
 
 from nodes.ledger.execution import Ledger
+from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.market_records import Upcoming
 from nodes.ledger.records import Party, Series
-from nodes.ledger.schedule import schedule
 
 
 class SeriesStatus(msgspec.Struct, frozen=True):

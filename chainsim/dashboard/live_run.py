@@ -23,8 +23,8 @@ from chainsim.trace.records import FaultChanged, Record
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
 from scenarios.faults import Fault
-from scenarios.hostile_budget import budget_problems
 from scenarios.schema import Scenario, ledger_nodes
+from scenarios.validation.fault_budget import budget_problems
 
 SLICE_NS: Final = 8_000_000
 """Wall time between two looks at the clock, about."""

@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from chainsim.simulation.host import Host
-from chainsim.simulation.lines import CHANCE_BITS, LinkRule
+from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.world import World
 from consensus.types import NodeId
 from scenarios.rng import PPM

@@ -15,13 +15,13 @@ from typing import Final
 import msgspec
 
 from chainsim.checks import CheckResult
-from chainsim.checks.dvp import HALF, STRANDED
+from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.measures import percentile
 from nodes.block import Block
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.schedule import schedule
 from scenarios.schema import Scenario
 from scenarios.units import PPM
 from scenarios.workload.days import Days

@@ -10,7 +10,7 @@ from typing import Final
 from chainsim.results.run_result import receipts_of
 from chainsim.results.summary import Auction, AuctionRow, Figure, Settlement
 from nodes.block import Block
-from nodes.ledger.auction_report import (
+from nodes.ledger.issuance.auction_report import (
     TELLING,
     AuctionReport,
     NonCompetitive,

@@ -13,8 +13,8 @@ from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.types import NodeId
-from scenarios.clocks_apart import clocks_apart, is_foreseen
 from scenarios.schema import Scenario
+from scenarios.validation.clock_drift import clocks_apart, is_foreseen
 
 
 def hostile_validators(

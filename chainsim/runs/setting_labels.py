@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from scenarios.overrides import parse_value
+from scenarios.syntax.overrides import parse_value
 
 if TYPE_CHECKING:
     from chainsim.runs.variation import Point

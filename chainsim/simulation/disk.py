@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, Literal
 
 import nodes.host
-from chainsim.simulation.platter import PlatterFile
+from chainsim.simulation.disk_image import PlatterFile
 from consensus.effects import Area
 from consensus.types import NodeId
 from nodes import durable

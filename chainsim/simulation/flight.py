@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 
 from chainsim.simulation.draws import Draws, Key
-from chainsim.simulation.lines import CHANCE_BITS, LinkRule
+from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.mangling import Clogged, Mangler, corrupted, corrupted_by
 from consensus.messages import Message
 from nodes.touched import COPIED, DAMAGED, DELAYED, HELD, LOST, Touched

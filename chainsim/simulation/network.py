@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from chainsim.simulation import draws
 from chainsim.simulation.draws import EVERYBODY, Draws, Key
 from chainsim.simulation.latency import INDEX_MASK, Table, delay_us, fixed_line
-from chainsim.simulation.lines import Plan, Target
+from chainsim.simulation.links import Plan, Target
 from chainsim.simulation.scheduler import MESSAGE, NEXT_EVENT, RECEIVER_SHIFT, Scheduler
 from chainsim.simulation.settings import NetworkSettings
 from chainsim.simulation.transmission import Transmission

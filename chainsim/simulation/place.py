@@ -15,7 +15,7 @@ from nodes.durable import FORMATS, Format
 from nodes.node import Node
 
 if TYPE_CHECKING:
-    from chainsim.simulation.lines import LinkRule, Plan, Target
+    from chainsim.simulation.links import LinkRule, Plan, Target
 
 Kind = Literal["validator", "client", "observer"]
 

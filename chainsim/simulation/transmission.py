@@ -16,7 +16,7 @@ from chainsim.simulation import draws
 from chainsim.simulation.draws import Draws
 from chainsim.simulation.flight import CHANCE_MASK, LOSS_SHIFT, Flight, Identity, flight_of
 from chainsim.simulation.latency import Line, fixed_line
-from chainsim.simulation.lines import Target, chance
+from chainsim.simulation.links import Target, chance
 from chainsim.simulation.mangling import Clogged
 from chainsim.simulation.scheduler import COPIES, MESSAGE, Entry
 from chainsim.simulation.settings import NetworkSettings

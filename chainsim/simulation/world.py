@@ -17,8 +17,8 @@ from collections.abc import Callable, Sequence
 from typing import ClassVar, Final, cast
 
 from chainsim.simulation import standing
-from chainsim.simulation.director import Director
 from chainsim.simulation.draws import Draws
+from chainsim.simulation.faults.scheduler import Director
 from chainsim.simulation.host import Host
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.network import Network
@@ -26,7 +26,7 @@ from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import FAULT, INSTANCES, KERNEL, Scheduler
 from chainsim.simulation.settings import SimulationError, WorldSettings
 from chainsim.simulation.standing import MessageCounts, Progress, WorldKind
-from chainsim.simulation.witness import Witness
+from chainsim.simulation.trace_emitter import Witness
 from chainsim.trace.recorder import Recorder
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey

@@ -20,7 +20,7 @@ Two ideas keep it small:
   step that the rules allow is refused.
 
 ``duties`` has the few steps that a validator must take. Other missing steps are found by the
-liveness check. ``chainsim/checks/specification.py`` feeds it the trace of a run.
+liveness check. ``chainsim/checks/conformance/specification.py`` feeds it the trace of a run.
 """
 
 from __future__ import annotations

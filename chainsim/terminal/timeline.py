@@ -18,7 +18,7 @@ from scenarios.faults.windows import Window, windows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.schema import Scenario
-from scenarios.toml_writer import to_document
+from scenarios.syntax.toml_writer import to_document
 from scenarios.units import show_duration
 from scenarios.workload.plan import of_workload
 

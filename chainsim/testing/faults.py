@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from chainsim.testing.errors import WrongUse
-from scenarios.conversion import Converter
 from scenarios.faults import Fault
 from scenarios.faults.membership import LASTING
 from scenarios.loader import FAMILIES
 from scenarios.schema import Scenario
-from scenarios.validation import problems
+from scenarios.syntax.conversion import Converter
+from scenarios.validation.rules import problems
 
 if TYPE_CHECKING:
     from chainsim.testing.control import Cluster

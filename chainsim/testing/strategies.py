@@ -18,9 +18,9 @@ from typing import Final
 
 from hypothesis import strategies as st
 
-from chainsim.explore.drawing import Draw, draw_faults, drawn_kinds
-from chainsim.explore.liars import draw_hostile
-from chainsim.explore.model import BYZANTINE, Cast, FaultModel
+from chainsim.explore.generate.byzantine import draw_hostile
+from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds
+from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel
 from chainsim.testing.base import ProtocolFactory, protocol_name
 from chainsim.testing.orders import ASSET, Order
 from consensus.protocol import DEFAULT, declaration_of

@@ -15,9 +15,9 @@ from typing import Final
 
 import msgspec
 
-from nodes.ledger import validators
-from nodes.ledger.act import Act
 from nodes.ledger.codes import E_KEY, E_LICENCE, E_PAUSED, E_ROLE, Refused
+from nodes.ledger.compliance import validators
+from nodes.ledger.context import Act
 from nodes.ledger.records import Party
 from nodes.ledger.state import PAUSED
 from nodes.ledger.transactions import Body, CashBurn, KeyRotate

@@ -16,10 +16,10 @@ from consensus.messages import Batch
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import Digest
 from nodes import merkle
-from nodes.ledger import settlement, validators
-from nodes.ledger.act import Act, BlockScope
 from nodes.ledger.audit import audit
 from nodes.ledger.codes import OK
+from nodes.ledger.compliance import validators
+from nodes.ledger.context import Act, BlockScope
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.kinds import entry_of
 from nodes.ledger.memo import Execution, Memo
@@ -34,6 +34,7 @@ from nodes.ledger.receipts import (
 from nodes.ledger.records import NO_BALANCE, Balance, Configuration
 from nodes.ledger.replies import ReplyTable
 from nodes.ledger.request_execution import execute
+from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.state import CONFIGURATION, State, opening_state
 from nodes.state_tree import Proof, StateTree
 

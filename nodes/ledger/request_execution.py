@@ -9,28 +9,7 @@ import msgspec
 
 from consensus.encoding import encode
 from consensus.messages import Request
-from nodes.ledger import (
-    access,
-    auction,
-    auction_outcome,
-    cash,
-    claims,
-    commodity,
-    coupons,
-    days,
-    evidence,
-    federal_assets,
-    licensing,
-    parties,
-    redemption,
-    restraint,
-    sealed_bids,
-    series,
-    settlement,
-    transfer,
-    validators,
-)
-from nodes.ledger.act import Act, BlockScope
+from nodes.ledger import access
 from nodes.ledger.codes import (
     E_CHAIN,
     E_EXPIRED,
@@ -41,9 +20,22 @@ from nodes.ledger.codes import (
     OK,
     Refused,
 )
+from nodes.ledger.compliance import claims, evidence, licensing, parties, restraint, validators
+from nodes.ledger.context import Act, BlockScope
+from nodes.ledger.issuance import (
+    auction,
+    auction_outcome,
+    commodity,
+    federal_assets,
+    sealed_bids,
+    series,
+)
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
+from nodes.ledger.servicing import coupons, days, redemption
+from nodes.ledger.settlement import cash, transfer
+from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.transactions import KeyRotate, Transaction, decode
 
 HANDLERS: Final[dict[str, Callable[[Act, Any], None]]] = {

@@ -17,8 +17,9 @@ from sortedcontainers import SortedList
 from consensus.encoding import encode
 from consensus.types import Digest
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.pricing import locked_value_cents
+from nodes.ledger.instruments.schedule import upcoming
 from nodes.ledger.market_records import Instruction
-from nodes.ledger.pricing import locked_value_cents
 from nodes.ledger.records import (
     NO_BALANCE,
     Balance,
@@ -28,7 +29,6 @@ from nodes.ledger.records import (
     Stopped,
     Supply,
 )
-from nodes.ledger.schedule import upcoming
 from nodes.state_tree import Proof, StateTree
 
 Key: TypeAlias = tuple[str, ...]

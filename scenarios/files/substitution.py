@@ -12,13 +12,13 @@ from pathlib import Path
 from typing import Any, Final
 
 from scenarios.calendars import shipped_calendars, shipped_holidays
-from scenarios.conversion import Converter
 from scenarios.errors import ScenarioError
 from scenarios.files.icalendar import ICALENDAR, from_icalendar
 from scenarios.files.kinds import KINDS, Content, Place
 from scenarios.files.references import Located, is_file
 from scenarios.files.sheets import WORKBOOK, FileError, decoded, file_bytes, sheets
 from scenarios.files.table import FileTable
+from scenarios.syntax.conversion import Converter
 
 _STAND_INS: Final[dict[str, Any]] = {
     "latency": {"kind": "constant", "value": "1ms"},

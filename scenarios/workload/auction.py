@@ -16,11 +16,11 @@ from typing import Annotated
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.allotment import Offer, allot, clearing
-from scenarios.conversion import whole
+from nodes.ledger.issuance.allotment import Offer, allot, clearing
 from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
+from scenarios.syntax.conversion import whole
 from scenarios.units import Duration, Money, UnitError, parse_amount, takes_file
 from scenarios.workload.base import Submission, Workload
 from scenarios.workload.bodies import ten_thousandths

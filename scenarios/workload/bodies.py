@@ -19,9 +19,9 @@ from msgspec import inspect
 
 from nodes.ledger import codes
 from nodes.ledger.transactions import BODIES, Body, Money, body_of
-from scenarios.conversion import date_of, struct_type
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
+from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.units import UnitError, parse_amount, parse_duration
 
 CODES: Final = tuple(

@@ -10,8 +10,8 @@ import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.calendar import next_business_day
+from nodes.ledger.instruments.schedule import payment_day, schedule
 from nodes.ledger.records import Series
-from nodes.ledger.schedule import payment_day, schedule
 from scenarios.errors import ScenarioError, unknown
 from scenarios.units import Duration
 from scenarios.workload.base import Submission, Workload

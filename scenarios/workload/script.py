@@ -8,9 +8,9 @@ from typing import Annotated, Any
 import msgspec
 
 from nodes.ledger.transactions import Transaction
-from scenarios.conversion import entries, whole
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
+from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Duration, takes_file
 from scenarios.workload.base import Submission, Workload

@@ -8,10 +8,10 @@ from __future__ import annotations
 from functools import partial
 from typing import Any, Final
 
-from chainsim.explore.hunt import hunt, shrunk
-from chainsim.explore.model import model_of
-from chainsim.explore.planting import Planted
-from chainsim.explore.runner import executor_for
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.mutation.mutants import Planted
+from chainsim.explore.mutation.search import hunt, shrunk
+from chainsim.explore.sweep.runner import executor_for
 from chainsim.selftest.goals.runs import SEEDS_PER_CORE_S
 from scenarios.loader import load
 from tests.acceptance.command import CORES, Scale

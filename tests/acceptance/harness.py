@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.selftest.goals import measure as goals
 from chainsim.selftest.goals.readings import Readings
 from chainsim.selftest.goals.rows import GOALS, HARNESS

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.runner import executor_for
+from chainsim.explore.sweep.runner import executor_for
 from chainsim.selftest.bench.catalogue import ENTRIES
 from chainsim.selftest.bench.goals import judged
 from chainsim.selftest.bench.measure import Row

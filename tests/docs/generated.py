@@ -15,8 +15,8 @@ from chainsim.checks import CHECKS
 from chainsim.cli.group import cli
 from chainsim.dashboard.app import KEYS
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
-from chainsim.explore import bug_report
-from chainsim.explore.bug_table import BugTable, shares
+from chainsim.explore.mutation import report as bug_report
+from chainsim.explore.mutation.table import BugTable, shares
 from chainsim.selftest.bench import goals as bench_goals
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
@@ -32,9 +32,9 @@ from nodes.byzantine import BEHAVIOURS, Attacker, Twins
 from nodes.hostile_clients import ClientAttacker
 from nodes.ledger import access
 from nodes.ledger.transactions import BODIES
-from scenarios.descriptions import descriptions
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
+from scenarios.syntax.descriptions import descriptions
 from scenarios.workload import WORKLOADS
 from tests.docs import consensus, faults, liars, settings
 from tests.docs.pages import library

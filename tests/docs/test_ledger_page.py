@@ -16,7 +16,7 @@ from scenarios.genesis import _POLICY_NAMES, make_genesis
 from scenarios.genesis_spec import PolicySpec
 from scenarios.loader import load
 from scenarios.metrics import METRICS
-from scenarios.validation_genesis import cheap_keys
+from scenarios.validation.genesis import cheap_keys
 from tests.docs.code_examples import EXAMPLES
 from tests.docs.pages import ROOT
 

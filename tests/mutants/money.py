@@ -9,9 +9,10 @@ from msgspec.structs import replace
 
 from chainsim.simulation.swaps import swapped
 from consensus.effects import Effect
-from nodes.ledger import request_execution, settlement
-from nodes.ledger.act import Act
+from nodes.ledger import request_execution
+from nodes.ledger.context import Act
 from nodes.ledger.market_records import Upcoming
+from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.transactions import DvpAccept, DvpSettle
 from nodes.validator import Validator
 

@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from consensus.messages import Batch, Request
-from nodes.ledger.allotment import allot
 from nodes.ledger.codes import ENVELOPE
 from nodes.ledger.execution import Ledger
+from nodes.ledger.issuance.allotment import allot
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import AnyBody, body_of
 from tests.unit.ledger.samples import bid_body, dvp_body

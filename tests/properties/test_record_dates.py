@@ -7,7 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from chainsim.simulation.swaps import swapped
-from nodes.ledger import days, entitlement, restraint
+from nodes.ledger.compliance import restraint
+from nodes.ledger.servicing import days, entitlement
 from scenarios.rng import Stream
 from tests.properties.record_dates import RecordDates
 from tests.simulation.broken_guards import Patch, claims_forgotten, late_issues_lose

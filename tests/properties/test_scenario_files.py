@@ -22,7 +22,7 @@ from scenarios.faults import FAULTS
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped, shipped_text
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
-from scenarios.toml_writer import to_document, to_toml
+from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.workload import WORKLOADS
 
 

@@ -7,9 +7,11 @@ from typing import Any
 import pytest
 
 from chainsim.simulation.swaps import swapped
-from nodes.ledger import claims, compliance, restraint, settlement
-from nodes.ledger.act import Act
+from nodes.ledger.compliance import claims, restraint
+from nodes.ledger.compliance import conditions as compliance
+from nodes.ledger.context import Act
 from nodes.ledger.records import Claim, Claims
+from nodes.ledger.settlement import dvp as settlement
 from scenarios.rng import Stream
 from tests.properties.two_orders import TwoOrders
 

@@ -12,8 +12,8 @@ from functools import cache
 from msgspec.structs import replace
 
 from chainsim.exit_codes import ExitCode
-from chainsim.explore.model import MODELS
-from chainsim.explore.strategies import drawn
+from chainsim.explore.generate.model import MODELS
+from chainsim.explore.generate.strategies import drawn
 from chainsim.runs.build import Simulation, build
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault

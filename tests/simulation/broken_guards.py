@@ -11,26 +11,15 @@ from typing import Any
 from msgspec.structs import replace
 
 from chainsim.simulation.swaps import swapped
-from nodes.ledger import (
-    auction_book,
-    auction_outcome,
-    claims,
-    commodity,
-    compliance,
-    coupons,
-    entitlement,
-    evidence,
-    pricing,
-    redemption,
-    request_execution,
-    restraint,
-    sealed_bids,
-    series,
-    settlement,
-    validators,
-)
-from nodes.ledger.act import Act
+from nodes.ledger import request_execution
+from nodes.ledger.compliance import claims, evidence, restraint, validators
+from nodes.ledger.compliance import conditions as compliance
+from nodes.ledger.context import Act
+from nodes.ledger.instruments import pricing
+from nodes.ledger.issuance import auction_book, auction_outcome, commodity, sealed_bids, series
 from nodes.ledger.records import Order, Programme
+from nodes.ledger.servicing import coupons, entitlement, redemption
+from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.state import PROGRAMME
 from nodes.ledger.transactions import AuctionAllot, CouponPay, ForcedTransfer, Redeem
 from tests.mutants.money import paid_again

@@ -14,7 +14,7 @@ from consensus.common.requests import Requests
 from consensus.messages import Request
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import request_execution
-from nodes.ledger.act import Act, BlockScope
+from nodes.ledger.context import Act, BlockScope
 from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
 from nodes.mempool import Mempool

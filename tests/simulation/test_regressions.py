@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.explore.judges import judges
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.planting import Planted, planted
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.sweep.judges import judges
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs.regressions import FOLDER, keep
 from scenarios.loader import load
 from tests.unit.explore.support import quick_base
@@ -30,8 +30,8 @@ def test_it_stays_mended(path: Path) -> None:
 
 def test_what_is_kept_fails_as_long_as_the_bug_is_there(tmp_path: Path) -> None:
     """Through a file, and by its name only once."""
-    from chainsim.explore.model import FaultModel
-    from chainsim.explore.strategies import STRATEGIES
+    from chainsim.explore.generate.model import FaultModel
+    from chainsim.explore.generate.strategies import STRATEGIES
 
     fork = Planted("tests.mutants", 2)
     with planted(fork):

@@ -19,7 +19,7 @@ from chainsim.testing import Cluster
 from consensus.common.ballot import Ballot
 from consensus.messages import ViewChange
 from consensus.pbft import view_change
-from nodes.ledger.auction_report import auction_reports
+from nodes.ledger.issuance.auction_report import auction_reports
 from scenarios.loader import load
 
 ROOT = Path(__file__).parents[2]

@@ -16,7 +16,8 @@ from consensus.pbft import view_change
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.timeouts import Timeouts
 from nodes.chain import Chain
-from nodes.ledger import allotment, auction_outcome, request_execution
+from nodes.ledger import request_execution
+from nodes.ledger.issuance import allotment, auction_outcome
 from nodes.ledger.replies import ReplyScope, Window
 from nodes.responder import Responder
 from nodes.validator import Validator

@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterator
-from configparser import ConfigParser
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
@@ -70,12 +69,8 @@ def test_the_view_of_pbft_has_one_owner() -> None:
     ]
 
 
-def test_setup_cfg_lists_every_package() -> None:
-    config = ConfigParser()
-    config.read(ROOT / "setup.cfg", encoding="utf-8")
-    listed = set(config["options"]["packages"].split())
-    found = {str(path.parent.relative_to(ROOT)).replace("/", ".") for path in SOURCES}
-    assert found <= listed
+def test_every_source_folder_is_a_package_so_that_the_wheel_includes_it() -> None:
+    assert [path for path in SOURCES if not path.with_name("__init__.py").exists()] == []
 
 
 def test_no_test_folder_is_named_like_a_package() -> None:

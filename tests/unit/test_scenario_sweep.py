@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from chainsim.explore.runner import Here
+from chainsim.explore.sweep.runner import Here
 from scenarios import loader
 from tests.acceptance import scenarios
 from tests.acceptance.command import Scale

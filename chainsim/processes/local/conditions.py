@@ -11,11 +11,11 @@ from typing import Final
 
 from chainsim.processes.journal import Effects, Traffic
 from chainsim.processes.local.commands import ActiveFault
+from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import Host
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
 from chainsim.simulation.settings import WorldSettings
-from chainsim.simulation.windows import Planned, Window
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from consensus.declaration import Declaration

@@ -7,11 +7,11 @@ from typing import Final
 import msgspec
 
 from chainsim.exit_codes import Refused
-from scenarios.clocks_apart import is_foreseen
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.faults.primitives import LyingDisk, Mangle, Priorities
 from scenarios.schema import Scenario, ledger_nodes
+from scenarios.validation.clock_drift import is_foreseen
 
 MOST_VALIDATORS: Final = 32
 """Each is a process of some 60 MB, and all share the cores of one machine."""

@@ -17,12 +17,12 @@ from chainsim.processes.local.commands import ActiveFault, Faults, Open, Order, 
 from chainsim.processes.local.machine import Machine
 from chainsim.processes.local.supervisor import Supervisor
 from chainsim.runs.setup import Setup
+from chainsim.simulation.faults.selectors import Selection
+from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import Host
 from chainsim.simulation.place import NodeSpec
-from chainsim.simulation.selectors import Selection
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.standing import MessageCounts
-from chainsim.simulation.windows import Window
 from chainsim.simulation.world import World
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder

@@ -12,9 +12,9 @@ import msgspec
 
 from chainsim import wall_clock
 from chainsim.checks import ON_REQUEST
-from chainsim.explore.chunks import Job, run_chunk
-from chainsim.explore.model import model_of
-from chainsim.explore.runner import Here, sweep
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.sweep.chunks import Job, run_chunk
+from chainsim.explore.sweep.runner import Here, sweep
 from chainsim.selftest.bench.ledger import TRANSFERS, Alone
 from chainsim.selftest.bench.measure import (
     BenchmarkFailed,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from statistics import median
 from typing import Final
 
-from chainsim.explore.bug_table import Row, best_strategy
+from chainsim.explore.mutation.table import Row, best_strategy
 from chainsim.selftest.goals.readings import Readings
 from chainsim.selftest.goals.verdict import MISSING, Verdict, some, verdict
 

@@ -21,15 +21,15 @@ import msgspec
 
 from chainsim import wall_clock
 from chainsim.checks import CHECKS, ON_REQUEST
-from chainsim.explore.chunks import Job
-from chainsim.explore.hunt import hunt, shrunk
-from chainsim.explore.model import model_of
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.passes import size_of
-from chainsim.explore.planting import MODULE, Planted, planted
-from chainsim.explore.planting import load as load_mutants
-from chainsim.explore.runner import executor_for, sweep
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.mutation.mutants import MODULE, Planted, planted
+from chainsim.explore.mutation.mutants import load as load_mutants
+from chainsim.explore.mutation.search import hunt, shrunk
+from chainsim.explore.shrink.passes import size_of
+from chainsim.explore.sweep.chunks import Job
+from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.runner import executor_for, sweep
 from chainsim.selftest.bench.runner import measured
 from chainsim.selftest.commit import ROOT
 from chainsim.selftest.goals.overthrow import judged

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.drawing import Draw, draw_faults
-from chainsim.explore.model import FaultModel, cast_of, resized
+from chainsim.explore.generate.drawing import Draw, draw_faults
+from chainsim.explore.generate.model import FaultModel, cast_of, resized
 from chainsim.runs.evidence import evidence_file, judge
 from chainsim.runs.forensics import investigate_scenario
 from consensus.types import max_faulty, quorum_size

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.bug_table import BugTable
+from chainsim.explore.mutation.table import BugTable
 
 JOURNALS: Final = ".acceptance"
 """Below the checkout's root, as ``make acceptance`` has it."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.checks.arrival_order import ArrivalOrder
+from chainsim.checks.conformance.arrival_order import ArrivalOrder
 from chainsim.trace.records import Arrived
 from consensus.messages import Prepare
 

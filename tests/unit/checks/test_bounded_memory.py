@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckResult
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.planting import Planted, planted
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.sweep.outcome import run_scenario
 from consensus.messages import Prepare
 from consensus.pbft.future import FutureMessages
 from scenarios.loader import load_text

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks.authority import Authority
+from chainsim.checks.money.authority import Authority
 from chainsim.simulation.swaps import swapped
-from nodes.ledger import compliance
+from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import Posting
 from nodes.ledger.records import Licence
@@ -237,7 +237,7 @@ class TestProgrammeCap:
 
         on(desk, BILL.maturity_date)
         desk.ok("sbp", "REDEEM", series="mtb-364", limit=1)
-        from chainsim.checks.programme_cap import ProgrammeCap
+        from chainsim.checks.money.programme_cap import ProgrammeCap
 
         check = ProgrammeCap(desk.context())
         for record, block in desk.executed_blocks():

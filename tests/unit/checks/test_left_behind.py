@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.checks import left_behind
-from chainsim.checks.left_behind import LeftBehind
+from chainsim.checks import pruning as left_behind
+from chainsim.checks.pruning import LeftBehind
 from chainsim.runs.build import Simulation, build
 from chainsim.selftest.bench.network import STEADY, steady
 from chainsim.trace.records import Executed

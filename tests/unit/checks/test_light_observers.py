@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckResult
-from chainsim.checks.light_observers import LightObservers
+from chainsim.checks.safety.light_observers import LightObservers
 from chainsim.results.observers import Watchers
 from chainsim.trace.records import Executed, Proven, Record
 from nodes.ledger.receipts import Posting

@@ -9,8 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, NodeStatus
-from chainsim.checks.stall import Stall
-from chainsim.checks.steadiness import Steadiness
+from chainsim.checks.liveness.stall import Stall
+from chainsim.checks.liveness.steadiness import Steadiness
 from chainsim.trace.records import (
     FaultChanged,
     FaultTouched,

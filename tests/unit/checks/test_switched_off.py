@@ -12,15 +12,15 @@ from contextlib import AbstractContextManager
 import pytest
 
 from chainsim.checks import CHECKS, CheckContext, CheckSuite
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.planting import Planted, planted
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs import build
 from chainsim.simulation.swaps import swapped
 from consensus.common.state_transfer import StateTransfer
 from consensus.events import Installed
 from consensus.messages import Batch
 from consensus.pbft.timeouts import Timeouts
-from nodes.ledger.act import Act
+from nodes.ledger.context import Act
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from tests.mutants import by_hand

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Finding
-from chainsim.checks.dvp import STRANDED
+from chainsim.checks.money.dvp import STRANDED
 from chainsim.results.market import Obligation, late_coupon_days, market, obligations
 from chainsim.text.quantities import ppm_percent
 from nodes.ledger.genesis import Genesis

@@ -12,7 +12,7 @@ from chainsim.cli import output, sweeping
 from chainsim.cli.progress import LINE_NS, watching
 from chainsim.cli.sweeping import watching_sweep
 from chainsim.exit_codes import Interrupted
-from chainsim.explore.runner import Sweep
+from chainsim.explore.sweep.runner import Sweep
 from chainsim.simulation.standing import Progress
 from scenarios import loader
 

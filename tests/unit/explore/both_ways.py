@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.explore.model import model_of
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.simulation import world

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from functools import cache
 
-from chainsim.explore.chunks import Job
-from chainsim.explore.model import FaultModel
-from chainsim.explore.planting import Planted
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.mutation.mutants import Planted
+from chainsim.explore.sweep.chunks import Job
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 

@@ -7,14 +7,22 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.explore.bug_report import numbers, rate_of, seeds_of, verdict
-from chainsim.explore.bug_table import BugTable, Row, best_strategy, cells, encoded, row_of, shares
-from chainsim.explore.hunt import Hunt
-from chainsim.explore.hunting import Base, HuntJournal, Line, Plan, hunt_all, table_of
-from chainsim.explore.model import FaultModel
-from chainsim.explore.planting import BASE, Mutant
-from chainsim.explore.runner import Here
-from chainsim.explore.statistics import median_seeds, wilson
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.mutation.campaign import Base, HuntJournal, Line, Plan, hunt_all, table_of
+from chainsim.explore.mutation.mutants import BASE, Mutant
+from chainsim.explore.mutation.report import numbers, rate_of, seeds_of, verdict
+from chainsim.explore.mutation.search import Hunt
+from chainsim.explore.mutation.statistics import median_seeds, wilson
+from chainsim.explore.mutation.table import (
+    BugTable,
+    Row,
+    best_strategy,
+    cells,
+    encoded,
+    row_of,
+    shares,
+)
+from chainsim.explore.sweep.runner import Here
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.explore.hunt import Hunt, shrunk
-from chainsim.explore.model import FaultModel
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.passes import size_of
-from chainsim.explore.planting import Planted, planted
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutation.search import Hunt, shrunk
+from chainsim.explore.shrink.passes import size_of
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.selftest.goals.runs import BY_HAND as WITHIN
 from scenarios.loader import load_text
 from tests.mutants.by_hand import BY_HAND

@@ -18,14 +18,14 @@ import pytest
 from rich.console import Console
 
 from chainsim import wall_clock
-from chainsim.explore import cluster_workers
-from chainsim.explore.chunks import CHUNK
-from chainsim.explore.cluster import NoCluster
-from chainsim.explore.cluster_workers import PACKAGES
-from chainsim.explore.executors import opened
-from chainsim.explore.journal import NAME
-from chainsim.explore.report import render, report
-from chainsim.explore.runner import Here, Sweep, sweep
+from chainsim.explore.sweep import cluster_workers
+from chainsim.explore.sweep.chunks import CHUNK
+from chainsim.explore.sweep.cluster import NoCluster
+from chainsim.explore.sweep.cluster_workers import PACKAGES
+from chainsim.explore.sweep.executors import opened
+from chainsim.explore.sweep.journal import NAME
+from chainsim.explore.sweep.report import render, report
+from chainsim.explore.sweep.runner import Here, Sweep, sweep
 from tests.unit.cli.conftest import ROOT, Chainsim, environment
 from tests.unit.explore.support import QUICK, a_job
 
@@ -153,7 +153,7 @@ def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
     other = tmp_path / "other"
     for package in PACKAGES:
         shutil.copytree(ROOT / package, other / package)
-    chunks = other / "chainsim/explore/chunks.py"
+    chunks = other / "chainsim/explore/sweep/chunks.py"
     chunks.write_text(chunks.read_text().replace("hexdigest()", "hexdigest()[::-1]"))
     said: list[str] = []
     job = a_job()

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks import SPECIFICATION
-from chainsim.explore.outcome import BROKEN, Outcome, run_scenario, run_seed
-from chainsim.explore.planting import Planted, load, planted
+from chainsim.explore.mutation.mutants import Planted, load, planted
+from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_scenario, run_seed
 from scenarios.loader import load_text
 from tests.mutants import MUTANTS, by_hand, further
 from tests.unit.explore.support import a_job

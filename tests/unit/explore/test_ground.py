@@ -5,16 +5,16 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.explore.drawing import Draw
-from chainsim.explore.model import FaultModel, cast_of, last_beginning_us, model_of
-from chainsim.explore.outcome import run_seed
-from chainsim.explore.planting import Planted, planted
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.generate.drawing import Draw
+from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_us, model_of
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.sweep.outcome import run_seed
 from scenarios.faults import FAULTS
 from scenarios.loader import load
 from scenarios.rng import PPM, Stream
 from scenarios.schema import UniformLatency
-from scenarios.validation import problems
+from scenarios.validation.rules import problems
 from scenarios.workload.transfers import Transfers
 from tests.unit.explore.support import quick_base, shipped_base
 

@@ -10,16 +10,16 @@ import msgspec
 import pytest
 
 from chainsim.exit_codes import Interrupted
-from chainsim.explore import guided, runner
-from chainsim.explore.guided import COVERAGE, Corpus
-from chainsim.explore.journal import Journal, folder_of, job_digest
-from chainsim.explore.model import BYZANTINE, FaultModel, model_of
-from chainsim.explore.mutating import mutated, within_budget
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.planting import Planted, planted
-from chainsim.explore.runner import Here, Sweep, sweep
-from chainsim.explore.states import ProtocolStates
-from chainsim.explore.strategies import STRATEGIES, drawn
+from chainsim.explore.generate.fault_changes import mutated, within_budget
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, model_of
+from chainsim.explore.generate.strategies import STRATEGIES, drawn
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.sweep import guided, runner
+from chainsim.explore.sweep.guided import COVERAGE, Corpus
+from chainsim.explore.sweep.journal import Journal, folder_of, job_digest
+from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.runner import Here, Sweep, sweep
+from chainsim.explore.sweep.states import ProtocolStates
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Record, TimerExpired
 from scenarios.faults.byzantine import ByzantineFault

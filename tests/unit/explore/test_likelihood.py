@@ -12,18 +12,18 @@ import pytest
 
 from chainsim.cli import output, when
 from chainsim.exit_codes import Interrupted
-from chainsim.explore.likelihood import (
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.shrink.likelihood import (
     Likelihood,
     Point,
     likelihood,
     measure,
     reseeded,
 )
-from chainsim.explore.model import FaultModel
-from chainsim.explore.outcome import NothingFails, run_scenario
-from chainsim.explore.planting import Planted, planted
-from chainsim.explore.runner import Here
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.sweep.outcome import NothingFails, run_scenario
+from chainsim.explore.sweep.runner import Here
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, Record
@@ -103,7 +103,7 @@ def test_the_share_rises_to_one_at_the_violation() -> None:
 
 
 def test_a_point_is_a_function_of_run_and_moment() -> None:
-    from chainsim.explore.likelihood import Task
+    from chainsim.explore.shrink.likelihood import Task
 
     point = curve().points[1]
     with planted(FORK):

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.explore.chunks import run_chunk
-from chainsim.explore.model import FaultModel, model_of
-from chainsim.explore.outcome import run_seed
+from chainsim.explore.generate.model import FaultModel, model_of
+from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.explore.sweep.outcome import run_seed
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from consensus.messages import Batch

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.explore import hunting
+from chainsim.explore.mutation import campaign as hunting
 from tests.unit.cli.conftest import Chainsim
 
 BOTH = ("--strategy", "random", "--strategy", "swarm")

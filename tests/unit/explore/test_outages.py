@@ -7,9 +7,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.explore.model import FaultModel, model_of
-from chainsim.explore.outages import OFTEN
-from chainsim.explore.strategies import random
+from chainsim.explore.generate.model import FaultModel, model_of
+from chainsim.explore.generate.outages import OFTEN
+from chainsim.explore.generate.strategies import random
 from chainsim.runs.build import build
 from chainsim.simulation.disk import Disk
 from chainsim.trace.recorder import Recorder

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks import SPECIFICATION
-from chainsim.explore.model import model_of
-from chainsim.explore.outcome import BROKEN, Outcome, run_seed
-from chainsim.explore.planting import NoMutants, Planted, load, planted
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.mutation.mutants import NoMutants, Planted, load, planted
+from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_seed
 from scenarios.loader import load as load_scenario
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import a_job

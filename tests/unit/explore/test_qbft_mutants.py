@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.explore.model import model_of
-from chainsim.explore.outcome import BROKEN, Outcome, run_seed
-from chainsim.explore.planting import Planted, load, planted
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.mutation.mutants import Planted, load, planted
+from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_seed
 from scenarios import loader
 from tests.mutants import MUTANTS, further, qbft
 from tests.unit.explore.support import QUICK, a_job

@@ -8,19 +8,19 @@ from contextlib import contextmanager
 import msgspec
 import pytest
 
-from chainsim.explore import rare_faults
-from chainsim.explore.model import FaultModel, hostile_in, model_of
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.passes import fewer_validators
-from chainsim.explore.rare_faults import INTRUDER, RARE
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.generate import rare_faults
+from chainsim.explore.generate.model import FaultModel, hostile_in, model_of
+from chainsim.explore.generate.rare_faults import INTRUDER, RARE
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.shrink.passes import fewer_validators
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.simulation.swaps import swapped
 from consensus.types import max_faulty
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import Fault
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
-from scenarios.validation import problems
+from scenarios.validation.rules import problems
 from tests.mutants import further
 
 BASE = load("explore-base")

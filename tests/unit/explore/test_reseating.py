@@ -7,17 +7,17 @@ from functools import cache
 import msgspec
 import pytest
 
-from chainsim.explore.model import FaultModel, hostile_in
-from chainsim.explore.outcome import run_seed
-from chainsim.explore.passes import PASSES
-from chainsim.explore.reseating import JOINER, LEAVING
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.generate.model import FaultModel, hostile_in
+from chainsim.explore.generate.reconfiguration import JOINER, LEAVING
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.shrink.passes import PASSES
+from chainsim.explore.sweep.outcome import run_seed
 from chainsim.runs.build import build
 from consensus.types import max_faulty
 from scenarios.faults.membership import MembershipFault
 from scenarios.loader import load
 from scenarios.schema import Scenario
-from scenarios.validation import problems
+from scenarios.validation.rules import problems
 from tests.unit.explore.support import quick_base, shipped_base
 
 CHANGES = ("add-validator", *LEAVING, "rotate-key", "proactive-recovery")

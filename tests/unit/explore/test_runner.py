@@ -13,11 +13,11 @@ import pytest
 
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
-from chainsim.explore.chunks import CHUNK, run_chunk
-from chainsim.explore.journal import Journal, WrongJournal, folder_of
-from chainsim.explore.outcome import run_scenario, run_seed
-from chainsim.explore.report import report
-from chainsim.explore.runner import Here, Sweep, executor_for, sweep
+from chainsim.explore.sweep.chunks import CHUNK, run_chunk
+from chainsim.explore.sweep.journal import Journal, WrongJournal, folder_of
+from chainsim.explore.sweep.outcome import run_scenario, run_seed
+from chainsim.explore.sweep.report import report
+from chainsim.explore.sweep.runner import Here, Sweep, executor_for, sweep
 from chainsim.runs.recorded import run_recorded
 from tests.unit.explore.support import a_job
 
@@ -191,7 +191,7 @@ def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> 
 
 
 def test_an_outcome_is_that_of_the_recorded_run(tmp_path: Path) -> None:
-    from chainsim.explore.strategies import STRATEGIES
+    from chainsim.explore.generate.strategies import STRATEGIES
 
     job = a_job()
     outcome = run_seed(job.base, job.strategy, job.model, 5)
@@ -216,7 +216,7 @@ def test_what_our_code_raises_is_found_and_named() -> None:
 
 
 def test_a_sweep_in_which_nothing_happened_says_so() -> None:
-    from chainsim.explore.model import FaultModel
+    from chainsim.explore.generate.model import FaultModel
 
     job = a_job(model=FaultModel(kinds=("slow",), least=1, most=1, fsyncs_us=()))
     done = report(job, 0, {}, sweep(job, 0, 4, Here()))

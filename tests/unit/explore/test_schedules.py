@@ -6,9 +6,9 @@ import msgspec
 import pytest
 
 from chainsim.cli.explore import STRATEGIES as OFFERED
-from chainsim.explore.byzzfuzz import NETWORK, PROCESS, lies
-from chainsim.explore.ground import CantDraw
-from chainsim.explore.model import (
+from chainsim.explore.generate.byzzfuzz import NETWORK, PROCESS, lies
+from chainsim.explore.generate.environment import CantDraw
+from chainsim.explore.generate.model import (
     BYZANTINE,
     SECONDARY,
     FaultModel,
@@ -16,11 +16,11 @@ from chainsim.explore.model import (
     hostile_in,
     model_of,
 )
-from chainsim.explore.outcome import run_scenario, run_seed
-from chainsim.explore.planting import Planted, planted
-from chainsim.explore.priorities import DEPTH, MOST_OTHERS
-from chainsim.explore.strategies import STRATEGIES
-from chainsim.explore.twin_rounds import ROUNDS
+from chainsim.explore.generate.priorities import DEPTH, MOST_OTHERS
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.generate.twin_rounds import ROUNDS
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.sweep.outcome import run_scenario, run_seed
 from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.mangle import Mangle

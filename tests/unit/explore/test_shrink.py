@@ -5,16 +5,23 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.explore.model import FaultModel, hostile_in
-from chainsim.explore.outcome import BROKEN, Found, NothingFails, Outcome, run_scenario, run_seed
-from chainsim.explore.passes import PASSES, spelt_out, without_parts
-from chainsim.explore.planting import Planted, planted
-from chainsim.explore.shrink import shrink
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.explore.generate.model import FaultModel, hostile_in
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.shrink.passes import PASSES, spelt_out, without_parts
+from chainsim.explore.shrink.shrinker import shrink
+from chainsim.explore.sweep.outcome import (
+    BROKEN,
+    Found,
+    NothingFails,
+    Outcome,
+    run_scenario,
+    run_seed,
+)
 from consensus.types import max_faulty
 from scenarios.loader import load_text, resolved_toml
 from scenarios.schema import Scenario
-from scenarios.validation import problems
+from scenarios.validation.rules import problems
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 
 EMPTY = '\nname = "faults"\nduration = "1s"\nvalidators = 4\n'

@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.explore.drawing import DRAWERS, drawn_kinds
-from chainsim.explore.model import (
+from chainsim.explore.generate.drawing import DRAWERS, drawn_kinds
+from chainsim.explore.generate.model import (
     BY_ROUND,
     BYZANTINE,
     UNDRAWN,
@@ -16,8 +16,8 @@ from chainsim.explore.model import (
     model_of,
     resized,
 )
-from chainsim.explore.rare_faults import RARE
-from chainsim.explore.strategies import STRATEGIES, kinds_of
+from chainsim.explore.generate.rare_faults import RARE
+from chainsim.explore.generate.strategies import STRATEGIES, kinds_of
 from consensus.types import max_faulty, quorum_size
 from nodes.byzantine import BEHAVIOURS, COALITION, IN_COMPANY
 from scenarios.faults import FAULTS

@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.explore.chunks import CHUNK, Chunk, Job, run_chunk
-from chainsim.explore.executors import opened
-from chainsim.explore.journal import job_digest
-from chainsim.explore.planting import Planted
-from chainsim.explore.report import report
-from chainsim.explore.runner import Here, Sweep, sweep
-from chainsim.explore.twice import CHECK, Twice, compared
+from chainsim.explore.mutation.mutants import Planted
+from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job, run_chunk
+from chainsim.explore.sweep.determinism import CHECK, Twice, compared
+from chainsim.explore.sweep.executors import opened
+from chainsim.explore.sweep.journal import job_digest
+from chainsim.explore.sweep.report import report
+from chainsim.explore.sweep.runner import Here, Sweep, sweep
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK, a_job
 from tests.unit.explore.test_runner import COMMIT_BUG, facts

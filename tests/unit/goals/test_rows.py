@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from chainsim.explore.bug_table import BugTable, Row, row_of
-from chainsim.explore.hunt import Hunt
+from chainsim.explore.mutation.search import Hunt
+from chainsim.explore.mutation.table import BugTable, Row, row_of
 from chainsim.selftest.goals import saved
 from chainsim.selftest.goals.readings import Readings, bug_table, read
 from chainsim.selftest.goals.rows import GOALS, lines_of

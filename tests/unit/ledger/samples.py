@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from consensus.encoding import encode
 from consensus.messages import Commit, signed
 from consensus.misbehaviour import Misbehaviour
+from nodes.ledger.issuance.sealed_bids import commitment_to
 from nodes.ledger.records import Day
-from nodes.ledger.sealed_bids import commitment_to
 from nodes.ledger.transactions import BODIES, AnyBody, body_of
 from tests.unit.ledger.support import (
     AUCTION_DAY,

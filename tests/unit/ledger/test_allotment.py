@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes.ledger.allotment import PRO_RATA_STEP, Offer, allot, clearing
+from nodes.ledger.issuance.allotment import PRO_RATA_STEP, Offer, allot, clearing
 from tests.unit.ledger.support import MILLION, csv_rows
 
 

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from nodes.ledger import bonds
-from nodes.ledger.allotment import Offer, allot
-from nodes.ledger.auction_report import CSV_COLUMNS, AuctionReport, Row, auction_reports
 from nodes.ledger.genesis import Genesis, OpeningBalance
-from nodes.ledger.pricing import CONTEXT, round_half_up, share_of_face
+from nodes.ledger.instruments import bonds
+from nodes.ledger.instruments.pricing import CONTEXT, round_half_up, share_of_face
+from nodes.ledger.issuance.allotment import Offer, allot
+from nodes.ledger.issuance.auction_report import CSV_COLUMNS, AuctionReport, Row, auction_reports
 from nodes.ledger.records import Account
 from tests.unit.ledger.samples import allot_auction, bid_body, close_auction, open_auction
 from tests.unit.ledger.support import (

@@ -9,8 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance
+from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.records import Account, Day
-from nodes.ledger.schedule import schedule
 from tests.unit.ledger.support import (
     COUPON_DAY,
     GENESIS,

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from nodes.ledger.sealed_bids import commitment_to
+from nodes.ledger.issuance.sealed_bids import commitment_to
 from nodes.ledger.transactions import BidCommit, body_of
 from tests.unit.ledger.samples import bid_body, commit_bid, open_sealed, reveal_bid, sealed_bid
 from tests.unit.ledger.support import MILLION, Desk

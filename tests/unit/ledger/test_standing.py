@@ -9,8 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.messages import CoSignature
-from nodes.ledger.licensing import EDGES
-from nodes.ledger.parties import valid_lei
+from nodes.ledger.compliance.licensing import EDGES
+from nodes.ledger.compliance.parties import valid_lei
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, Desk, key, money, with_party
 
 REAL_LEI = "506700GE1G29325QX363"

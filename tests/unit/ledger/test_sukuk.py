@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from nodes.ledger import sukuk
-from nodes.ledger.auction_report import auction_reports
+from nodes.ledger.instruments import sukuk
+from nodes.ledger.issuance.auction_report import auction_reports
 from nodes.ledger.records import FederalAsset, Series
 from nodes.ledger.transactions import Bid
 from tests.unit.ledger.support import (

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from chainsim.runs.build import build
-from scenarios.clocks_apart import clocks_apart
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
+from scenarios.validation.clock_drift import clocks_apart
 
 BASE = """
 schema = 1

@@ -11,8 +11,8 @@ from chainsim.cli.group import cli
 from chainsim.exit_codes import ExitCode
 from chainsim.runs.build import build
 from scenarios.errors import ScenarioErrors
-from scenarios.hostile_budget import hostile_count
 from scenarios.loader import load_text
+from scenarios.validation.fault_budget import hostile_count
 
 BASE = """
 schema = 1

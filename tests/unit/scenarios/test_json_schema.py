@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from scenarios.faults import FAULTS
-from scenarios.json_schema import json_schema
+from scenarios.syntax.json_schema import json_schema
 from scenarios.workload import WORKLOADS
 
 SCHEMA = json_schema()

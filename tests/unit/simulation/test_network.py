@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.simulation import latency
 from chainsim.simulation.latency import LatencyModel, constant
-from chainsim.simulation.lines import chance
+from chainsim.simulation.links import chance
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.settings import NetworkSettings, SimulationError, WorldSettings
 from chainsim.simulation.world import World

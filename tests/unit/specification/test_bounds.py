@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckResult
-from chainsim.checks.specification import FollowsSpecification
+from chainsim.checks.conformance.specification import FollowsSpecification
 from chainsim.specification.bounds import may_keep
 from tests.unit.checks.story import NAMES, Story
 from tests.unit.specification.scene import L, Scene

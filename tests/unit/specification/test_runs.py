@@ -6,10 +6,10 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import SPECIFICATION, CheckResult
-from chainsim.checks.specification import FollowsSpecification
-from chainsim.explore.model import model_of
-from chainsim.explore.planting import MODULE, Planted, planted
-from chainsim.explore.strategies import STRATEGIES
+from chainsim.checks.conformance.specification import FollowsSpecification
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.mutation.mutants import MODULE, Planted, planted
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.testing import cluster

@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import SPECIFICATION
-from chainsim.explore.outcome import run_scenario
-from chainsim.explore.planting import MODULE, Planted, planted
+from chainsim.explore.mutation.mutants import MODULE, Planted, planted
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.specification import Facts
 from chainsim.specification.facts import Statement
 from chainsim.specification.signatures import Signatures, signed

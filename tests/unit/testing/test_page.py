@@ -13,7 +13,7 @@ import msgspec
 import pytest
 from hypothesis import Phase, settings
 
-from chainsim.explore.outcome import run_scenario
+from chainsim.explore.sweep.outcome import run_scenario
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim, chainsim
 

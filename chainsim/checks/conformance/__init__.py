@@ -1,0 +1,1 @@
+"""Feeds the trace to the executable specification of PBFT."""

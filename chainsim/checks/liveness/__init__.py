@@ -1,0 +1,5 @@
+"""Liveness properties."""
+
+from consensus.module_aliases import forward_attributes
+
+__getattr__ = forward_attributes(__name__, "check")

@@ -1,0 +1,1 @@
+"""Properties of balances, settlement and authority, recomputed from receipts."""

@@ -1,0 +1,87 @@
+"""The books that ``entitlements`` keeps: who holds a series, and what is due on each coupon.
+
+Amounts are in minor units. Nothing here asks the ledger who is entitled: holdings are copied whole
+at a record date.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from datetime import date
+from fractions import Fraction
+
+import msgspec
+
+from nodes.ledger.instruments.registry import instrument_of
+from nodes.ledger.records import Series
+from nodes.ledger.transactions import DvpPropose
+
+
+class Trade(msgspec.Struct):
+    """An instruction that is alive."""
+
+    terms: DvpPropose
+    accepted: bool = False
+    claims: dict[int, int] = msgspec.field(default_factory=dict)
+    """By coupon: what passes from seller to buyer when it settles."""
+
+    @property
+    def asset(self) -> str:
+        """What is sold."""
+        return self.terms.delivery.amount.asset
+
+
+class DueCoupon(msgspec.Struct):
+    """One coupon after its record date, by account."""
+
+    recorded: date
+    rate_e4: Fraction
+    held: dict[str, int]
+    due: dict[str, int] = msgspec.field(default_factory=dict)
+    frozen: dict[str, int] = msgspec.field(default_factory=dict)
+    served: dict[str, None] = msgspec.field(default_factory=dict)
+    """Accounts that a COUPON_PAY has paid."""
+    is_over: bool = False
+
+    def earned_by(self, quantity: int) -> int:
+        """Rounded half up."""
+        return _half_up(quantity * self.rate_e4 / 1_000_000)
+
+
+class Book(msgspec.Struct):
+    """A series, its holders, and what they have got of its coupons."""
+
+    series: Series
+    held: Counter[str] = msgspec.field(default_factory=Counter)
+    frozen: Counter[str] = msgspec.field(default_factory=Counter)
+    got: Counter[str] = msgspec.field(default_factory=Counter)
+    coupons: dict[int, DueCoupon] = msgspec.field(default_factory=dict)
+
+    def is_issuers(self, account: str, owners: Mapping[str, str]) -> bool:
+        """Whether an account is the issuer's: it is due nothing."""
+        return owners.get(account) == owners.get(self.series.issuer_account)
+
+    def record(
+        self, number: int, day: date, trades: Iterable[Trade], owners: Mapping[str, str]
+    ) -> None:
+        """``day`` is over, and coupon ``number`` is due to who holds now."""
+        rate_e4 = instrument_of(self.series).coupon_e4(self.series, number)
+        coupon = self.coupons[number] = DueCoupon(day, rate_e4, dict(self.held))
+        for account, quantity in self.held.items():
+            amount = coupon.earned_by(quantity)
+            if amount and not self.is_issuers(account, owners):
+                coupon.due[account] = amount
+                coupon.frozen[account] = _half_up(Fraction(amount * self.frozen[account], quantity))
+        left = Counter(self.held)
+        for trade in sorted(trades, key=lambda trade: trade.terms.id):
+            due = trade.terms.settlement_date or day
+            if trade.accepted and due <= day and trade.asset == self.series.id:
+                lot = trade.terms.delivery
+                whole = coupon.earned_by(left[lot.source])
+                left[lot.source] -= lot.amount.amount
+                trade.claims[number] = whole - coupon.earned_by(left[lot.source])
+
+
+def _half_up(value: Fraction) -> int:
+    return (2 * value.numerator + value.denominator) // (2 * value.denominator)

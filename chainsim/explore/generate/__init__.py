@@ -1,0 +1,1 @@
+"""Derives a scenario with random faults from a base scenario and a seed."""

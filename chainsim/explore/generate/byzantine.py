@@ -1,0 +1,207 @@
+"""Draws hostile validators: which ones, their behaviour, and whom they deceive."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.explore.generate.drawing import Draw, message_types
+from chainsim.explore.generate.model import (
+    BYZANTINE,
+    LATER,
+    RARE,
+    UNCOMMON,
+    FaultModel,
+    behaviours_of,
+    possible,
+)
+from consensus.messages import FetchProof, Request
+from consensus.proof_messages import (
+    BalanceProof,
+    FetchBalance,
+    FetchHeaders,
+    FetchReceipts,
+    Headers,
+    ReceiptProof,
+)
+from consensus.protocol import declaration_of
+from nodes.byzantine import BEHAVIOURS, COALITION
+from nodes.byzantine.one_change import changes_in
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.rng import PPM, Stream
+from scenarios.schema import Scenario
+
+LIES: Final = {"equivocate": 2, "bogus-new-view": 2, "random-mutation": 2}
+"""How often a behaviour is drawn compared with others (1)."""
+
+RARE_CHANCE: Final = 50_000
+"""The chance (ppm) that one of ``RARE`` replaces the drawn behaviour."""
+LATER_CHANCE: Final = 200_000
+"""The same for ``LATER``, which has more behaviours."""
+COALITIONS: Final = 100_000
+"""The chance (ppm) that the hostile validators form a coalition."""
+
+SINGLE_CHANGE: Final = 500_000
+"""The chance (ppm) that an equivocator or a replayer changes one thing alone."""
+SINGLE: Final = 400_000
+"""The chance (ppm) that a hostile validator also sends messages with one wrong field."""
+USURPS: Final = 150_000
+"""The chance (ppm) that it also opens views that aren't its own."""
+FORGES: Final = 500_000
+"""The chance (ppm) that it also forges what justifies proposals, where a protocol has that."""
+FORGERIES: Final = (
+    ("signers", 1),
+    ("prepared_view", 1),
+    ("prepared_view", 1),
+    ("prepared_view", -1),
+)
+"""Field and step of ``mutate-round``."""
+ONE_IN: Final = 16
+"""How many of all single changes it makes, each in a copy of its own: more to long messages, which
+are rare, than to votes."""
+IGNORED_TYPES: Final = tuple(
+    f"{kind.TYPE}."
+    for kind in (
+        Request,
+        FetchProof,
+        FetchHeaders,
+        Headers,
+        FetchReceipts,
+        ReceiptProof,
+        FetchBalance,
+        BalanceProof,
+    )
+)
+"""Messages of clients and observers, and answers to observers: validators don't listen to them."""
+
+
+def draw_hostile(draw: Draw) -> list[Fault]:
+    """As many hostile validators as the budget allows, or fewer, each with a behaviour from the
+    start on."""
+    if draw.budget < 1 or not draw.stream.chance(draw.model.hostile):
+        return []
+    liars = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
+    named = any(name in LATER for name in behaviours_of(draw.model))  # else others were asked for
+    if named and len(liars) > 1 and draw.later is not None and draw.later.chance(COALITIONS):
+        members = draw.ordered([id_ for liar in liars for id_ in liar.selectors()])
+        return [FAULTS[BYZANTINE](nodes=members, behaviour=COALITION)]  # type: ignore[call-arg]
+    return liars
+
+
+def _byzantine(draw: Draw) -> Fault:
+    stream = draw.stream
+    known = possible(behaviours_of(draw.model), draw.cast.protocol) or ("silent",)
+    rare = [name for name in known if name in RARE]
+    later = [name for name in known if name in LATER]
+    common = [name for name in known if name not in UNCOMMON]
+    common = common or [*rare, *later] or list(known)
+    weighted = [name for name in common for _ in range(LIES.get(name, 1))]
+    behaviour = stream.pick(weighted)
+    id_ = draw.betrayed(_leading(draw, behaviour))["node"]
+    fields: dict[str, Any] = {"node": id_, "behaviour": behaviour}
+    others = [other for other in draw.cast.ids if other != id_]
+    if behaviour in ("equivocate", "twins") and stream.chance(700_000):
+        fields["groups"] = _groups(draw, others, both=behaviour == "equivocate")
+    if behaviour == "withhold" and stream.chance(700_000):
+        fields["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
+    if behaviour in ("withhold", "silent") and stream.chance(600_000):
+        fields["types"] = tuple(
+            sorted(stream.sample(message_types(draw.cast.protocol), 1 + stream.below(3)))
+        )
+    if behaviour in ("stale-replay", "random-mutation", "bogus-view-change"):
+        fields["chance"] = stream.pick((20_000, 100_000, 400_000, PPM))
+    if behaviour == "bogus-state":  # a transfer has few pieces
+        fields["chance"] = PPM
+    if rare and draw.rare.chance(RARE_CHANCE):
+        fields = {"node": id_, "behaviour": draw.rare.pick(rare)}
+    if later and draw.later is not None and draw.later.chance(LATER_CHANCE):
+        fields = {"node": id_, **_later(draw, draw.later, later)}
+    return FAULTS[BYZANTINE](**fields)
+
+
+def _later(draw: Draw, stream: Stream, names: list[str]) -> dict[str, Any]:
+    """One of the behaviours that were added later."""
+    fields: dict[str, Any] = {"behaviour": stream.pick(names)}
+    if fields["behaviour"] == "delay-proposals":  # to just under the time-out, and beyond it
+        fields["delay"] = draw.cast.timeout_us * stream.pick((2, 3, 5)) // 4
+    if fields["behaviour"] == "bad-block-time":
+        fields["chance"] = stream.pick((0, PPM // 2, PPM))
+        fields["delay"] = draw.cast.timeout_us * stream.pick((1, 16, 64)) // 4
+    return fields
+
+
+def _leading(draw: Draw, behaviour: str) -> tuple[str, ...]:
+    """The validators from which a hostile one is picked. Half of the time these are the primaries
+    of the first views, because most attacks are a primary's. View 0 has no NEW-VIEW to attack
+    with."""
+    if not draw.stream.chance(500_000):
+        return draw.cast.ids
+    return draw.cast.ids[behaviour == "bogus-new-view" : draw.cast.f + 2]
+
+
+def _groups(draw: Draw, others: list[str], *, both: bool) -> tuple[tuple[str, ...], ...]:
+    """Two groups of the others. With ``both``, sometimes one or more validators are in both
+    groups."""
+    stream = draw.stream
+    stream.shuffle(others)
+    cut = 1 + stream.below(len(others) - 1)
+    shared = cut - stream.below(cut) if both and stream.chance(400_000) else 0
+    return draw.ordered(others[:cut]), draw.ordered([*others[cut:], *others[:shared]])
+
+
+def with_single_lies(faults: list[Fault], scenario: Scenario, model: FaultModel) -> list[Fault]:
+    """Drawn faults with one thing wrong at a time: some equivocators and replayers change one thing
+    alone, and some hostile validators also send copies of their messages with one wrong field, or
+    open others' views.
+
+    This has a stream of its own, and makes no further validator hostile.
+    """
+    stream = Stream(scenario.seed, "explore/single-lies")
+    result = [
+        _alone(fault, stream) if isinstance(fault, ByzantineFault) else fault for fault in faults
+    ]
+    liars = dict.fromkeys(f.node for f in faults if isinstance(f, ByzantineFault) and f.node)
+    protocol = declaration_of(scenario.consensus.protocol)
+    known = possible(behaviours_of(model), protocol)
+    ids = [validator.id for validator in scenario.validators]
+    for node in liars:
+        if "wrong-field" in known and stream.chance(SINGLE):
+            lies: dict[str, Any] = {"changes": single_changes(scenario.consensus.protocol, stream)}
+            if stream.chance(PPM // 2):
+                others = [id_ for id_ in ids if id_ != node]
+                some = stream.sample(others, 1 + stream.below(len(others)))
+                lies["receivers"] = tuple(id_ for id_ in others if id_ in some)
+            result.append(ByzantineFault(node=node, behaviour="wrong-field", **lies))
+        if "usurp-view" in known and stream.chance(USURPS):
+            result.append(ByzantineFault(node=node, behaviour="usurp-view"))
+        if protocol.justification and "wrong-field" in known and stream.chance(FORGES):
+            field, step = stream.pick(FORGERIES)
+            result.append(
+                ByzantineFault(node=node, behaviour="mutate-round", field=field, step=step)
+            )
+    return result
+
+
+def _alone(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
+    """Half of the time the fault with one change alone, if its behaviour has a choice."""
+    if fault.behaviour not in ("equivocate", "stale-replay") or not stream.chance(SINGLE_CHANGE):
+        return fault
+    change = stream.pick(BEHAVIOURS[fault.behaviour].CHANGES)
+    return msgspec.structs.replace(fault, changes=(change,))
+
+
+def single_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
+    """Changes of single fields for ``wrong-field``, all equally likely."""
+    several = _changes(protocol)
+    drawn = {stream.below(len(several)) for _ in range(len(several) // ONE_IN)}
+    return tuple(several[place] for place in sorted(drawn))
+
+
+@cache
+def _changes(protocol: str) -> tuple[str, ...]:
+    return tuple(
+        name for name in changes_in(declaration_of(protocol)) if not name.startswith(IGNORED_TYPES)
+    )

@@ -1,0 +1,117 @@
+"""``byzzfuzz``: a few faults, each limited to one round of the protocol.
+
+After Winter et al., "Randomized Testing of Byzantine Fault Tolerant Algorithms" (OOPSLA 2023). A
+run has a few network faults (a partition in one round) and a few process faults (one validator's
+messages of one round, slightly changed for some receivers). A round consists of the messages of one
+phase in one view.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from chainsim.explore.generate.byzantine import with_single_lies
+from chainsim.explore.generate.drawing import Draw
+from chainsim.explore.generate.environment import ground, round_losses, with_faults
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
+from consensus.declaration import Declaration
+from consensus.messages import Checkpoint
+from scenarios.faults import FAULTS, Fault
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+
+MOVES: Final = (
+    "prepared",
+    "prepared",
+    "stable",
+    "checkpoints",
+    "pre_prepares",
+    "view_changes",
+    "view",
+)
+"""Fields that ``mutate-round`` may change in messages that change views, as far as they have
+them."""
+WITHOUT_VIEW: Final = (Checkpoint.TYPE,)
+VIEWS: Final = 4
+"""Faults are limited to this many views, from the first one on."""
+NETWORK: Final = 3
+"""Network faults, at most."""
+PROCESS: Final = 3
+"""Process faults, at most; all of one validator."""
+LENGTHS: Final = (3, 16)
+"""How many time-outs network faults last."""
+
+
+def phases(protocol: Declaration) -> tuple[str, ...]:
+    """For network faults; votes are drawn more often than the messages that start a view."""
+    proposal, *votes = protocol.agreement
+    return (proposal, *votes * 2, *protocol.moves)
+
+
+def lies(protocol: Declaration) -> dict[str, tuple[str, ...]]:
+    """For each phase, the fields that ``mutate-round`` may change."""
+    proposal, *votes = protocol.agreement
+    moves = {
+        kind.TYPE: (*(name for name in MOVES if name in kind.__struct_fields__), "all")
+        for kind in protocol.changes
+    }
+    return {
+        proposal: ("batch", "batch", "sequence", "view", "all"),
+        **dict.fromkeys(votes, ("digest", "digest", "sequence", "view", "all")),
+        **moves,
+        Checkpoint.TYPE: ("digest", "sequence", "all"),
+    }
+
+
+def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+    """One to six faults, each in a single round, in the first views."""
+    stream = Stream(seed, "explore/byzzfuzz")
+    scenario = ground(base, model, seed, stream)
+    draw = Draw(stream, cast_of(scenario), model)
+    process = stream.between(0, PROCESS) if draw.budget > 0 else 0
+    network = stream.between(0 if process else 1, NETWORK)
+    length_us = draw.cast.timeout_us * stream.between(*LENGTHS)
+    faults: list[Fault] = []
+    for view in _views(stream, network):
+        faults += _network(draw, view, length_us)
+    if process:
+        who = draw.betrayed(draw.cast.ids[: draw.cast.f + 2])
+        faults += [_process(draw, who, view) for view in _views(stream, process)]
+    return with_faults(scenario, with_single_lies(faults, scenario, model))
+
+
+def _views(stream: Stream, count: int) -> list[int]:
+    """A view for each of ``count`` faults, in order. View 0 is frequent; a later view is possible
+    only if a fault may have ended the one before."""
+    views: list[int] = []
+    for _ in range(count):
+        last = views[-1] if views else 0
+        views.append(min(VIEWS - 1, last + stream.below(2 if views else 3) * stream.below(2)))
+    return views
+
+
+def _network(draw: Draw, view: int, length_us: int) -> list[Fault]:
+    """A partition in one round: what is dropped in one phase of a view between two sides."""
+    kind = draw.stream.pick(phases(draw.cast.protocol))
+    first, second = draw.split()
+    lines = [(first, second), (second, first)]
+    if draw.stream.chance(300_000):
+        lines = lines[:1]
+    return round_losses(kind, view, lines, length_us)
+
+
+def _process(draw: Draw, who: dict[str, Any], view: int) -> Fault:
+    """A hostile validator changes its messages of one phase in one view, for some or all of the
+    others."""
+    stream = draw.stream
+    known = lies(draw.cast.protocol)
+    kind = stream.pick(tuple(known))
+    fields: dict[str, Any] = {**who, "behaviour": "mutate-round", "types": (kind,)}
+    fields["field"] = stream.pick(known[kind])
+    fields["step"] = stream.pick((-1, 1))
+    if kind not in WITHOUT_VIEW:
+        fields["view"] = view
+    others = [id_ for id_ in draw.cast.ids if id_ != who["node"]]
+    if stream.chance(800_000):
+        fields["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
+    return FAULTS[BYZANTINE](**fields)

@@ -1,0 +1,137 @@
+"""The first step of all strategies: the base scenario with a seed, a size, a disk and a network."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+import msgspec
+
+from chainsim.explore.generate.model import Cast, FaultModel, cast_of, last_beginning_us, resized
+from scenarios.faults import Fault
+from scenarios.faults.mangle import Mangle
+from scenarios.genesis import merged
+from scenarios.rng import Stream
+from scenarios.schema import Scenario, UniformLatency
+from scenarios.units import parse_amount
+from scenarios.workload.base import HOUR_US
+from scenarios.workload.transfers import Transfers
+
+SLOWNESS: Final = (1, 2, 4, 8)
+"""The longest latency of a slow network, in halves of a time-out. A view takes at least six
+latencies to execute a request, so that time-outs must double two to four times."""
+STEADY: Final = 32
+"""For so many time-outs after the last fault may begin, steady traffic goes on: longer than the
+bound within which each client must be served, though one leader in a row is hostile."""
+LATENCIES: Final = 8
+"""A time-out that is shorter than so many latencies must double until it isn't."""
+CENSOR: Final = "censor"
+CASH: Final = "PKR"
+"""What the steady traffic moves."""
+
+
+Line = tuple[tuple[str, ...], tuple[str, ...]]
+"""(senders, receivers)."""
+
+
+class CantDraw(Exception):
+    """A strategy can't be used with a scenario; the message says why."""
+
+
+def ground(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
+    """The base with this seed. The model decides the number of validators, the speed of disks, and
+    sometimes that the network is slow; the base's own faults stay."""
+    changes: dict[str, object] = {"seed": seed}
+    if model.sizes:
+        base = resized(base, stream.pick(model.sizes))
+    if model.fsyncs_us:
+        changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs_us))
+    return _slowed(msgspec.structs.replace(base, **changes), model)
+
+
+def _slowed(scenario: Scenario, model: FaultModel) -> Scenario:
+    """Sometimes with a network that is slower than the time-outs."""
+    stream = Stream(scenario.seed, "explore/slow")
+    if not stream.chance(model.slow):
+        return scenario
+    high_us = cast_of(scenario).timeout_us * stream.pick(SLOWNESS) // 2
+    latency = UniformLatency(low=high_us * 3 // 4, high=high_us)
+    network = msgspec.structs.replace(scenario.network, latency=latency)
+    status_us = max(scenario.consensus.status_interval, 5 * high_us)  # else the answers overlap
+    consensus = msgspec.structs.replace(scenario.consensus, status_interval=status_us)
+    return msgspec.structs.replace(scenario, network=network, consensus=consensus)
+
+
+def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
+    """Sometimes with a further transfer before each time-out, until long after the faults. Always
+    if a validator ignores a client, because only others' requests can hide that, and on a slow
+    network, because only later requests show whether time-outs stay long enough."""
+    stream = Stream(scenario.seed, "explore/steady")
+    cast = cast_of(scenario)
+    censored = any(_ignores(fault) for fault in scenario.faults)
+    latency = scenario.network.latency
+    high_us = latency.high if isinstance(latency, UniformLatency) else 0
+    slow = 2 * high_us >= cast.timeout_us
+    if not model.steady or not (stream.chance(model.steady) or censored or slow):
+        return scenario
+    others: tuple[str, ...] = ()
+    if censored:
+        scenario, others = _with_one_ignored(scenario, stream)
+    begin_us = last_beginning_us(cast, model)
+    timeout_us = max(cast.timeout_us, LATENCIES * high_us)
+    steady = Transfers(
+        rate=HOUR_US * 3 // (2 * timeout_us),
+        start=begin_us // 2,
+        stop=min(scenario.duration, begin_us + STEADY * timeout_us),
+        between=others,
+    )
+    return msgspec.structs.replace(scenario, workload=(*scenario.workload, steady))
+
+
+def _ignores(fault: Fault) -> bool:
+    return getattr(fault, "behaviour", "") == CENSOR
+
+
+def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tuple[str, ...]]:
+    """Has censors ignore the same client, and tells the accounts with cash of the others: if it
+    took part in the steady traffic, there would be moments without anybody else's requests."""
+    owners = {
+        account.id: account.owner
+        for account in merged(scenario).accounts
+        if any(parse_amount(held).asset == CASH for held in account.balance or ())
+    }
+    ignored = stream.pick(tuple(dict.fromkeys(owners.values())))
+    faults = tuple(
+        msgspec.structs.replace(fault, clients=(ignored,)) if _ignores(fault) else fault
+        for fault in scenario.faults
+    )
+    others = tuple(id_ for id_, owner in owners.items() if owner != ignored)
+    return msgspec.structs.replace(scenario, faults=faults), others
+
+
+def with_faults(scenario: Scenario, faults: list[Fault]) -> Scenario:
+    """The scenario with further faults after its own."""
+    return msgspec.structs.replace(scenario, faults=(*scenario.faults, *faults))
+
+
+def clean(scenario: Scenario, strategy: str) -> tuple[Cast, tuple[str, ...], int]:
+    """The cast, the validators that aren't hostile yet, and how many of them may become so. Raises
+    ``CantDraw`` if none may."""
+    cast = cast_of(scenario)
+    budget = cast.f - len(cast.hostile)
+    if budget < 1:
+        raise CantDraw(
+            f"{strategy} needs a validator that may be hostile, and {len(cast.ids)} validators "
+            f"with {len(cast.hostile)} hostile ones leave none"
+        )
+    return cast, tuple(id_ for id_ in cast.ids if id_ not in cast.hostile), budget
+
+
+def round_losses(
+    types: str | tuple[str, ...], view: int, lines: Iterable[Line], length_us: int
+) -> list[Fault]:
+    """Faults that drop the messages of these types and of one view on each line, from the start."""
+    return [
+        Mangle(type=types, view=view, from_=source, to=target, drop=True, at=1, for_=length_us)
+        for source, target in lines
+    ]

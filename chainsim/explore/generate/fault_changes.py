@@ -1,0 +1,133 @@
+"""Small changes to the faults of a scenario, for ``coverage``.
+
+The result is within the fault budget and can be loaded; otherwise the scenario stays unchanged.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.explore.generate.byzantine import single_changes
+from chainsim.explore.generate.drawing import DRAWERS, Draw, draw_faults, drawn_kinds, weighted
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, hostile_in
+from chainsim.explore.generate.reconfiguration import (
+    LEAVING,
+    tolerated,
+    with_joiner,
+    without_idle_observers,
+)
+from chainsim.explore.shrink.passes import with_changed_fault
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ONE_FIELD, ByzantineFault
+from scenarios.faults.membership import LASTING
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+from scenarios.validation.rules import problems
+
+STEPS: Final = 3
+"""The most changes that lead from one scenario to the next."""
+MOST_FAULTS: Final = 24
+"""No fault is added beyond this number, because runs get long and tell less."""
+_TRIES: Final = 4
+
+Faults = tuple[Fault, ...]
+Step = Callable[[Stream, FaultModel, Scenario, Scenario], Faults]
+
+
+def mutated(scenario: Scenario, donor: Scenario, model: FaultModel, stream: Stream) -> Scenario:
+    """``scenario`` with one to three changes; ``donor`` is another one to take faults from. The
+    seed stays, so whatever isn't affected goes on as before."""
+    before = scenario
+    for _ in range(stream.between(1, STEPS)):
+        for _ in range(_TRIES):
+            step = stream.pick(_WEIGHTED)
+            faults = step(stream, model, scenario, donor)
+            candidate = msgspec.structs.replace(scenario, faults=faults)
+            candidate = without_idle_observers(with_joiner(candidate))
+            if within_budget(candidate) and not problems(candidate):
+                scenario = candidate
+                break
+    return scenario if scenario.faults != before.faults else before
+
+
+def within_budget(scenario: Scenario) -> bool:
+    """Whether at most f validators are hostile, even in the smallest committee that is possible."""
+    leaving = sum(fault.kind in LEAVING for fault in scenario.faults)
+    return len(hostile_in(scenario)) <= tolerated(len(scenario.validators), leaving)
+
+
+def _drop(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
+    faults = scenario.faults
+    if len(faults) < 2:
+        return faults
+    gone = stream.below(len(faults))
+    return (*faults[:gone], *faults[gone + 1 :])
+
+
+def _add(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
+    """Add a fault, drawn as usual, but no further change of the committee: the drawer doesn't know
+    the existing ones."""
+    kinds = [k for k in drawn_kinds(model) if k in DRAWERS and k not in LASTING]
+    if not kinds or len(scenario.faults) >= MOST_FAULTS or len(scenario.validators) < 2:
+        return scenario.faults
+    draw = Draw(stream, cast_of(scenario), model)
+    return (*scenario.faults, *draw_faults(draw, stream.pick(weighted(kinds))))
+
+
+def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
+    """Let a fault begin earlier or later, last shorter or longer, or wait for another
+    occurrence."""
+    timed = [index for index, fault in enumerate(scenario.faults) if _times(fault)]
+    if not timed:
+        return scenario.faults
+    index = stream.pick(timed)
+    fault = scenario.faults[index]
+    name = stream.pick(_times(fault))
+    changes: dict[str, Any] = {}
+    if name == "when":
+        assert fault.when is not None
+        count = max(1, fault.when.count + stream.pick((-2, -1, 1, 2)))
+        changes["when"] = msgspec.structs.replace(fault.when, count=count)
+    elif name == "at":
+        reach_us = 2 * cast_of(scenario).timeout_us
+        changes["at"] = max(1, (fault.at or 0) + stream.below(2 * reach_us) - reach_us)
+    else:
+        changes[name] = max(1_000, getattr(fault, name) * stream.pick((1, 2, 3, 8)) // 2)
+    return with_changed_fault(scenario, index, changes).faults
+
+
+def _times(fault: Fault) -> tuple[str, ...]:
+    """The changeable fields of a fault's timing. Repeated faults, and those with a fixed end, have
+    none."""
+    if fault.every is not None or fault.until is not None or fault.kind == BYZANTINE:
+        return ()
+    names = ("at", "for_", "downtime", "when")
+    return tuple(name for name in names if getattr(fault, name, None) is not None)
+
+
+def _take(stream: Stream, _model: FaultModel, scenario: Scenario, donor: Scenario) -> Faults:
+    """Replace some faults by some of another scenario."""
+    if donor.validators != scenario.validators:
+        return scenario.faults
+    kept = [fault for fault in scenario.faults if stream.chance(600_000)]
+    taken = [f for f in donor.faults if f not in kept and stream.chance(500_000)]
+    return tuple([*kept, *taken][:MOST_FAULTS]) or scenario.faults
+
+
+def _lie_anew(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
+    """Let a hostile validator put other values into its messages."""
+    liars = [
+        index
+        for index, fault in enumerate(scenario.faults)
+        if isinstance(fault, ByzantineFault) and fault.behaviour == ONE_FIELD
+    ]
+    if not liars:
+        return scenario.faults
+    changes = single_changes(scenario.consensus.protocol, stream)
+    return with_changed_fault(scenario, stream.pick(liars), {"changes": changes}).faults
+
+
+_WEIGHTED: Final[tuple[Step, ...]] = (_add, _add, _retime, _retime, _take, _drop, _lie_anew)

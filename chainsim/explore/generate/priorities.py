@@ -1,0 +1,66 @@
+"""``pct``: ranks the validators by priority, with a few change points.
+
+After Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs"
+(ASPLOS 2010), and Musuvathi et al. If a bug needs d events in a certain order, d-1 random change
+points find it with a probability that falls only slowly with the length of a run. Time-outs
+continue here, so delays replace the strict order (the fault ``priorities``).
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.explore.generate.byzantine import draw_hostile, with_single_lies
+from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds
+from chainsim.explore.generate.environment import ground, with_faults
+from chainsim.explore.generate.model import FaultModel, cast_of
+from scenarios.faults import FAULTS, Fault
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+
+DEPTH: Final = 4
+"""d, at most: one more than the change points."""
+MESSAGES: Final = 800
+"""Change points lie among this many messages."""
+LENGTHS: Final = (4, 24)
+"""How many time-outs the order lasts."""
+HALVINGS: Final = (1, 6)
+"""A step is a time-out that is halved this many times."""
+OTHERS: Final = ("crash", "restart", "pause", "late-start", "power-loss")
+"""Kinds of faults of which up to two are added. They affect processes and not messages."""
+MOST_OTHERS: Final = 2
+
+
+def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+    """Random priorities with up to three change points, hostile validators as in the model, and a
+    few other faults that don't affect the network."""
+    stream = Stream(seed, "explore/pct")
+    scenario = ground(base, model, seed, stream)
+    draw = Draw(stream, cast_of(scenario), model)
+    faults = draw_hostile(draw)
+    if len(draw.cast.ids) > 1:
+        faults.append(_order(draw))
+    kinds = other_kinds(model)
+    for _ in range(stream.between(0, MOST_OTHERS) if kinds else 0):
+        faults += draw_faults(draw, stream.pick(kinds))
+    return with_faults(scenario, with_single_lies(faults, scenario, model))
+
+
+def other_kinds(model: FaultModel) -> tuple[str, ...]:
+    """Kinds of faults beside the order that the model allows."""
+    return tuple(kind for kind in drawn_kinds(model) if kind in OTHERS)
+
+
+def _order(draw: Draw) -> Fault:
+    stream = draw.stream
+    order = list(draw.cast.ids)
+    stream.shuffle(order)
+    changes = {1 + stream.below(MESSAGES) for _ in range(stream.below(DEPTH))}
+    step_us = max(1_000, draw.cast.timeout_us >> stream.between(*HALVINGS))
+    return FAULTS["priorities"](
+        order=tuple(order),  # type: ignore[call-arg]
+        step=step_us,
+        changes=tuple(sorted(changes)),
+        at=1,
+        for_=draw.cast.timeout_us * stream.between(*LENGTHS),
+    )

@@ -1,0 +1,196 @@
+"""Draws occasional further faults: wrong clocks and hostile clients.
+
+They are drawn last, from a stream of their own. So they don't change the other faults of a seed,
+and most seeds have none of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.explore.generate.drawing import Draw
+from chainsim.explore.generate.model import FaultModel, cast_of
+from consensus.protocol import CLOCK_DRIFT_US
+from nodes.hostile_clients import ATTACKS
+from nodes.ledger.compliance.parties import SUPERVISORS
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.client import FASTEST_US, ClientFault
+from scenarios.genesis import merged
+from scenarios.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
+from scenarios.rng import PPM, Stream
+from scenarios.schema import Scenario
+from scenarios.workload.base import HOUR_US
+from scenarios.workload.script import Script, Step
+from scenarios.workload.transfers import Transfers
+
+CHANCE: Final = 100_000
+"""The chance (ppm) that a seed has wrong clocks, and the same for a hostile client."""
+INTRUDER: Final = "mallory"
+"""The party that attacks. It is added to scenarios with a hostile client."""
+ACTS: Final = (4, 16, 64)
+"""How often a client acts, while its attack lasts."""
+CALM: Final = 14
+"""Half of the attacks begin so many time-outs after the last honest request. By then nothing else
+is a reason to leave a view, so that one which the attack costs is noticed."""
+AFTERMATH: Final = 3
+"""For so many time-outs a run goes on after an attack."""
+LOCKED_OUT: Final = PPM // 2
+"""The chance that the authorities replace its key while it attacks."""
+NOBODYS_KEY: Final = "00" * 31 + "01"
+MOST_CLOCKS: Final = 3
+NOTICED: Final = CLOCK_DRIFT_US // 2
+"""A tolerated error of a clock; even two clocks that are wrong in opposite ways stay within the
+bound."""
+FAR_US: Final = (600_000, 3_000_000, 60_000_000)
+"""Errors of a clock that exceed the bound."""
+RATES: Final = (PPM // 20, PPM // 3, 3 * PPM, 20 * PPM)
+"""Rates of a clock that exceeds the bound."""
+
+
+def _step(draw: Draw) -> dict[str, Any]:
+    sign = 1 if draw.stream.chance(PPM // 2) else -1
+    if draw.budget > 0 and draw.stream.chance(PPM // 2):
+        return {**draw.betrayed(), "by": sign * draw.stream.pick(FAR_US)}
+    nodes = draw.some(len(draw.cast.ids))
+    return {"nodes": nodes, "by": sign * draw.stream.between(1, NOTICED)}
+
+
+def _drift(draw: Draw) -> dict[str, Any]:
+    if draw.budget > 0 and draw.stream.chance(PPM // 2):
+        return {**draw.betrayed(), "rate": draw.stream.pick(RATES)}
+    length_us = draw.length_us()
+    off_ppm = min(PPM // 2, NOTICED * PPM // length_us)
+    rate = PPM + (off_ppm if draw.stream.chance(PPM // 2) else -off_ppm)
+    return {"nodes": draw.some(len(draw.cast.ids)), "rate": rate, "for_": length_us}
+
+
+CLOCKS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
+    "skew": _step,
+    "jump": _step,
+    "drift": _drift,
+}
+RARE: Final = (*CLOCKS, *ATTACKS)
+"""All kinds that are drawn here."""
+
+
+def rare_kinds(model: FaultModel) -> tuple[str, ...]:
+    """Those of them that the model allows."""
+    return tuple(kind for kind in RARE if not model.kinds or kind in model.kinds)
+
+
+def draw_rare(draw: Draw, scenario: Scenario) -> list[Fault]:
+    """Draw such faults, in most seeds none. ``draw`` has the faults drawn so far, and a stream for
+    this purpose."""
+    kinds = rare_kinds(draw.model)
+    always = bool(draw.model.kinds) and set(draw.model.kinds) <= set(RARE)
+    clocks = tuple(kind for kind in kinds if kind in CLOCKS)
+    attacks = tuple(kind for kind in kinds if kind in ATTACKS)
+    faults: list[Fault] = []
+    if draw.stream.chance(PPM if always else CHANCE) and clocks:
+        for _ in range(draw.stream.between(1, MOST_CLOCKS)):
+            faults.append(_clock(draw, draw.stream.pick(clocks)))
+    if draw.stream.chance(PPM if always else CHANCE) and attacks and has_bank(scenario):
+        faults.append(_attack(draw, draw.stream.pick(attacks), scenario.duration))
+    return faults
+
+
+def _clock(draw: Draw, kind: str) -> Fault:
+    fields = CLOCKS[kind](draw)
+    fields.setdefault("for_", draw.length_us())
+    return FAULTS[kind](**fields, at=draw.moment_us())
+
+
+def _attack(draw: Draw, kind: str, duration_us: int) -> Fault:
+    length_us, acts = draw.length_us(), draw.stream.pick(ACTS)
+    at_us, calm_us = draw.moment_us(), draw.cast.busy_us + CALM * draw.cast.timeout_us
+    if draw.stream.chance(PPM // 2) and calm_us + length_us < duration_us // 2:
+        at_us, length_us = calm_us, max(length_us, draw.cast.timeout_us)
+    interval_us = max(FASTEST_US, length_us // acts)
+    fields: dict[str, Any] = {"node": INTRUDER, "rate": HOUR_US // interval_us}
+    return FAULTS[kind](at=at_us, for_=length_us, **fields)
+
+
+def has_bank(scenario: Scenario) -> bool:
+    """Whether the scenario has a dealer, who can keep the hostile client's money."""
+    parties = [party.id for party in merged(scenario).parties]
+    return _bank(scenario) is not None and INTRUDER not in parties
+
+
+def _bank(scenario: Scenario) -> str | None:
+    return next((party.id for party in merged(scenario).parties if party.role == "dealer"), None)
+
+
+def with_intruder(scenario: Scenario) -> Scenario:
+    """The scenario with the hostile party, a dealer's client with some cash, if one of its faults
+    needs it."""
+    attacks = [f for f in scenario.faults if isinstance(f, ClientFault) and f.node == INTRUDER]
+    if not attacks or not has_bank(scenario):
+        return scenario
+    bank = _bank(scenario)
+    party = PartySpec(id=INTRUDER, role="investor", custodian=bank)
+    account = AccountSpec(
+        id=f"{INTRUDER}/cash", owner=INTRUDER, custodian=bank, balance=("1000.00 PKR",)
+    )
+    genesis = msgspec.structs.replace(
+        scenario.genesis,
+        parties=(*scenario.genesis.parties, party),
+        accounts=(*scenario.genesis.accounts, account),
+    )
+    workload = (
+        *scenario.workload,
+        *_lock_out(scenario, attacks[0]),
+        *_last_transfer(scenario, attacks[0]),
+    )
+    return msgspec.structs.replace(scenario, genesis=genesis, workload=workload)
+
+
+def _last_transfer(scenario: Scenario, attack: Fault) -> tuple[Transfers, ...]:
+    """One more of the scenario's transfers, if the run would end before the timers that an attack
+    may have left."""
+    cast = cast_of(scenario)
+    at_us = (attack.at or 0) + (attack.for_ or 0) + AFTERMATH * cast.timeout_us
+    usual = [each for each in scenario.workload if isinstance(each, Transfers)]
+    if not usual or not cast.busy_us < at_us < scenario.duration // 2:
+        return ()
+    return (msgspec.structs.replace(usual[0], rate=1, start=at_us, stop=at_us + 1),)
+
+
+def _lock_out(scenario: Scenario, attack: Fault) -> tuple[Script, ...]:
+    """Sometimes two authorities replace the attacker's key. Its requests that wait at that moment
+    can never execute, and must cost no view."""
+    stream = Stream(scenario.seed, "explore/lock-out")
+    parties = merged(scenario).parties
+    authorities = [p.id for p in parties if PARTY_ROLES.get(p.role or "") in SUPERVISORS]
+    if len(authorities) < 2 or not stream.chance(LOCKED_OUT):
+        return ()
+    step = Step(
+        at=min(scenario.duration, (attack.at or 0) + stream.below((attack.for_ or 0) // 2 + 1)),
+        from_=authorities[0],
+        tx="KEY_RECOVER",
+        body={"party": INTRUDER, "public_key": NOBODYS_KEY},
+        cosigners=(authorities[1],),
+    )
+    return (Script(steps=(step,)),)
+
+
+def without_idle_intruder(scenario: Scenario) -> Scenario:
+    """The scenario without the hostile party if no fault needs it any more."""
+    if any(INTRUDER in fault.selectors() for fault in scenario.faults):
+        return scenario
+    genesis = scenario.genesis
+    genesis = msgspec.structs.replace(
+        genesis,
+        parties=tuple(party for party in genesis.parties if party.id != INTRUDER),
+        accounts=tuple(account for account in genesis.accounts if account.owner != INTRUDER),
+    )
+    return msgspec.structs.replace(scenario, genesis=genesis)
+
+
+def with_own_stream(draw: Draw, seed: int) -> Draw:
+    """The remaining fault budget of ``draw``, with the stream for these faults."""
+    other = Draw(Stream(seed, "explore/aside"), draw.cast, draw.model)
+    other.budget, other.hostile = draw.budget, draw.hostile
+    return other

@@ -1,0 +1,148 @@
+"""Strategies: pure functions from a base scenario, a fault model and a seed to a scenario.
+
+The resulting scenario is complete: saved to a file, it gives the same run without the strategy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+import msgspec
+
+from chainsim.explore.generate.byzantine import draw_hostile, with_single_lies
+from chainsim.explore.generate.byzzfuzz import byzzfuzz
+from chainsim.explore.generate.departures import draw_departures
+from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds, weighted
+from chainsim.explore.generate.environment import ground, with_faults, with_steady_traffic
+from chainsim.explore.generate.model import BYZANTINE, UNCOMMON, FaultModel, behaviours_of, cast_of
+from chainsim.explore.generate.outages import OFTEN, draw_outages
+from chainsim.explore.generate.priorities import other_kinds, pct
+from chainsim.explore.generate.rare_faults import (
+    draw_rare,
+    rare_kinds,
+    with_intruder,
+    with_own_stream,
+)
+from chainsim.explore.generate.reconfiguration import with_joiner, with_licences
+from chainsim.explore.generate.rounds import draw_rounds
+from chainsim.explore.generate.twin_rounds import twins
+from chainsim.explore.sweep.guided import COVERAGE, Parents, guided
+from scenarios.faults import Fault
+from scenarios.loader import load_text
+from scenarios.rng import PPM, Stream
+from scenarios.schema import Scenario
+
+Strategy = Callable[[Scenario, FaultModel, int], Scenario]
+
+
+def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+    """Faults of all kinds that the model allows, beside those of the base."""
+    return _drawn(base, model, seed, Stream(seed, "explore/random"))
+
+
+def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+    """Faults of a random subset of the kinds (Groce et al., "Swarm Testing", ISSTA 2012). Some bugs
+    show only without certain kinds: a crash may hide the effect of a bad line."""
+    stream = Stream(seed, "explore/swarm")
+    return _drawn(base, narrowed(model, stream), seed, stream)
+
+
+def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+    """The first generation of ``guided``, which has nothing to learn from yet: drawn like
+    ``swarm``, from a stream of its own."""
+    stream = Stream(seed, "explore/coverage")
+    return _drawn(base, narrowed(model, stream), seed, stream)
+
+
+STRATEGIES: Final[dict[str, Strategy]] = {
+    "random": random,
+    "swarm": swarm,
+    "twins": twins,
+    "byzzfuzz": byzzfuzz,
+    "pct": pct,
+    COVERAGE: coverage,
+}
+"""By the name that ``--strategy`` takes."""
+
+
+def drawn(
+    base: Scenario, strategy: str, model: FaultModel, seed: int, parents: Parents = ()
+) -> Scenario:
+    """The scenario of one seed of a sweep; ``parents`` are only for ``coverage``."""
+    if parents:
+        assert strategy == COVERAGE
+        return guided(model, seed, parents)
+    return STRATEGIES[strategy](base, model, seed)
+
+
+def scenario_of_find(
+    base: Scenario, strategy: str, model: FaultModel, seed: int, toml: str
+) -> Scenario:
+    """The scenario that a find keeps as ``toml``; if it keeps none, the one that its seed draws."""
+    return load_text(toml) if toml else drawn(base, strategy, model, seed)
+
+
+def kinds_of(strategy: str, model: FaultModel) -> tuple[str, ...]:
+    """The kinds of faults that a strategy draws, hostile validators included."""
+    match strategy:
+        case "twins" | "byzzfuzz":
+            return ("mangle", BYZANTINE)
+        case "pct":
+            hostile = (BYZANTINE,) if BYZANTINE in drawn_kinds(model) else ()
+            return ("priorities", *other_kinds(model), *hostile)
+    return drawn_kinds(model)
+
+
+def narrowed(model: FaultModel, stream: Stream) -> FaultModel:
+    """The model with a random subset of its kinds of faults and behaviours."""
+    kinds = _part(drawn_kinds(model), stream) if drawn_kinds(model) else ()
+    if BYZANTINE not in kinds and BYZANTINE in drawn_kinds(model) and stream.chance(PPM // 2):
+        kinds = (*kinds, BYZANTINE)
+    known = behaviours_of(model)
+    common = tuple(name for name in known if name not in UNCOMMON)
+    rest = tuple(name for name in known if name in UNCOMMON)
+    behaviours = (*(_part(common, stream) if common else ()), *rest)
+    kinds = (*kinds, *rare_kinds(model))
+    return msgspec.structs.replace(model, kinds=kinds, behaviours=behaviours)
+
+
+def _part(items: tuple[str, ...], stream: Stream) -> tuple[str, ...]:
+    kept = tuple(item for item in items if stream.chance(PPM // 2))
+    return kept or (stream.pick(items),)
+
+
+def _drawn(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
+    scenario = ground(base, model, seed, stream)
+    cast = cast_of(scenario)
+    rare, later = Stream(seed, "explore/rare"), Stream(seed, "explore/later")
+    draw = Draw(stream, cast, model, rare, later)
+    faults = _faults(draw)
+    faults += draw_rare(with_own_stream(draw, seed), scenario)
+    faults += draw_departures(Stream(seed, "explore/departures"), draw)
+    outages = draw_outages(Stream(seed, "explore/outages"), cast, model)
+    if outages:
+        disk = msgspec.structs.replace(scenario.disk, rewrite_after=OFTEN)
+        scenario = msgspec.structs.replace(scenario, disk=disk)
+    faults = with_single_lies(faults, scenario, model)
+    changed = with_licences(with_joiner(with_faults(scenario, [*faults, *outages])))
+    return with_intruder(with_steady_traffic(changed, model))
+
+
+def _faults(draw: Draw) -> list[Fault]:
+    model, stream = draw.model, draw.stream
+    kinds = list(drawn_kinds(model))
+    faults: list[Fault] = []
+    if BYZANTINE in kinds:
+        kinds.remove(BYZANTINE)
+        faults += draw_hostile(draw)
+    count = stream.between(model.least, model.most)
+    if not kinds or len(draw.cast.ids) < 2:
+        return faults
+    if "mangle" in kinds and stream.chance(model.aligned):
+        faults += draw_rounds(draw)
+        count = stream.between(0, max(0, model.least - 1))
+    likely = weighted(kinds)
+    for _ in range(count):
+        faults += draw_faults(draw, stream.pick(likely))
+    return faults

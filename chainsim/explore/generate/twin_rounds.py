@@ -1,0 +1,91 @@
+"""``twins``: some validators run twice under one key, and each view has a partition.
+
+After Bano et al., "Twins: BFT Systems Made Robust" (2020). A schedule assigns every process to one
+of two partitions, round by round; each copy of a twin is a process of its own. Here a round is a
+view of PBFT, with the primary as its leader. A message belongs to the view that it names, even if
+it arrives late.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.explore.generate.environment import clean, ground, round_losses, with_faults
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, last_beginning_us
+from consensus.declaration import Declaration
+from consensus.messages import Status
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.mangle import Mangle
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+
+ROUNDS: Final = 4
+"""Views that have a partition, from view 0 on."""
+LENGTHS: Final = (4, 20)
+"""How many time-outs the partitions last; all four views take about fifteen."""
+TURNS: Final = 500_000
+"""The chance (ppm) that each primary leads for only a part of the time in which faults begin."""
+
+Sides = dict[tuple[str, int], int]
+"""(validator, copy) -> its partition, 0 or 1. A validator without a twin has only copy 0."""
+
+
+def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+    """One to f validators run twice, and each of the first views has another partition. After those
+    views the copies talk to everybody. Raises ``CantDraw``."""
+    stream = Stream(seed, "explore/twins")
+    scenario = ground(base, model, seed, stream)
+    cast, candidates, budget = clean(scenario, "twins")
+    chosen = stream.sample(candidates, stream.between(1, budget))
+    doubled = tuple(id_ for id_ in cast.ids if id_ in chosen)
+    single = tuple(id_ for id_ in cast.ids if id_ not in doubled)
+    rounds = [_sides(stream, single, doubled) for _ in range(ROUNDS)]
+    length_us = cast.timeout_us * stream.between(*LENGTHS)
+    protocol = cast.protocol
+    types = (*protocol.agreement, *protocol.moves, Status.TYPE)  # these name a view
+    faults = [_twin(id_, cast.ids, rounds) for id_ in doubled]
+    for view, sides in enumerate(rounds):
+        faults += _cut(types, view, sides, single, length_us)
+    if stream.chance(TURNS):
+        turn_us = max(1_000, last_beginning_us(cast, model) // ROUNDS)
+        faults += [
+            _turn_ends(protocol, view, turn_us * (view + 1), length_us) for view in range(ROUNDS)
+        ]
+    return with_faults(scenario, faults)
+
+
+def _turn_ends(protocol: Declaration, view: int, at_us: int, length_us: int) -> Fault:
+    """Make the primary of a view stop proposing. In Twins the leader changes with each round; here
+    a primary is replaced only if it does nothing."""
+    return Mangle(type=protocol.proposal.TYPE, view=view, drop=True, at=at_us, for_=length_us)
+
+
+def _sides(stream: Stream, single: tuple[str, ...], doubled: tuple[str, ...]) -> Sides:
+    """Assign every process to one of two non-empty partitions."""
+    processes = [*((id_, 0) for id_ in single), *((id_, c) for id_ in doubled for c in (0, 1))]
+    while True:
+        sides = {process: stream.below(2) for process in processes}
+        if len(set(sides.values())) == 2:
+            return sides
+
+
+def _twin(id_: str, ids: tuple[str, ...], rounds: list[Sides]) -> Fault:
+    """The copies of one validator, and whom each talks to in each view. Two twins can talk if any
+    copies of them are in the same partition."""
+    others = tuple(other for other in ids if other != id_)
+    groups: list[tuple[str, ...]] = []
+    for sides in rounds:
+        for copy in (0, 1):
+            side = sides[id_, copy]
+            met = {other for (other, _), its in sides.items() if its == side}
+            groups.append(tuple(other for other in others if other in met))
+    return FAULTS[BYZANTINE](node=id_, behaviour="twins", groups=(*groups, others, others))  # type: ignore[call-arg]
+
+
+def _cut(
+    types: tuple[str, ...], view: int, sides: Sides, single: tuple[str, ...], length_us: int
+) -> list[Fault]:
+    """The faults that cut the other processes of one view apart, in both directions."""
+    first, second = (tuple(id_ for id_ in single if sides[id_, 0] == side) for side in (0, 1))
+    lines = [(first, second), (second, first)] if first and second else []
+    return round_losses(types, view, lines, length_us)

@@ -1,0 +1,1 @@
+"""Mutation testing: measures how quickly exploring finds known bugs."""

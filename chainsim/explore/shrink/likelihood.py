@@ -1,0 +1,231 @@
+"""When a failure became likely: repeats a failing run with new random draws from some moment on.
+
+Up to that moment everything stays as it was; from there on network, disks and hostile validators
+draw anew. The share of runs that still fail tells how far the failure was decided by then. It rises
+where something happened from which the run hardly recovers. What clients submit and when faults
+begin is given by the scenario, and stays. (Law 3 makes this possible: the beginning of a run can be
+repeated exactly.)
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, as_completed
+from typing import Final
+
+import msgspec
+
+from chainsim.exit_codes import Interrupted
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutation.statistics import wilson
+from chainsim.explore.sweep.judges import judges_of
+from chainsim.explore.sweep.outcome import Found, Outcome, run_scenario
+from chainsim.runs.build import Simulation
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Violation
+from scenarios.schema import Scenario
+
+MILESTONES: Final = (
+    "view-change-started",
+    "new-view-entered",
+    "checkpoint-stable",
+    "epoch-entered",
+)
+"""Milestones that are reported, besides faults and processes that start or end."""
+EVENTS: Final = 12
+"""How many are told, at most."""
+
+
+class Point(msgspec.Struct, frozen=True, kw_only=True):
+    """The runs with new random draws from ``at_us`` on."""
+
+    at_us: int
+    runs: int
+    fails: int
+
+    @property
+    def share(self) -> float:
+        """Of those that still fail."""
+        return self.fails / self.runs if self.runs else 0.0
+
+    @property
+    def interval(self) -> tuple[float, float]:
+        """The 95 % Wilson interval for the chance to fail."""
+        return wilson(self.fails, self.runs)
+
+
+class Likelihood(msgspec.Struct, frozen=True, kw_only=True):
+    """The curve of one failing run."""
+
+    check: str
+    detail: str
+    failed_us: int
+    """When the property was violated; for liveness, when the run was given up."""
+    points: tuple[Point, ...]
+    """By time; the last one is at the violation itself."""
+    events: tuple[str, ...]
+    """What happened where the share rises most."""
+    interrupted: bool = False
+
+    @property
+    def rise(self) -> tuple[Point, Point]:
+        """The two neighbouring points between which the share rises most; the earliest such
+        pair."""
+        pairs = list(zip(self.points, self.points[1:], strict=False))
+        return max(pairs, key=lambda pair: (pair[1].share - pair[0].share, -pair[0].at_us))
+
+    @property
+    def rises(self) -> bool:
+        """Whether the share rises at all. If not, the run fails from its beginning, whatever is
+        drawn."""
+        return len(self.points) > 1 and self.rise[0].share < self.rise[1].share
+
+
+class Task(msgspec.Struct, frozen=True, kw_only=True):
+    """The settings that all runs share."""
+
+    scenario: Scenario
+    failure: Found
+    """Runs that fail in the same way are counted."""
+    tries: int
+    """Runs for each point."""
+    mutant: Planted | None = None
+
+
+Tell = Callable[[int, int], None]
+"""Called with (points done, points in all); may raise ``Interrupted``."""
+
+
+def likelihood(
+    scenario: Scenario,
+    check: str,
+    executor: Executor,
+    *,
+    points: int,
+    tries: int,
+    mutant: Planted | None = None,
+    tell: Tell | None = None,
+) -> Likelihood:
+    """The share of runs that still fail in the same way, for ``check`` (by default the first
+    violated one), at ``points`` equally distant moments, and half as many more where it rises most.
+    Raises ``NothingFails``."""
+    with planted(mutant):
+        original = _OriginalRun(scenario, check)
+    task = Task(scenario=scenario, failure=original.failure, tries=tries, mutant=mutant)
+    coarse = [original.failed_us * k // (points - 1) for k in range(points)]
+    more = max(1, points // 2)
+    found: dict[int, Point] = {}
+    interrupted = False
+
+    def curve() -> Likelihood:
+        return Likelihood(
+            check=original.failure.check,
+            detail=original.failure.detail,
+            failed_us=original.failed_us,
+            points=tuple(found[at_us] for at_us in sorted(found)),
+            events=(),
+            interrupted=interrupted,
+        )
+
+    def measured(moments: list[int]) -> None:
+        for point in _measured(task, [each for each in moments if each not in found], executor):
+            found[point.at_us] = point
+            if tell is not None:
+                tell(len(found), points + more)
+
+    try:
+        measured(coarse)
+        measured(_between(*curve().rise, more))
+    except Interrupted:
+        interrupted = True
+    done = curve()
+    if not done.rises:
+        return done
+    first, last = done.rise
+    return msgspec.structs.replace(done, events=original.between(first.at_us, last.at_us))
+
+
+def _between(first: Point, last: Point, count: int) -> list[int]:
+    width_us = last.at_us - first.at_us
+    return sorted({first.at_us + width_us * k // (count + 1) for k in range(1, count + 1)})
+
+
+def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Point]:
+    futures = [executor.submit(measure, task, at_us) for at_us in moments]
+    try:
+        for future in as_completed(futures):
+            yield future.result()
+    finally:
+        for future in futures:
+            future.cancel()
+
+
+def measure(task: Task, at_us: int) -> Point:
+    """Measure one point. A pure function of its arguments."""
+    with planted(task.mutant):
+        fails = sum(
+            reseeded(task.scenario, at_us, k, task.failure.check).fails_like(task.failure)
+            for k in range(task.tries)
+        )
+    return Point(at_us=at_us, runs=task.tries, fails=fails)
+
+
+def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Outcome:
+    """The run with new random draws from ``at_us`` on; ``number`` selects them. At 0 only the
+    nodes' keys stay the same. ``check``: the only one that matters."""
+
+    def begin(simulation: Simulation) -> None:
+        world = simulation.world
+        if at_us:
+            world.run(at_us, stop=simulation.settled)
+        world.reseed(f"{at_us}/{number}")
+
+    return run_scenario(scenario, begin=begin, further=judges_of(scenario, check))
+
+
+class _OriginalRun:
+    """The original run: when it failed, and what happened in it."""
+
+    def __init__(self, scenario: Scenario, check: str) -> None:
+        self._events: list[tuple[int, bool, str]] = []
+        """(when, whether it is important, what happened)."""
+        self._first_us: dict[str, int] = {}
+        self._last_us = 0
+        further = judges_of(scenario, check)
+        outcome = run_scenario(scenario, listen=self._listen, further=further)
+        self.failure = outcome.failure(check)
+        self.failed_us = max(1, self._first_us.get(self.failure.check, self._last_us))
+
+    def _listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Violation, self._violated)
+        recorder.subscribe(Reached, self._reached)
+        recorder.subscribe(FaultChanged, self._fault)
+        recorder.subscribe(NodeChanged, self._node)
+
+    def _violated(self, record: Violation) -> None:
+        self._first_us.setdefault(record.check, record.at_us)
+
+    def _note(self, record: Record, words: str, *, rare: bool = True) -> None:
+        self._events.append((record.at_us, rare, words))
+        self._last_us = max(self._last_us, record.at_us)
+
+    def _reached(self, record: Reached) -> None:
+        rare = record.event in MILESTONES
+        place = f"view {record.view}" + (f", {record.sequence}" if record.sequence else "")
+        self._note(record, f"{record.node} {record.event} ({place})", rare=rare)
+
+    def _fault(self, record: FaultChanged) -> None:
+        hit = f" of {', '.join(record.nodes)}" if record.nodes else ""
+        self._note(record, f"{record.kind}{hit} {'begins' if record.active else 'ends'}")
+
+    def _node(self, record: NodeChanged) -> None:
+        self._note(record, f"{record.node} {record.state}")
+
+    def between(self, first_us: int, last_us: int) -> tuple[str, ...]:
+        """What happened from ``first_us`` to ``last_us``, in order. Votes are included only if
+        there is nothing else."""
+        within = [each for each in self._events if first_us < each[0] <= last_us]
+        rare = [each for each in within if each[1]]
+        lines = [f"{at_us / 1e6:.3f} s  {words}" for at_us, _, words in rare or within]
+        more = len(lines) - EVENTS
+        return (*lines[:EVENTS], *((f"… and {more} more",) if more > 0 else ()))

@@ -1,0 +1,255 @@
+"""The passes of shrinking: each proposes simpler versions of a scenario, largest steps first.
+
+A pass is a pure function that returns candidates. ``shrink`` takes the first one that still fails
+in the same way, and asks the pass again. To add one, write it and its line in ``PASSES``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final, TypeVar
+
+import msgspec
+
+from chainsim.explore.generate.rare_faults import without_idle_intruder
+from chainsim.explore.generate.reconfiguration import without_idle_observers
+from nodes.ledger.transactions import Transfer, decode
+from scenarios.faults import Fault
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.schema import Scenario
+from scenarios.units import Amount, show_amount
+from scenarios.workload.plan import submissions
+from scenarios.workload.script import Script, Step
+from scenarios.workload.transfers import Transfers
+
+T = TypeVar("T")
+
+Pass = Callable[[Scenario], Iterator[Scenario]]
+
+TIMES: Final = ("at", "for_", "until", "every", "when", "downtime")
+"""Fields that say when a fault acts. Other passes simplify them, because a fault without an end is
+outside the fault model."""
+
+TARGETS: Final = ("node", "nodes", "from_", "to")
+"""Fields that say whom a fault hits."""
+ROUND_US: Final = 10_000
+"""Times are rounded to a multiple of this if the run still fails."""
+
+
+def spelt_out(scenario: Scenario) -> Scenario:
+    """Replace every ``transfers`` workload by a script of its single transactions; the run stays
+    the same."""
+    keys = Keys(scenario.seed, scenario.consensus.signatures)
+    genesis = make_genesis(scenario, keys)
+    workloads = []
+    for index, workload in enumerate(scenario.workload):
+        if isinstance(workload, Transfers):
+            alone = _only(scenario, index)
+            planned = list(submissions(alone, genesis, keys))
+            if any(workload is other for other in scenario.workload[:index]):
+                return scenario
+            workloads.append(Script(steps=tuple(_step(item) for item in planned)))
+        else:
+            workloads.append(workload)  # type: ignore[arg-type]
+    return msgspec.structs.replace(scenario, workload=tuple(workloads))
+
+
+def _only(scenario: Scenario, index: int) -> Scenario:
+    """Only workload ``index``. Earlier ones are emptied, not removed, because its random draws
+    depend on its place. Faults are left out, because changes of the committee would submit
+    transactions of their own."""
+    kept = [
+        workload if place == index else Script(steps=())
+        for place, workload in enumerate(scenario.workload[: index + 1])
+    ]
+    return msgspec.structs.replace(scenario, workload=tuple(kept), faults=())
+
+
+def _step(submission: Any) -> Step:
+    transaction = decode(submission.operation)
+    assert transaction is not None
+    body = transaction.body
+    assert isinstance(body, Transfer)
+    amount = show_amount(Amount(body.amount.amount, body.amount.asset))
+    fields = {"source": body.source, "target": body.target, "amount": amount}
+    return Step(at=submission.at_us, from_=submission.party, tx="TRANSFER", body=fields)
+
+
+def without_parts(items: Sequence[T]) -> Iterator[tuple[T, ...]]:
+    """The items without all, without each half, without each quarter, and so on to without each
+    single one."""
+    size = len(items)
+    while size:
+        for start in range(0, len(items), size):
+            yield (*items[:start], *items[start + size :])
+        size //= 2
+
+
+def drop_faults(scenario: Scenario) -> Iterator[Scenario]:
+    """Fewer faults."""
+    for faults in without_parts(scenario.faults):
+        yield msgspec.structs.replace(scenario, faults=faults)
+
+
+def drop_workload(scenario: Scenario) -> Iterator[Scenario]:
+    """Fewer workloads, then fewer transactions of each script."""
+    for workload in without_parts(scenario.workload):
+        yield msgspec.structs.replace(scenario, workload=workload)
+    for index, script in enumerate(scenario.workload):
+        if isinstance(script, Script):
+            for steps in without_parts(script.steps):
+                changed = list(scenario.workload)
+                changed[index] = Script(steps=steps)
+                yield msgspec.structs.replace(scenario, workload=tuple(changed))
+
+
+def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
+    """Without unused observers, then without one validator at a time, down to four. Fewer tolerate
+    no fault."""
+    yield without_idle_intruder(without_idle_observers(scenario))
+    if len(scenario.validators) <= 4:
+        return
+    for gone in reversed(scenario.validators):
+        validators = tuple(v for v in scenario.validators if v is not gone)
+        faults = tuple(
+            kept for fault in scenario.faults if (kept := _without_node(fault, gone.id)) is not None
+        )
+        yield msgspec.structs.replace(scenario, validators=validators, faults=faults)
+
+
+def shorten(scenario: Scenario) -> Iterator[Scenario]:
+    """Less virtual time."""
+    for share in (8, 4, 2):
+        yield msgspec.structs.replace(scenario, duration=max(1, scenario.duration // share))
+
+
+def narrow_windows(scenario: Scenario) -> Iterator[Scenario]:
+    """Let faults last half as long, or begin at a rounder time."""
+    for index, fault in enumerate(scenario.faults):
+        for name in ("for_", "downtime"):
+            length_us = getattr(fault, name, None)
+            if length_us is not None and length_us > 2 * ROUND_US:
+                yield with_changed_fault(scenario, index, {name: _rounded(length_us // 2)})
+        for name in ("at", "for_"):
+            at_us = getattr(fault, name)
+            if at_us is not None and at_us % ROUND_US:
+                yield with_changed_fault(scenario, index, {name: _rounded(at_us)})
+
+
+def fewer_nodes(scenario: Scenario) -> Iterator[Scenario]:
+    """Faults that hit fewer nodes, and liars that change fewer things."""
+    for index, fault in enumerate(scenario.faults):
+        for name in ("nodes", "from_", "to", "receivers", "types", "changes"):
+            several = getattr(fault, name, ())
+            if isinstance(several, tuple) and len(several) > 1:
+                for left in without_parts(several):
+                    if left:
+                        yield with_changed_fault(scenario, index, {name: left})
+
+
+def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
+    """Divide twins in fewer views, or let them talk to everybody in one."""
+    for index, fault in enumerate(scenario.faults):
+        groups = getattr(fault, "groups", ())
+        if getattr(fault, "behaviour", "") != "twins" or len(groups) <= 2:
+            continue
+        for kept in range(2, len(groups), 2):
+            if all(groups[:kept]) or kept > 2:
+                yield with_changed_fault(scenario, index, {"groups": groups[:kept]})
+        everybody = tuple(v.id for v in scenario.validators if v.id not in fault.selectors())
+        for place in range(0, len(groups), 2):
+            pair = (everybody, everybody)
+            if groups[place : place + 2] != pair:
+                changed = (*groups[:place], *pair, *groups[place + 2 :])
+                yield with_changed_fault(scenario, index, {"groups": changed})
+
+
+def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
+    """Reset single fields of a fault to their defaults, including the options of hostile nodes."""
+    for index, fault in enumerate(scenario.faults):
+        for field in msgspec.structs.fields(fault):
+            if field.name in TIMES or field.required:
+                continue
+            if field.name == "changes" and hasattr(fault, "behaviour"):
+                continue  # without any a liar draws them; ``fewer_nodes`` finds which one matters
+            default = field.default
+            if default is msgspec.NODEFAULT or getattr(fault, field.name) == default:
+                continue
+            yield with_changed_fault(scenario, index, {field.name: default})
+        if fault.when is not None and fault.when.count > 1:
+            when = msgspec.structs.replace(fault.when, count=1)
+            yield with_changed_fault(scenario, index, {"when": when})
+
+
+PASSES: Final[dict[str, Pass]] = {
+    "fewer faults": drop_faults,
+    "less work": drop_workload,
+    "fewer validators": fewer_validators,
+    "less time": shorten,
+    "simpler faults": simpler_faults,
+    "fewer views": fewer_views,
+    "fewer nodes": fewer_nodes,
+    "narrower windows": narrow_windows,
+}
+"""In the order in which they are tried."""
+
+
+def size_of(scenario: Scenario) -> int:
+    """Faults, validators, transactions, and fields of faults that aren't at their defaults."""
+    keys = Keys(scenario.seed, scenario.consensus.signatures)
+    genesis = make_genesis(scenario, keys)
+    transactions = sum(1 for _ in submissions(scenario, genesis, keys))
+    options = sum(
+        1
+        for fault in scenario.faults
+        for field in msgspec.structs.fields(fault)
+        if field.default is not msgspec.NODEFAULT
+        and field.name not in TIMES
+        and getattr(fault, field.name) != field.default
+    )
+    return len(scenario.faults) + len(scenario.validators) + transactions + options
+
+
+def _rounded(time_us: int) -> int:
+    return max(ROUND_US, time_us // ROUND_US * ROUND_US)
+
+
+def with_changed_fault(scenario: Scenario, index: int, changes: dict[str, Any]) -> Scenario:
+    """The scenario with a changed fault; unchanged if the new fault is invalid."""
+    fault = _changed(scenario.faults[index], changes)
+    if fault is None:
+        return scenario
+    faults = (*scenario.faults[:index], fault, *scenario.faults[index + 1 :])
+    return msgspec.structs.replace(scenario, faults=faults)
+
+
+def _changed(fault: Fault, changes: dict[str, Any]) -> Fault | None:
+    try:
+        return msgspec.structs.replace(fault, **changes)
+    except ValueError:
+        return None
+
+
+def _without_node(fault: Fault, gone: str) -> Fault | None:
+    """The fault without a validator that was removed; None if it hits nobody any more."""
+    changes: dict[str, Any] = {}
+    for name in (*TARGETS, "receivers", "bridge", "groups", "members", "order"):
+        value = getattr(fault, name, None)
+        left = _without(value, gone)
+        if left == value:
+            continue
+        if not left and name in TARGETS:
+            return None
+        if name == "groups" and not all(left) and len(left) <= 2:
+            return None
+        changes[name] = left
+    if fault.when is not None and fault.when.node == gone:
+        changes["when"] = msgspec.structs.replace(fault.when, node=None)
+    return _changed(fault, changes) if changes else fault
+
+
+def _without(value: Any, gone: str) -> Any:
+    if isinstance(value, tuple):
+        return tuple(_without(item, gone) for item in value if item != gone)
+    return None if value == gone else value

@@ -1,0 +1,181 @@
+"""Shrinking: finds a smaller scenario that violates the same property in the same way.
+
+It simplifies the scenario greedily, pass by pass, until no pass finds anything smaller or the time
+is up. A scenario that is within the fault budget stays within it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+import msgspec
+
+from chainsim import wall_clock
+from chainsim.explore.generate.model import hostile_in
+from chainsim.explore.shrink.passes import PASSES, size_of, spelt_out
+from chainsim.explore.sweep.judges import judges_of
+from chainsim.explore.sweep.outcome import Found, Outcome, Runner, run_scenario
+from consensus.types import max_faulty
+from scenarios.schema import Scenario
+from scenarios.validation.rules import problems
+
+LIMIT_S: Final = 60.0
+OTHER_SEEDS: Final = 12
+"""Seeds that are tried with a smaller scenario once nothing smaller fails under the original
+seed."""
+RESEEDED: Final = ("fewer faults", "less work", "fewer validators", "simpler faults", "fewer nodes")
+"""The passes for which other seeds are tried."""
+MOST_SEED: Final = 2**63
+
+
+class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of shrinking."""
+
+    scenario: Scenario
+    outcome: Outcome
+    """Of the small scenario."""
+    check: str
+    size_before: int
+    size_after: int
+    runs: int
+    wall_s: float
+    complete: bool
+    """True if no pass finds anything smaller, False if time ran out."""
+    category: str = ""
+    """The class of the failure, where the check tells several apart."""
+
+
+class Step(msgspec.Struct, frozen=True):
+    """How far shrinking is."""
+
+    name: str
+    """Of the pass."""
+    runs: int
+    faults: int
+    validators: int
+
+
+Tell = Callable[[Step], None]
+
+
+class _OutOfTime(Exception):
+    pass
+
+
+def shrink(
+    scenario: Scenario,
+    check: str = "",
+    *,
+    limit_s: float = LIMIT_S,
+    run: Runner | None = None,
+    tell: Tell | None = None,
+) -> Shrunk:
+    """Make ``scenario`` smaller while ``check`` (by default its first violation) stays violated in
+    the same way: a livelock must not become a network without a quorum. Raises ``NothingFails``.
+
+    ``run``: by default each run is judged by what exploring has for ``check``."""
+    start_ns = wall_clock.now_ns()
+    outcome = (run or _judged(scenario, check))(scenario)
+    failure = outcome.failure(check)
+    run = run or _judged(scenario, failure.check)
+    work = _Work(scenario, outcome, failure, run, start_ns + int(limit_s * 1e9), tell)
+    complete = work.go()
+    return Shrunk(
+        scenario=work.scenario,
+        outcome=work.outcome,
+        check=failure.check,
+        category=failure.category,
+        size_before=size_of(scenario),
+        size_after=size_of(work.scenario),
+        runs=work.runs,
+        wall_s=wall_clock.seconds_since(start_ns),
+        complete=complete,
+    )
+
+
+def _judged(scenario: Scenario, check: str) -> Runner:
+    return partial(run_scenario, further=judges_of(scenario, check))
+
+
+class _Work:
+    """The smallest scenario so far."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        outcome: Outcome,
+        failure: Found,
+        run: Runner,
+        until_ns: int,
+        tell: Tell | None,
+    ) -> None:
+        self.scenario = scenario
+        self.outcome = outcome
+        self.runs = 1
+        self._failure = failure
+        self._run = run
+        self._until_ns = until_ns
+        self._tell = tell
+        self._hostile_within = len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
+        self._refused: set[bytes] = set()
+        """Candidates that didn't fail. Passes are repeated, and may propose them again."""
+
+    def go(self) -> bool:
+        """Run all passes. True if nothing smaller is left to try."""
+        try:
+            self._take(spelt_out(self.scenario), "single transactions")
+            while True:
+                better = [self._pass(name) for name in PASSES]
+                if not any(better) and not self._with_other_seeds():
+                    return True
+        except _OutOfTime:
+            return False
+
+    def _pass(self, name: str) -> bool:
+        """Repeat a pass until no candidate fails in the same way. True if one did."""
+        better = False
+        while any(self._take(candidate, name) for candidate in PASSES[name](self.scenario)):
+            better = True
+        return better
+
+    def _with_other_seeds(self) -> bool:
+        """Try candidates that didn't fail under some other seeds. True if one of them fails.
+
+        Under one seed a race may need a helper, for instance a fault that only delays a message or
+        two. Under another seed it may not.
+        """
+        for name in RESEEDED:
+            for candidate in PASSES[name](self.scenario):
+                for step in range(1, OTHER_SEEDS + 1):
+                    seed = (self.scenario.seed + step) % MOST_SEED
+                    other = msgspec.structs.replace(candidate, seed=seed)
+                    if candidate != self.scenario and self._take(other, name):
+                        return True
+        return False
+
+    def _take(self, candidate: Scenario, name: str) -> bool:
+        if candidate == self.scenario:
+            return False
+        key = msgspec.msgpack.encode(candidate)
+        if key in self._refused or not self._allowed(candidate):
+            return False
+        if wall_clock.now_ns() >= self._until_ns:
+            raise _OutOfTime
+        self.runs += 1
+        outcome = self._run(candidate)
+        if self._tell is not None:
+            self._tell(Step(name, self.runs, len(candidate.faults), len(candidate.validators)))
+        if not outcome.fails_like(self._failure):
+            self._refused.add(key)
+            return False
+        self.scenario, self.outcome = candidate, outcome
+        return True
+
+    def _allowed(self, candidate: Scenario) -> bool:
+        """Whether a scenario can be loaded, and is within the fault budget if the first one was."""
+        hostile = len(hostile_in(candidate))
+        if self._hostile_within and hostile > max_faulty(len(candidate.validators)):
+            return False
+        return not problems(candidate)

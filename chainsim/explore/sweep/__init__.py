@@ -1,0 +1,1 @@
+"""Runs many seeds, locally or on a cluster, and collects their outcomes."""

@@ -1,0 +1,142 @@
+"""Runs a chunk of neighbouring seeds in a worker, and sums them up.
+
+The result doesn't depend on which worker runs a chunk, or when. It is small, however many seeds
+there are.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections import Counter
+from hashlib import sha256
+from typing import Final
+
+import msgspec
+
+from chainsim import wall_clock
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.generate.strategies import drawn
+from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.sweep.guided import COVERAGE, Parents
+from chainsim.explore.sweep.outcome import Outcome, run_scenario
+from chainsim.explore.sweep.states import ProtocolStates
+from chainsim.simulation.scheduler import resting_collector
+from scenarios.loader import resolved_toml
+from scenarios.schema import Scenario
+
+CHUNK: Final = 16
+"""Seeds of a full chunk."""
+BUCKET: Final = 50
+"""Width of the histogram of deliveries."""
+COLLECT_EVERY: Final = 4
+"""The garbage collector runs after this many seeds. Simulated worlds contain reference cycles, and
+fit into the caches of a CPU if they don't pile up."""
+FAILURES_KEPT: Final = 4
+"""Failures of one chunk that are kept in full; the rest are counted."""
+
+
+class Job(msgspec.Struct, frozen=True, kw_only=True):
+    """The settings that all chunks of a sweep share."""
+
+    base: Scenario
+    strategy: str
+    model: FaultModel
+    stop_on_failure: bool = False
+    mutant: Planted | None = None
+    origin: int = 0
+    """The first seed of the sweep, for a strategy whose seeds depend on it (``coverage``)."""
+    digests: bool = False
+    """Whether chunks return the digest of each run, which ``twice`` compares."""
+    backwards: bool = False
+    """Run the last seed first. The result must not depend on this."""
+    further: tuple[str, ...] = ()
+    """Checks of ``chainsim.checks.ON_REQUEST`` besides all others."""
+
+
+class Chunk(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of the seeds from ``first``."""
+
+    first: int
+    runs: int
+    failures: int
+    outcomes: tuple[Outcome, ...]
+    """Of the first failures."""
+    failing: tuple[int, ...]
+    """Seeds of all failures."""
+    digest: str
+    """SHA-256 over the digests of the runs, in order of seeds."""
+    coverage: dict[str, int]
+    """In how many runs each event happened."""
+    deliveries: int
+    deliveries_by_bucket: dict[int, int]
+    busy_ns: int
+    """CPU time used; the only field that depends on more than the job."""
+    states: tuple[tuple[int, ...], ...] = ()
+    """For the strategy ``coverage``: the protocol states that each run reached first in this
+    chunk."""
+    digests: tuple[str, ...] = ()
+    """The digest of each run, if the job asks for it."""
+
+
+def run_chunk(job: Job, first: int, count: int, parents: tuple[Parents, ...] = ()) -> Chunk:
+    """Runs ``count`` seeds from ``first``; with ``stop_on_failure`` up to the first failure.
+
+    ``parents``: for each seed, as ``guided`` takes them.
+    """
+    start_ns = wall_clock.cpu_ns()
+    with resting_collector(), planted(job.mutant):
+        outcomes, states = _run(job, first, count, parents or ((),) * count)
+    busy_ns = wall_clock.cpu_ns() - start_ns
+    failures = [outcome for outcome in outcomes if outcome.found]
+    lines = "".join(f"{outcome.seed} {outcome.digest}\n" for outcome in outcomes)
+    return Chunk(
+        first=first,
+        runs=len(outcomes),
+        failures=len(failures),
+        outcomes=tuple(failures[:FAILURES_KEPT]),
+        failing=tuple(outcome.seed for outcome in failures),
+        digest=sha256(lines.encode()).hexdigest(),
+        coverage=dict(Counter(name for outcome in outcomes for name in outcome.coverage)),
+        deliveries=sum(outcome.deliveries for outcome in outcomes),
+        deliveries_by_bucket=dict(Counter(each.deliveries // BUCKET * BUCKET for each in outcomes)),
+        busy_ns=busy_ns,
+        states=tuple(states),
+        digests=tuple(outcome.digest for outcome in outcomes) if job.digests else (),
+    )
+
+
+def _run(
+    job: Job, first: int, count: int, parents: tuple[Parents, ...]
+) -> tuple[list[Outcome], list[tuple[int, ...]]]:
+    outcomes: list[Outcome] = []
+    states: list[tuple[int, ...]] = []
+    known: set[int] = set()
+    memoise = job.mutant is None  # a planted bug may be in the ledger: all execute for themselves
+    seeds = list(zip(range(first, first + count), parents, strict=True))
+    for seed, its in reversed(seeds) if job.backwards else seeds:
+        scenario = drawn(job.base, job.strategy, job.model, seed, its)
+        if job.strategy == COVERAGE:
+            reached = ProtocolStates()
+            outcome = run_scenario(
+                scenario, memoise=memoise, listen=reached.listen, further=job.further
+            )
+            outcome = _in_sweep(outcome, seed, scenario)
+            states.append(tuple(state for state in reached.seen if state not in known))
+            known.update(reached.seen)
+        else:
+            outcome = run_scenario(scenario, memoise=memoise, further=job.further)
+        outcomes.append(outcome)
+        if outcome.found and job.stop_on_failure:
+            break
+        if len(outcomes) % COLLECT_EVERY == 0:
+            gc.collect()
+    if job.backwards:
+        outcomes.reverse()
+        states.reverse()
+    return outcomes, states
+
+
+def _in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
+    """Under the sweep's seed, which needn't be the scenario's; a failure with the scenario."""
+    toml = resolved_toml(scenario) if outcome.found else ""
+    return msgspec.structs.replace(outcome, seed=seed, scenario=toml)

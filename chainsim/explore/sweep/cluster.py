@@ -1,0 +1,76 @@
+"""Sweeps on several machines, with a dask.distributed cluster as the executor.
+
+The scheduler of the cluster hands chunks to workers, and again to others if a worker dies.
+``cluster_workers`` says which workers may take part.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor
+from contextlib import contextmanager, suppress
+from typing import Any, Final
+
+from chainsim.explore.sweep.cluster_workers import ClusterWorkers, admitted, start_line
+
+PREFIX: Final = "dask:"
+CONNECT_S: Final = 10
+CLOSE_S: Final = 2
+
+
+class NoCluster(Exception):
+    """There is no cluster that could be used; the message says why and what to do."""
+
+
+@contextmanager
+def dask_executor(address: str, say: Callable[[str], None]) -> Iterator[tuple[Executor, int]]:
+    """The executor of the cluster whose scheduler is at ``address`` (``tcp://host:8786``), and
+    how many chunks it runs at once. ``say`` is told of workers that are refused. Raises
+    ``NoCluster``."""
+    try:
+        import distributed
+    except ImportError:
+        raise NoCluster(
+            'dask.distributed isn\'t installed: pip install "chainsim[cluster]"'
+        ) from None
+    _silence()
+    try:
+        connect: Any = distributed.Client
+        client = connect(address, timeout=CONNECT_S, set_as_default=False)
+    except (OSError, ValueError) as error:  # TimeoutError is an OSError
+        raise NoCluster(f"no scheduler answers at {address}: {_first_line(error)}") from None
+    try:
+        workers = _first_workers(client, address, say)
+        with ClusterWorkers(client, address, workers, say) as executor:
+            yield executor, len(workers)
+    finally:
+        with suppress(OSError):  # a dead scheduler can't be told
+            client.close(timeout=CLOSE_S)
+
+
+def _first_workers(client: Any, address: str, say: Callable[[str], None]) -> frozenset[str]:
+    try:
+        workers, refused = admitted(client, client.nthreads())
+    except OSError as error:
+        raise NoCluster(f"the scheduler at {address} is gone: {_first_line(error)}") from None
+    if not workers and not refused:
+        raise NoCluster(f"the cluster has no workers; {start_line(address)}")
+    if not workers:
+        worker, why = next(iter(refused.items()))
+        raise NoCluster(f"worker {worker} {why}; {start_line(address)}")
+    for worker, why in refused.items():
+        say(f"Worker {worker} gets no seeds: it {why}.")
+    return workers
+
+
+def _silence() -> None:
+    """Its client logs the traceback of a lost connection; a sweep says itself what it means."""
+    for name in ("distributed", "distributed.client"):
+        logger = logging.getLogger(name)
+        for handler in logger.handlers:
+            handler.setLevel(logging.CRITICAL + 1)
+
+
+def _first_line(error: Exception) -> str:
+    return (str(error) or type(error).__name__).splitlines()[0]

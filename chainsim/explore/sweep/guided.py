@@ -1,0 +1,116 @@
+"""``coverage``: keeps scenarios that reached new protocol states, and varies them.
+
+Seeds are processed in generations of a fixed size. The first generation is drawn as by ``swarm``.
+The results of each generation are merged in order of seeds before the next one begins. So a sweep
+has the same result with any number of jobs, and after an interruption. But seed i gives another run
+if the sweep begins elsewhere, so each find keeps its scenario. ``states`` defines protocol states.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+import msgspec
+
+from chainsim.explore.generate.fault_changes import mutated
+from chainsim.explore.generate.model import FaultModel
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+
+COVERAGE: Final = "coverage"
+GENERATION: Final = 128
+"""Seeds; a multiple of a chunk's, and on fixed boundaries like them."""
+KEPT: Final = 256
+"""How many scenarios are kept; those that reached the fewest new states are dropped first."""
+FRESH: Final = 250_000
+"""The chance (ppm) that a seed is drawn from scratch even if there are scenarios to vary."""
+RESEEDED: Final = 250_000
+"""The chance (ppm) that a varied scenario also gets a new seed, and with it other network draws."""
+
+Parents = tuple[Scenario, ...]
+"""The scenario to vary, and one to take faults from. Empty: draw from scratch."""
+
+
+def guided(model: FaultModel, seed: int, parents: Parents) -> Scenario:
+    """The scenario of one seed that has parents. Pure."""
+    scenario, donor = parents
+    stream = Stream(seed, "explore/coverage/change")
+    scenario = mutated(scenario, donor, model, stream)
+    if stream.chance(RESEEDED):
+        scenario = msgspec.structs.replace(scenario, seed=seed)
+    return scenario
+
+
+class Entry(msgspec.Struct, frozen=True):
+    """A scenario that was the first to reach some states."""
+
+    seed: int
+    """Of the sweep; says nothing without the sweep."""
+    fresh: int
+    """How many states."""
+    scenario: Scenario
+
+
+class Corpus:
+    """What a sweep has learned so far, merged chunk by chunk in order of seeds."""
+
+    def __init__(self, first: int) -> None:
+        self._next = first
+        """The first seed that isn't merged."""
+        self._known: set[int] = set()
+        self._entries: list[Entry] = []
+        self._ready: tuple[Entry, ...] = ()
+        """The entries of whole generations."""
+        self._generation = first // GENERATION
+
+    @property
+    def states(self) -> int:
+        """Different states reached so far."""
+        return len(self._known)
+
+    @property
+    def kept(self) -> int:
+        """Scenarios that later seeds may change."""
+        return len(self._entries)
+
+    def may_begin(self, first: int) -> bool:
+        """Whether all results that a chunk from ``first`` depends on are merged."""
+        return first // GENERATION <= self._next // GENERATION
+
+    def parents(self, first: int, count: int) -> tuple[Parents, ...]:
+        """For each seed of a chunk, which must be one that may begin."""
+        assert self.may_begin(first)
+        self._advance(first)
+        return tuple(self._parents(seed) for seed in range(first, first + count))
+
+    def _parents(self, seed: int) -> Parents:
+        stream = Stream(seed, "explore/coverage/parents")
+        if not self._ready or stream.chance(FRESH):
+            return ()
+        two = [stream.pick(self._ready) for _ in range(2)]
+        two.sort(key=lambda entry: -entry.fresh)
+        return two[0].scenario, two[1].scenario
+
+    def merge(
+        self, first: int, states: Sequence[Sequence[int]], scenario_of: Callable[[int], Scenario]
+    ) -> None:
+        """Merge the states that the next seeds reached. Asks for the scenario of each seed that
+        reached new ones."""
+        assert first == self._next
+        for seed, reached in enumerate(states, first):
+            fresh = [state for state in reached if state not in self._known]
+            if fresh:
+                self._known.update(fresh)
+                self._entries.append(Entry(seed, len(fresh), scenario_of(seed)))
+        self._next = first + len(states)
+
+    def _advance(self, first: int) -> None:
+        """The generation of ``first`` begins, if it hasn't."""
+        if first // GENERATION == self._generation:
+            return
+        self._generation = first // GENERATION
+        if len(self._entries) > KEPT:
+            ranked = sorted(self._entries, key=lambda entry: (-entry.fresh, entry.seed))
+            self._entries = sorted(ranked[:KEPT], key=lambda entry: entry.seed)
+        self._ready = tuple(self._entries)

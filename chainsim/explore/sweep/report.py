@@ -1,0 +1,221 @@
+"""The result of a sweep: plain values for JSON, tables for the terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+from rich.console import Group as Lines
+from rich.console import RenderableType
+from rich.table import Table
+from rich.text import Text
+
+from chainsim.checks import SPECIFICATION
+from chainsim.exit_codes import ExitCode, decisive
+from chainsim.explore.generate.model import BYZANTINE
+from chainsim.explore.generate.strategies import kinds_of
+from chainsim.explore.sweep.chunks import Job
+from chainsim.explore.sweep.coverage import WANTED
+from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.runner import Sweep
+from chainsim.terminal.layout import grid
+
+GROUPS_SHOWN = 12
+
+
+class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
+    """One sweep; the object that ``explore --json`` prints holds one for each combination."""
+
+    scenario: str
+    strategy: str
+    varied: dict[str, str]
+    """``--vary``: PATH -> the value of this row."""
+    first_seed: int
+    runs: int
+    failures: int
+    exit_code: int
+    digest: str
+    """Over the digests of all runs in order of seeds."""
+    groups: tuple[Group, ...]
+    ungrouped: int
+    coverage: dict[str, int]
+    """Event -> in how many runs it happened."""
+    never_seen: tuple[str, ...]
+    """Events that a sweep should contain and that never happened."""
+    median_deliveries: int
+    seeds_per_s: float
+    seeds_per_core_s: float
+    deliveries_per_s: int
+    wall_s: float
+    resumed: int
+    """Runs taken from the journal of an earlier sweep."""
+    interrupted: bool
+    states: int = 0
+    """Different protocol states reached; counted by ``coverage`` only."""
+    lost: str = ""
+    """Why the executor stopped; empty if it didn't."""
+    specification: bool = True
+    """Whether the specification judged the runs, too."""
+
+    @property
+    def title(self) -> str:
+        """For people: the scenario, and what was varied."""
+        varied = ", ".join(f"{path}={value}" for path, value in self.varied.items())
+        return varied or self.scenario
+
+
+def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> SweepReport:
+    """The plain value of a sweep."""
+    seconds = max(1, found.wall_ns) / 1e9
+    share = 1 - found.resumed / max(1, found.runs)  # runs from the journal took no time now
+    return SweepReport(
+        scenario=job.base.name,
+        strategy=job.strategy,
+        varied=varied,
+        first_seed=first_seed,
+        runs=found.runs,
+        failures=found.failures,
+        exit_code=int(exit_code(found)),
+        digest=found.digest,
+        groups=found.findings.groups,
+        ungrouped=found.findings.ungrouped,
+        coverage=dict(sorted(found.coverage.items())),
+        never_seen=never_seen(job, found.coverage),
+        median_deliveries=found.median_deliveries,
+        seeds_per_s=round(found.runs * share / seconds, 1),
+        seeds_per_core_s=found.seeds_per_core_second,
+        deliveries_per_s=int(found.deliveries * share / seconds),
+        wall_s=round(found.wall_ns / 1e9, 3),
+        resumed=found.resumed,
+        interrupted=found.interrupted,
+        states=found.states,
+        lost=found.lost,
+        specification=SPECIFICATION in job.further,
+    )
+
+
+def exit_code(found: Sweep) -> ExitCode:
+    """What the process ends with: 0 if nothing was found."""
+    kinds = found.findings.kinds
+    codes = []
+    if kinds.get("error"):
+        codes.append(ExitCode.INTERNAL)
+    if kinds.get("safety") or kinds.get("money"):
+        codes.append(ExitCode.SAFETY)
+    if kinds.get("liveness"):
+        codes.append(ExitCode.LIVENESS)
+    if found.lost:
+        codes.append(ExitCode.INTERNAL)
+    elif found.interrupted:
+        codes.append(ExitCode.INTERRUPTED)
+    return decisive(codes)
+
+
+def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
+    """Events that a sweep should contain, and faults of the model, that never happened."""
+    kinds = kinds_of(job.strategy, job.model)
+    faults = [f"fault:{kind}" for kind in kinds]
+    spared = {
+        *(() if BYZANTINE in kinds else ("misbehaviour",)),
+        *(("crash", "restart") if job.strategy in ("twins", "byzzfuzz") else ()),
+    }
+    wanted = [name for name in WANTED if name not in spared]
+    return tuple(name for name in (*wanted, *faults) if not coverage.get(name))
+
+
+def render(reports: Sequence[SweepReport], shrink_line: str) -> RenderableType:
+    """For people: each sweep's verdict, what was found, and what was never seen."""
+    parts: list[RenderableType] = []
+    if len(reports) > 1:
+        parts.append(_table(reports))
+    for one in reports:
+        if len(reports) == 1 or one.groups or one.lost:
+            parts.append(_sweep(one, shrink_line))
+    unjudged = [one.title for one in reports if not one.specification]
+    if unjudged:
+        which = f" of {'; '.join(unjudged)}" if len(reports) > 1 else ""
+        parts.append(Text(f"  The specification of PBFT didn't judge the runs{which}.", "dim"))
+    return Lines(*parts)
+
+
+def _table(reports: Sequence[SweepReport]) -> Table:
+    """One row for each combination of ``--vary``."""
+    paths = tuple(reports[0].varied)
+    table = grid(
+        *paths, ">runs", ">failures", ">view changes", ">stalls", ">seeds/s", ">never seen"
+    )
+    for one in reports:
+        stalls = sum(group.count for group in one.groups if group.kind == "liveness")
+        table.add_row(
+            *(one.varied[path] for path in paths),
+            f"{one.runs:,}",
+            f"{one.failures:,}",
+            f"{one.coverage.get('view-change', 0):,}",
+            f"{stalls:,}",
+            f"{one.seeds_per_s:,}",
+            ", ".join(one.never_seen),
+        )
+    return table
+
+
+def _sweep(one: SweepReport, shrink_line: str) -> RenderableType:
+    lines: list[RenderableType] = [_verdict(one)]
+    if one.lost:
+        kept = "What was done is kept: the same command with --resume goes on."
+        lines.append(Text(f"  Broken off: {one.lost}. {kept}", style="bold red"))
+    if one.groups:
+        lines.append(_groups(one))
+    for group in one.groups[:GROUPS_SHOWN]:
+        if group.shrunk:
+            how = " (run it with --spec)" if group.check == SPECIFICATION else ""
+            lines.append(Text(f"  smallest: {group.shrunk}{how}"))
+        elif group.run_dir:
+            lines.append(Text(f"  {shrink_line} {group.run_dir}", style="dim"))
+    if one.never_seen:
+        lines.append(
+            Text(
+                f"  never seen: {', '.join(one.never_seen)}: the sweep shows nothing of that",
+                style="yellow",
+            )
+        )
+    lines.append(Text(f"  {_speed(one)}", style="dim"))
+    return Lines(*lines)
+
+
+def _verdict(one: SweepReport) -> Text:
+    last = one.first_seed + one.runs - 1
+    seeds = f"seeds {one.first_seed} to {last}" if one.runs else "no seeds"
+    head = f"{one.title}, {one.strategy}, {seeds}: "
+    if one.failures:
+        return Text(head + f"{one.failures:,} of {one.runs:,} runs fail", style="bold red")
+    if one.interrupted:
+        return Text(head + "interrupted; nothing found so far", style="yellow")
+    return Text(head + f"nothing found in {one.runs:,} runs", style="bold green")
+
+
+def _groups(one: SweepReport) -> Table:
+    table = grid("violated", ">runs", ">seed", "faults", "first says")
+    for group in one.groups[:GROUPS_SHOWN]:
+        faults = ", ".join(group.faults)
+        what = group.check
+        if group.category and group.kind != "error":
+            what += f": {group.category}"
+        table.add_row(
+            Text(what, style="red"), str(group.count), str(group.seed), faults, group.detail
+        )
+    more = len(one.groups) - GROUPS_SHOWN
+    if more > 0:
+        table.add_row("…", "", "", f"and {more} more groups", "")
+    return table
+
+
+def _speed(one: SweepReport) -> str:
+    words = (
+        f"{one.seeds_per_s:,} seeds/s, {one.seeds_per_core_s:,} per core and second; "
+        f"median {one.median_deliveries:,} deliveries a run, {one.deliveries_per_s:,} a second"
+    )
+    if one.states:
+        words += f"; {one.states:,} protocol states"
+    if one.resumed:
+        words += f"; {one.resumed:,} runs taken from the journal"
+    return f"{words}; digest {one.digest[:16]}"

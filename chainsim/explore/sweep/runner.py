@@ -1,0 +1,333 @@
+"""A sweep: distributes chunks of seeds and merges their results in the order of seeds.
+
+The executor is any ``concurrent.futures.Executor``. Few chunks are in progress at a time, so memory
+stays bounded. If time runs out or the sweep is interrupted, no more chunks are handed out; those in
+progress are finished and kept. A broken executor ends a sweep in the same way.
+"""
+
+from __future__ import annotations
+
+import signal
+from collections import Counter
+from collections.abc import Callable, Iterator
+from concurrent.futures import (
+    FIRST_COMPLETED,
+    BrokenExecutor,
+    CancelledError,
+    Executor,
+    Future,
+    ProcessPoolExecutor,
+    wait,
+)
+from contextlib import contextmanager
+from hashlib import sha256
+from multiprocessing import get_context
+from typing import Any, Final
+
+from chainsim import wall_clock
+from chainsim.exit_codes import Interrupted
+from chainsim.explore.generate.strategies import drawn
+from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job, run_chunk
+from chainsim.explore.sweep.failures import Findings
+from chainsim.explore.sweep.guided import COVERAGE, Corpus, Parents
+from chainsim.explore.sweep.journal import Journal
+from scenarios.schema import Scenario
+
+AHEAD: Final = 3
+"""Chunks per worker that are handed out at a time, including the one in progress."""
+LOOK_S: Final = 0.1
+"""The interval of progress reports while no chunk finishes."""
+
+
+class _Lost(Exception):
+    """The executor has stopped working."""
+
+
+class Sweep:
+    """What a sweep found so far: chunks merged in order of seeds."""
+
+    def __init__(self) -> None:
+        self.runs = 0
+        self.failures = 0
+        self.findings: Final = Findings()
+        self.first_failure: int | None = None
+        self.coverage: Counter[str] = Counter()
+        self.deliveries = 0
+        self.busy_ns = 0
+        self.interrupted = False
+        self.lost = ""
+        """Why the executor couldn't go on; empty if it could."""
+        self.resumed = 0
+        """Runs taken from the journal."""
+        self.wall_ns = 0
+        self.states = 0
+        """Different protocol states that ``coverage`` reached."""
+        self._buckets: Counter[int] = Counter()
+        self._digests: list[str] = []
+
+    def merge(self, chunk: Chunk) -> None:
+        """Takes the next chunk in order of seeds."""
+        self.runs += chunk.runs
+        self.failures += chunk.failures
+        self.findings.add(chunk.outcomes, chunk.failures)
+        if self.first_failure is None and chunk.failing:
+            self.first_failure = chunk.failing[0]
+        self.coverage.update(chunk.coverage)
+        self._buckets.update(chunk.deliveries_by_bucket)
+        self.deliveries += chunk.deliveries
+        self.busy_ns += chunk.busy_ns
+        self._digests.append(chunk.digest)
+
+    @property
+    def digest(self) -> str:
+        """Over all runs in order of seeds: equal sweeps have equal digests."""
+        return sha256("\n".join(self._digests).encode()).hexdigest()
+
+    @property
+    def median_deliveries(self) -> int:
+        """Of a run, to the width of a bucket."""
+        passed = 0
+        for bucket in sorted(self._buckets):
+            passed += self._buckets[bucket]
+            if 2 * passed >= self.runs:
+                return bucket
+        return 0
+
+    @property
+    def seeds_per_core_second(self) -> float:
+        """Runs per second of CPU time."""
+        return round(self.runs * 1e9 / max(1, self.busy_ns), 1)
+
+
+Tell = Callable[[Sweep], None]
+"""Called now and then with the progress; may raise ``Interrupted``."""
+
+
+def sweep(
+    job: Job,
+    first: int,
+    last: int,
+    executor: Executor,
+    *,
+    jobs: int = 1,
+    journal: Journal | None = None,
+    limit_s: float | None = None,
+    tell: Tell | None = None,
+) -> Sweep:
+    """Runs the seeds from ``first`` to before ``last``; ``jobs`` is how many the executor runs at
+    once."""
+    return _Run(job, first, last, executor, jobs, journal, limit_s, tell).go()
+
+
+class _Run:
+    """A sweep under way."""
+
+    def __init__(
+        self,
+        job: Job,
+        first: int,
+        last: int,
+        executor: Executor,
+        jobs: int,
+        journal: Journal | None,
+        limit_s: float | None,
+        tell: Tell | None,
+    ) -> None:
+        self._job = job
+        self._spans = _spans(first, last)
+        self._due: tuple[int, int] | None = next(self._spans, None)
+        """The next span to hand out."""
+        self._corpus = Corpus(first) if job.strategy == COVERAGE else None
+        self._parents: dict[int, tuple[Parents, ...]] = {}
+        """By first seed, of chunks that aren't merged yet."""
+        self._executor = executor
+        self._room = jobs if jobs == 1 else jobs * AHEAD
+        self._journal = journal
+        self._tell = tell
+        self._start_ns = wall_clock.now_ns()
+        self._limit_ns = None if limit_s is None else int(limit_s * 1e9)
+        self._sweep = Sweep()
+        self._pending: dict[Future[Chunk], tuple[int, int, int]] = {}
+        self._finished: dict[int, Chunk] = {}
+        self._number = 0
+        self._next = 0
+        self._stopped = False
+
+    def go(self) -> Sweep:
+        try:
+            self._go_through()
+        except _Lost as error:
+            self._sweep.interrupted = True
+            self._sweep.lost = str(error)
+        self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
+        return self._sweep
+
+    def _go_through(self) -> None:
+        try:
+            while self._hand_out() or self._pending:
+                self._collect()
+                self._report_progress()
+        except Interrupted:
+            self._sweep.interrupted = True
+            self._cancel_queued()
+            while self._pending:
+                self._collect()
+
+    def _hand_out(self) -> bool:
+        """Submits as many chunks as there is room for; False when there is nothing more."""
+        while len(self._pending) < self._room:
+            if self._stopped or self._out_of_time():
+                return False
+            span = self._due
+            if span is None or (self._corpus is not None and not self._corpus.may_begin(span[0])):
+                return False
+            self._due = next(self._spans, None)
+            if self._corpus is not None:
+                self._parents[span[0]] = self._corpus.parents(*span)
+            number, self._number = self._number, self._number + 1
+            known = self._journal.done(*span) if self._journal is not None else None
+            if known is not None:
+                self._sweep.resumed += known.runs
+                self._merge(number, known)
+            else:
+                self._pending[self._submitted(*span)] = (number, *span)
+        return True
+
+    def _submitted(self, first: int, count: int) -> Future[Chunk]:
+        try:
+            return self._executor.submit(
+                run_chunk, self._job, first, count, self._parents.get(first, ())
+            )
+        except (BrokenExecutor, OSError) as error:
+            raise _Lost(_words(error)) from None
+
+    def _out_of_time(self) -> bool:
+        if self._limit_ns is None:
+            return False
+        return wall_clock.now_ns() - self._start_ns >= self._limit_ns
+
+    def _collect(self) -> None:
+        done, _ = wait(self._pending, timeout=LOOK_S, return_when=FIRST_COMPLETED)
+        for future in done:
+            number, _, count = self._pending.pop(future)
+            chunk = self._result(future)
+            if self._journal is not None:
+                self._journal.add(chunk, count)
+            self._merge(number, chunk)
+
+    def _result(self, future: Future[Chunk]) -> Chunk:
+        """The result of a chunk. Exceptions of a scenario are part of it, so an exception here
+        comes from the executor."""
+        try:
+            return future.result()
+        except (BrokenExecutor, CancelledError, OSError) as error:
+            raise _Lost(_words(error)) from None
+
+    def _merge(self, number: int, chunk: Chunk) -> None:
+        self._finished[number] = chunk
+        while self._next in self._finished and not self._stopped:
+            due = self._finished.pop(self._next)
+            self._next += 1
+            self._sweep.merge(due)
+            if self._corpus is not None:
+                self._learn(self._corpus, due)
+            if due.failures and self._job.stop_on_failure:
+                self._stopped = True
+                self._cancel_queued()
+
+    def _learn(self, corpus: Corpus, chunk: Chunk) -> None:
+        """Scenarios are drawn a second time here, which costs less than sending them."""
+        job, parents = self._job, self._parents.pop(chunk.first)
+
+        def scenario_of(seed: int) -> Scenario:
+            return drawn(job.base, job.strategy, job.model, seed, parents[seed - chunk.first])
+
+        corpus.merge(chunk.first, chunk.states, scenario_of)
+        self._sweep.states = corpus.states
+
+    def _cancel_queued(self) -> None:
+        """Takes back the chunks that haven't begun."""
+        self._pending = {
+            future: span for future, span in self._pending.items() if not future.cancel()
+        }
+
+    def _report_progress(self) -> None:
+        if self._tell is not None:
+            self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
+            self._tell(self._sweep)
+
+
+def _words(error: BaseException) -> str:
+    name = "" if type(error) is BrokenExecutor else f"{type(error).__name__}: "
+    return f"{name}{error}".rstrip(": ").splitlines()[0]
+
+
+def _spans(first: int, last: int) -> Iterator[tuple[int, int]]:
+    """(first seed, count) of chunks on fixed boundaries, so that a longer sweep shares them."""
+    while first < last:
+        end = min(last, (first // CHUNK + 1) * CHUNK)
+        yield first, end - first
+        first = end
+
+
+class Here(Executor):
+    """Runs each task at once, in this process."""
+
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        future: Future[Any] = Future()
+        try:
+            future.set_result(fn(*args, **kwargs))
+        except BaseException as error:
+            future.set_exception(error)
+            if not isinstance(error, Exception):
+                raise
+        return future
+
+
+class Workers(ProcessPoolExecutor):
+    """New processes. After a ``KeyboardInterrupt`` they aren't waited for."""
+
+    def __init__(self, count: int) -> None:
+        super().__init__(count, mp_context=get_context("spawn"))
+
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        """Processes start when they are needed, and ignore Ctrl-C from the start."""
+        with _sigint_ignored():
+            return super().submit(fn, *args, **kwargs)
+
+    def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
+        if kind is not KeyboardInterrupt:
+            super().__exit__(kind, *details)
+        else:
+            # Shutting down forgets both. It comes first, and is waited for: of what was cancelled
+            # nobody must be told that its process died.
+            processes = dict(self._processes or {})
+            manager: Any = self._executor_manager_thread
+            self.shutdown(wait=False, cancel_futures=True)
+            for process in processes.values():
+                process.terminate()
+            if manager is not None:
+                manager.join()
+
+
+def executor_for(jobs: int) -> Executor:
+    """This process for one job, otherwise that many new processes. ``executors`` has further
+    kinds."""
+    if jobs == 1:
+        return Here()
+    return Workers(jobs)
+
+
+@contextmanager
+def _sigint_ignored() -> Iterator[None]:
+    """Ignore Ctrl-C in the worker processes. A terminal sends it to all processes, but only the
+    first one decides what it means. Processes that start meanwhile inherit this."""
+    try:
+        before = signal.signal(signal.SIGINT, signal.SIG_IGN)
+    except ValueError:  # not in the main thread
+        yield
+        return
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, before)

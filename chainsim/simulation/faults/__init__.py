@@ -1,0 +1,1 @@
+"""Fault injection: schedules the faults of a scenario and applies them to hosts and network."""

@@ -1,0 +1,350 @@
+"""Applies the active faults to the simulated world.
+
+Whenever a fault begins or ends, the rules of lines, the speed of CPUs and disks, and the paused and
+hostile nodes are computed again from the active faults. Nothing is undone step by step. So
+overlapping faults combine, and ended ones leave nothing behind. Code that carries out a fault gets
+its ``Touched``, to count the effects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from chainsim.simulation.clock import Clock
+from chainsim.simulation.clock import Pace as ClockPace
+from chainsim.simulation.faults.impairments import hindered
+from chainsim.simulation.faults.windows import Window
+from chainsim.simulation.links import LinkRule
+from chainsim.simulation.mangling import Clogged
+from chainsim.simulation.scheduler import INSTANCE_SHIFT, KERNEL
+from chainsim.simulation.settings import SimulationError
+from consensus.effects import Effect, TimerKey
+from consensus.events import Event
+from nodes.byzantine import Options
+from nodes.hostile_clients import Tactics
+from nodes.node import Node
+from nodes.touched import HELD
+from scenarios.faults.primitives import (
+    EVERYBODY,
+    Freeze,
+    FullDisk,
+    Hostile,
+    HostileClient,
+    HostileInRound,
+    LyingDisk,
+    Pace,
+    Partition,
+    PowerCut,
+    Primitive,
+    Priorities,
+    Slow,
+    SlowDisk,
+    Step,
+    TornDisk,
+)
+from scenarios.rng import PPM
+
+if TYPE_CHECKING:
+    from chainsim.simulation.host import Host
+    from chainsim.simulation.world import World
+
+
+class Interpreter:
+    """Carries out the faults of the ``active`` windows. The director keeps that list, in the order
+    of the file."""
+
+    def __init__(self, world: World, active: list[Window]) -> None:
+        self._world: Final = world
+        self._active: Final = active
+        self._occupied: dict[int, int] = {}
+        """By instance: until when a machine works on what it began while it was slow."""
+        world.network.transmission.struck = self._tell_hindered
+
+    def change(self, now_us: int, window: Window) -> None:
+        """``window`` began or ended."""
+        if window.rules:
+            self._rewire(now_us, window)
+        kinds = {type(primitive) for primitive in window.planned.primitives}
+        if kinds & {Slow, SlowDisk}:
+            self._pace()
+            if window not in self._active:
+                self._wait_for(now_us, window)
+        if kinds & {LyingDisk, TornDisk, FullDisk, PowerCut}:
+            self._watch_disks()
+        if kinds & {Step, Pace}:
+            self._set_clocks(now_us, window)
+        if kinds & {Hostile, HostileInRound, HostileClient}:
+            for host in window.hosts:
+                self._disguise(now_us, window, host)
+        if Freeze in kinds:
+            for host in window.hosts:
+                self.freeze(now_us, host)
+        if window.rules or kinds & {Slow, SlowDisk}:
+            self._tell_hindered(now_us)
+        self.set_reach()
+
+    def _wait_for(self, now_us: int, window: Window) -> None:
+        """Machines aren't slow any more, but may still work on what they began while they were. The
+        fault counts as ended when that is done."""
+        for host in window.hosts:
+            if host.up and not host.paused and host.occupied_until_us > now_us:
+                until_us = self._occupied[host.instance] = host.occupied_until_us
+                self._world.director.ahead += 1
+                self._world.scheduler.push_own(until_us, KERNEL, self._on_free)
+
+    def _on_free(self, now_us: int, _event_id: int, _payload: None) -> None:
+        self._world.director.ahead -= 1
+        self._tell_hindered(now_us)
+
+    def _tell_hindered(self, now_us: int) -> None:
+        hosts = self._world.hosts
+        occupied = [hosts[each] for each, until_us in self._occupied.items() if until_us > now_us]
+        self._world.recorder.detail(hindered(now_us, self._world, self._active, occupied))
+
+    def set_reach(self) -> None:
+        """Set how far each CPU may work ahead (``inbox``): not at all with hostile nodes, or if a
+        write may end a process; otherwise the least latency of its lines."""
+        world = self._world
+        times_us = [
+            rule.latency_us
+            for window in self._active
+            for _, rule in window.rules
+            if rule.latency_us is not None
+        ]
+        if any(host.disk_watched for host in world.hosts[1:]):
+            times_us.append(0)
+        for host in world.validators:
+            if host.inbox is not None:
+                least_us = 0 if world.director.is_hostile(host) else world.network.least_us(host)
+                host.inbox.reach_us = min([least_us, *times_us])
+
+    # Lines
+
+    def _rewire(self, now_us: int, window: Window) -> None:
+        rules: dict[int, dict[int, list[LinkRule]]] = {}
+        for each in self._in_time():
+            if each.lines is None:
+                each.lines = [
+                    (source, target, rule)
+                    for primitive, rule in each.rules
+                    for source, target in self._lines(each, primitive)
+                ]
+            for source, target, rule in each.lines:
+                rules.setdefault(source, {}).setdefault(target, []).append(rule)
+        for host in self._world.hosts[1:]:
+            lines = rules.get(host.instance, {})
+            host.rules = {target: tuple(several) for target, several in lines.items()}
+        for _, rule in window.rules:
+            if rule.clog is None:
+                continue
+            if window in self._active:
+                self._world.network.transmission.clogs.append(rule.clog)
+            else:
+                self._release(now_us, rule.clog)
+
+    def _in_time(self) -> list[Window]:
+        """The active windows in the order in which they began. If several have the same effect, the
+        first one counts it."""
+        return sorted(self._active, key=lambda window: (window.began_us, window.order))
+
+    def _release(self, now_us: int, clog: Clogged) -> None:
+        """Deliver the messages that a clog held, unless another clog is on their line."""
+        world = self._world
+        world.network.transmission.clogs.remove(clog)
+        for arrival in clog.held:
+            at_us, event_id, target, message = arrival
+            rules = world.hosts[event_id >> INSTANCE_SHIFT].rules.get(target.instance, ())
+            for rule in rules:
+                if rule.clog is not None:
+                    rule.clog.held.append(arrival)
+                    rule.touched.add(HELD)
+                    break
+            else:
+                world.network.transmission.arrives(max(at_us, now_us), event_id, target, message)
+
+    def _lines(self, window: Window, primitive: Primitive) -> list[tuple[int, int]]:
+        """The lines that a primitive affects, as (sender, receiver) instances."""
+        if isinstance(primitive, Partition):
+            sides = self._sides(window, primitive)
+            return [
+                (source, target)
+                for source, side in sides.items()
+                for target, other in sides.items()
+                if side != other and (side == 0 or not primitive.one_way)
+            ]
+        if isinstance(primitive, Priorities):
+            sources, targets = window.hit((EVERYBODY,)), window.hit(primitive.nodes)
+        else:
+            sources, targets = window.hit(primitive.sources), window.hit(primitive.targets)  # type: ignore[attr-defined]
+        return [
+            (source.instance, target.instance)
+            for source in sources
+            for target in targets
+            if source is not target
+        ]
+
+    def _sides(self, window: Window, partition: Partition) -> dict[int, int]:
+        """Instance -> number of its group, for all nodes in a group."""
+        named = {host.id: -1 for host in window.hit(partition.bridge)}
+        for number, group in enumerate(partition.groups):
+            for host in window.hit(group):
+                named.setdefault(host.id, number)
+        for host in self._world.validators:
+            named.setdefault(host.id, len(partition.groups))
+        sides: dict[int, int] = {}
+        for host in self._world.hosts[1:]:
+            side = named.get(host.id, named.get(host.house, -1))
+            if side >= 0:
+                sides[host.instance] = side
+        return sides
+
+    # Machines
+
+    def _pace(self) -> None:
+        """Set the speed of CPUs and disks. The factors of several faults are multiplied."""
+        for host in self._world.hosts[1:]:
+            host.factor_ppm = host.fsync_factor_ppm = PPM
+            host.slowed_by = host.fsyncs_slowed_by = ()
+        for window in self._active:
+            factors = [each.factor_ppm for each in window.of(Slow)]
+            if factors + [each.factor_ppm for each in window.of(SlowDisk)] == [PPM]:
+                window.touched.why = "its factor is 1"
+                continue
+            for slow in window.of(Slow):
+                for host in window.hit(slow.nodes):
+                    host.factor_ppm = max(1, host.factor_ppm * slow.factor_ppm // PPM)
+                    host.slowed_by += (window.touched,)
+            for disk in window.of(SlowDisk):
+                for host in window.hit(disk.nodes):
+                    host.fsync_factor_ppm = max(1, host.fsync_factor_ppm * disk.factor_ppm // PPM)
+                    host.fsyncs_slowed_by += (window.touched,)
+
+    def _set_clocks(self, now_us: int, changed: Window) -> None:
+        for host in changed.hosts:
+            ahead_us, paces, because = 0, [], []
+            for window in self._active:
+                for step in window.of(Step):
+                    if host in window.hit(step.nodes):
+                        ahead_us += step.by_us
+                        because.append(window.touched)
+                for pace in window.of(Pace):
+                    if host in window.hit(pace.nodes):
+                        paces.append(ClockPace(window.began_us, pace.rate_ppm))
+                        because.append(window.touched)
+            wrong = ahead_us or paces
+            clock = Clock(ahead_us, tuple(paces), tuple(because)) if wrong else None
+            sign = 1 if changed in self._active else -1
+            steps = [sign * step.by_us for step in changed.of(Step) if step.with_timers]
+            host.set_clock(now_us, clock, max(0, *steps, 0))
+
+    def _watch_disks(self) -> None:
+        for host in self._world.hosts[1:]:
+            host.disk.lies = host.disk_watched = False
+            host.disk.tears = None
+        for window in reversed(self._in_time()):
+            for primitive in window.planned.primitives:
+                if not isinstance(primitive, LyingDisk | TornDisk | FullDisk | PowerCut):
+                    continue
+                for host in window.hit(primitive.nodes):
+                    if isinstance(primitive, LyingDisk):
+                        host.disk.lies = True
+                        host.disk.liar = window.touched
+                    elif isinstance(primitive, TornDisk):
+                        host.disk.tears = window.stream(host)
+                        host.disk.tearer = window.touched
+                    else:
+                        host.disk_watched = True
+
+    def freeze(self, now_us: int, host: Host) -> None:
+        """Pause or resume a node if its state differs from the wanted one."""
+        if not host.up:
+            return
+        wanted = [
+            window
+            for window in self._in_time()
+            if any(host in window.hit(freeze.nodes) for freeze in window.of(Freeze))
+        ]
+        if wanted:
+            wanted[0].stops(host)
+        if wanted and not host.paused:
+            host.pause(now_us)
+        elif host.paused and not wanted:
+            host.resume(now_us)
+
+    # Hostile hands
+
+    def _disguise(self, now_us: int, window: Window, host: Host) -> None:
+        """``window`` makes a validator or a client hostile, or ends that."""
+        forget: tuple[TimerKey, ...] = ()
+        if window in self._active:
+            for hostile in window.of(Hostile):
+                if host.kind == "validator":
+                    self._prepare(window, hostile, host)
+            for attack in window.of(HostileClient):
+                if host.kind == "client":
+                    self._hire(window, attack, host)
+        elif host.instance in window.liars:
+            incarnation, liar = window.liars.pop(host.instance)
+            if incarnation == host.incarnation:
+                forget = liar.timers()
+        if host.up and not host.REMOTE:
+            host.obey(self.handler(host), forget)
+            if any(window.of(HostileClient)) and host.instance in window.liars:
+                for key in window.liars[host.instance][1].timers():
+                    host.timers.set(now_us, key, 0)
+
+    def _prepare(self, window: Window, hostile: Hostile, host: Host) -> None:
+        adversary = self._world.adversary
+        if adversary is None:
+            raise SimulationError("this world has nobody who could be hostile (World.adversary)")
+        options = Options(
+            groups=tuple(tuple(h.id for h in window.hit(group)) for group in hostile.groups),
+            receivers=tuple(h.id for h in window.hit(hostile.receivers)),
+            types=hostile.types,
+            chance_ppm=hostile.chance_ppm,
+            clients=hostile.clients,
+            transactions=hostile.transactions,
+            delay_us=hostile.delay_us,
+            changes=hostile.changes,
+            members=tuple(h.id for h in window.hosts),
+        )
+        if isinstance(hostile, HostileInRound):
+            options = msgspec.structs.replace(
+                options, view=hostile.view, field=hostile.field, step=hostile.step
+            )
+        window.disguises[host.instance] = adversary(
+            host.id, hostile.behaviour, options, window.stream(host)
+        )
+
+    def _hire(self, window: Window, attack: HostileClient, host: Host) -> None:
+        intruder = self._world.intruder
+        if intruder is None:
+            raise SimulationError("this world has no hostile clients (World.intruder)")
+        tactics = Tactics(
+            interval_us=attack.interval_us,
+            receivers=tuple(h.id for h in window.hit(attack.receivers)),
+        )
+        number, turn = window.order
+        window.disguises[host.instance] = intruder(
+            host.id, attack.attack, tactics, window.stream(host), ("attack", f"{number}.{turn}")
+        )
+
+    def handler(self, host: Host) -> Callable[[Event], list[Effect]]:
+        """The handler of a running node's events: the node itself, or its hostile wrappers. The
+        first wrapper in the file is the innermost."""
+        assert host.node is not None
+        node: Node = host.node
+        for window in self._active:
+            if host.instance not in window.disguises:
+                continue
+            incarnation, liar = window.liars.get(host.instance, (0, None))
+            if liar is None or incarnation != host.incarnation:
+                liar = window.disguises[host.instance](node)
+                window.liars[host.instance] = host.incarnation, liar
+            liar.inner = node
+            liar.touched = window.touched
+            node = liar
+        return node.handle

@@ -1,0 +1,148 @@
+"""Ends processes and starts them again as faults want it: crashes, power cuts, full disks, new
+keys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from chainsim.simulation.disk import Survival
+from chainsim.simulation.faults.windows import Window
+from chainsim.simulation.standing import is_changing
+from nodes.host import Write
+from nodes.touched import STARTED
+from scenarios.faults.primitives import Down, FullDisk, NewKey, PowerCut, RecoverNext, Rot
+
+if TYPE_CHECKING:
+    from chainsim.simulation.host import Host
+    from chainsim.simulation.world import World
+
+_SURVIVAL: Final[dict[str, Survival]] = {
+    "durable": "synced",
+    "amnesia": "nothing",
+    "rejoins": "unnoticed",
+    "restart": "written",
+}
+
+
+class ProcessFaults:
+    """What active faults do to processes and to what lies on their disks."""
+
+    def __init__(self, world: World, active: list[Window]) -> None:
+        self._world: Final = world
+        self._active: Final = active
+        self._recovered = 0
+        """Whose turn of proactive recovery comes next, in order of id."""
+
+    def strike(self, now_us: int, window: Window) -> None:
+        """A fault begins."""
+        for down in window.of(Down):
+            for host in window.hit(down.nodes):
+                self._take_down(now_us, window, host, down.mode)
+        for brought in window.of(NewKey):
+            for host in window.hit(brought.nodes):
+                self._bring_key(now_us, host)
+        if any(window.of(RecoverNext)):
+            window.touched.why = self._recover_next(now_us, window)
+        for rot in window.of(Rot):
+            for host in window.hit(rot.nodes):
+                host.disk.rot(rot.area, rot.records, window.stream(host), window.touched)
+
+    def holds_down(self, host: Host) -> bool:
+        """Whether an active fault wants this node down."""
+        return any(host.instance in window.held_down for window in self._active)
+
+    def _take_down(self, now_us: int, window: Window, host: Host, mode: str) -> None:
+        survival = _SURVIVAL[mode]
+        if host.up:
+            window.stops(host)
+            host.kill(now_us, survival)
+        elif mode == "restart":
+            for each in self._active:
+                each.held_down.discard(host.instance)
+            host.boot(now_us)
+            if host.node is not None:
+                window.touched.add(STARTED)
+        else:
+            host.disk.crash(survival)
+
+    def _bring_key(self, now_us: int, host: Host) -> None:
+        """The process starts again with the further key, unless a fault keeps it down."""
+        assert host.keys is not None, f"{host.id} signs no votes"
+        committee = self._world.committee()
+        seated = committee is not None and host.id in committee
+        host.keys.rotate(committee.public_key(host.id) if committee and seated else None)
+        if host.up:
+            host.kill(now_us, "written")
+        if not self.holds_down(host):
+            host.boot(now_us)
+
+    def _recover_next(self, now_us: int, window: Window) -> str:
+        """Rule 26: planned and unplanned down together stay within what a quorum can miss. Why it
+        does nothing; empty if it does."""
+        world = self._world
+        committee = world.committee()
+        members = [h for h in world.validators if committee is not None and h.id in committee]
+        if committee is None or world.council is None:
+            return "nobody could order the new key"
+        if is_changing(world):
+            return "put off: another change of the committee was under way"
+        down = sum(1 for host in members if not host.up or host.paused)
+        if down >= committee.n - committee.quorum:
+            return "put off: as many were down as the network can miss"
+        members.sort(key=lambda host: host.id)
+        first = self._recovered % len(members)
+        turns = members[first:] + members[:first]
+        host = next((each for each in turns if each.up and each.keys is not None), None)
+        if host is None:
+            return "put off: nobody was up"
+        assert host.keys is not None
+        self._recovered = members.index(host) + 1
+        window.stops(host)
+        self._bring_key(now_us, host)
+        desk, operation, cosigners = world.council(host.id, host.keys.newest.public_key, committee)
+        world.submit(now_us, desk, operation, cosigners)
+        return ""
+
+    def release(self, now_us: int, window: Window) -> None:
+        """A fault ends: boots whom it kept down and nobody else wants down."""
+        for instance in sorted(window.held_down):
+            host = self._world.hosts[instance]
+            if host.up:
+                continue
+            if self.holds_down(host):
+                self.stays_down(host)
+            else:
+                host.boot(now_us)
+
+    def stays_down(self, host: Host) -> None:
+        """A process would start now, if no active fault held it down: the one that did so first has
+        done it."""
+        holding = [window for window in self._active if host.instance in window.held_down]
+        min(holding, key=lambda window: (window.began_us, window.order)).stops(host)
+
+    def writes(self, now_us: int, host: Host, write: Write) -> None:
+        """A node writes to a disk that a fault waits at."""
+        self.fills(now_us, host)
+        if host.up:
+            host.disk.append(write)
+            self.reaches(now_us, host, "written")
+
+    def fills(self, now_us: int, host: Host) -> None:
+        """Ends a process that writes to a full disk."""
+        for window in self._active:
+            if any(host in window.hit(full.nodes) for full in window.of(FullDisk)):
+                window.held_down.add(host.instance)
+                if host.up:
+                    window.stops(host)
+                    host.kill(now_us, "written")
+
+    def reaches(self, now_us: int, host: Host, boundary: str) -> None:
+        """A disk has ``written`` or ``synced`` something: a power cut may have waited for that."""
+        for window in () if self._world.closed else self._active:
+            for cut in window.of(PowerCut):
+                if window.struck or cut.boundary != boundary or host not in window.hit(cut.nodes):
+                    continue
+                window.struck = True
+                for victim in window.hit(cut.nodes):
+                    window.held_down.add(victim.instance)
+                    self._take_down(now_us, window, victim, "durable")

@@ -1,0 +1,250 @@
+"""Directs what goes wrong: when faults begin and end.
+
+What they do is the business of ``interpreter`` and ``process_faults``.
+"""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from typing import TYPE_CHECKING, Final
+
+from chainsim.simulation.faults.interpreter import Interpreter
+from chainsim.simulation.faults.orders import Orders
+from chainsim.simulation.faults.processes import ProcessFaults
+from chainsim.simulation.faults.selectors import Selection
+from chainsim.simulation.faults.windows import Planned, Window
+from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT
+from chainsim.trace.records import FaultChanged
+from consensus.encoding import encode
+from consensus.types import NodeId
+from scenarios.faults import Fault
+from scenarios.validation.clock_drift import is_foreseen
+
+if TYPE_CHECKING:
+    from chainsim.simulation.host import Host
+    from chainsim.simulation.world import World
+
+_BEGIN_BIT: Final = 1 << 34
+_INDEX_SHIFT: Final = 20
+"""A fault's events are numbered by what they are, not by when they were scheduled; at one
+moment ends come before beginnings."""
+
+LONGEST_REST_US: Final = 600_000_000
+"""A fault that would go on for so long after the time was up, and for longer than the run took, has
+no end in this run: nobody waits for that."""
+
+
+class Director:
+    """Schedules a scenario's faults and has their primitives interpreted."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._planned: list[Planned] = []
+        self.active: Final[list[Window]] = []
+        """The faults that act now, in the order of the file."""
+        self.interpreter: Final = Interpreter(world, self.active)
+        self.processes: Final = ProcessFaults(world, self.active)
+        self.awaited: Final[dict[str, list[Planned]]] = {}
+        """By event: the faults that wait for it."""
+        self._twins: dict[bytes, int] = {}
+        self._windows: Final[list[Window]] = []
+        """All that ever began."""
+        self.orders: Final = Orders()
+        """What faults ask of the ledger."""
+        self.ahead = 0
+        """Beginnings and ends that are scheduled, and machines that still do what they began while
+        a fault slowed them down."""
+        self._beginnings = 0
+        """Of these the beginnings."""
+
+    def add(self, fault: Fault) -> None:
+        """Plans the next fault of the file. Raises ``SimulationError`` for an unknown node."""
+        fingerprint = sha256(encode([(type(p).__name__, p) for p in fault.primitives()])).digest()
+        twin = self._twins.get(fingerprint, 0)
+        self._twins[fingerprint] = twin + 1
+        planned = Planned(len(self._planned), fault, f"fault/{fingerprint.hex()}/{twin}")
+        fixed = [name for name in fault.selectors() if name != "primary"]
+        Selection(self._world, planned.name).hosts(fixed)
+        self._planned.append(planned)
+        begins_us = fault.begins_us()
+        if begins_us is not None:
+            self._schedule(planned, begins_us)
+        if fault.when is not None:
+            self.awaited.setdefault(fault.when.event, []).append(planned)
+
+    def order(self, index: int, party: str, number: int) -> None:
+        """Fault ``index`` is done by the ledger: by this request, or the last of several."""
+        self.orders.add(party, number, self._planned[index])
+
+    def hostile(self, until_us: int) -> frozenset[NodeId] | None:
+        """Before a run that ends by ``until_us``: all validators that some fault makes hostile by
+        itself (clocks are judged together, by ``clocks_apart``); None if only the run shows whom
+        they hit."""
+        found: dict[NodeId, None] = {}
+        for planned in self._planned:
+            if not planned.fault.makes_hostile() or is_foreseen(planned.fault):
+                continue
+            begins_us = planned.fault.begins_us()
+            if "primary" in planned.fault.selectors() and begins_us != 0:
+                return None
+            for window in range(1, _most_windows(planned.fault, until_us) + 1):
+                selection = Selection(self._world, f"{planned.name}/{window}")
+                hosts = selection.hosts(planned.fault.selectors())
+                found.update((host.id, None) for host in hosts if host.kind == "validator")
+        return frozenset(found)
+
+    def is_hostile(self, host: Host) -> bool:
+        """Whether a validator is in hostile hands now."""
+        return any(host.instance in window.disguises for window in self.active)
+
+    # When
+
+    def close(self) -> None:
+        """The world is closed: nobody waits for beginnings any more, nor for far ends."""
+        self.ahead -= self._beginnings
+        self._beginnings = 0
+        now_us = self._world.now_us
+        last_us = now_us + max(now_us, LONGEST_REST_US)
+        for window in self.active:
+            if window.ends_us is not None and window.ends_us > last_us:
+                window.ends_us = None
+                self.ahead -= 1
+
+    def _schedule(self, planned: Planned, at_us: int) -> None:
+        self.ahead += 1
+        self._beginnings += 1
+        number = _BEGIN_BIT | planned.index << _INDEX_SHIFT | planned.windows
+        self._world.scheduler.push(at_us, FAULT, number << COUNTER_SHIFT, self._on_begin, planned)
+
+    def _on_begin(self, now_us: int, _event_id: int, planned: Planned) -> None:
+        if self._world.closed:
+            return
+        self.ahead -= 1
+        self._beginnings -= 1
+        self._begin(now_us, planned)
+        fault = planned.fault
+        if fault.every is not None:
+            next_us = now_us + fault.every
+            if fault.until is None or next_us < fault.until:
+                self._schedule(planned, next_us)
+
+    def _begin(self, now_us: int, planned: Planned) -> None:
+        fault = planned.fault
+        planned.windows += 1
+        window = Window(planned, self._world, now_us)
+        planned.latest = window
+        self._windows.append(window)
+        self.active.append(window)
+        self.active.sort(key=lambda each: each.order)
+        end_us = self._end_us(now_us, fault)
+        if end_us is not None:
+            self._schedule_end(window, end_us)
+        self._record(now_us, window, True)
+        self.interpreter.change(now_us, window)
+        self.processes.strike(now_us, window)
+
+    def end(self, index: int, at_us: int) -> None:
+        """Has fault ``index`` end at ``at_us``, which lies ahead, as if its file had said
+        ``until``; it has begun, and had no end."""
+        (window,) = (each for each in self.active if each.planned.index == index)
+        self._schedule_end(window, at_us)
+
+    def _schedule_end(self, window: Window, at_us: int) -> None:
+        self.ahead += 1
+        window.ends_us = at_us
+        number = window.planned.index << _INDEX_SHIFT | window.planned.windows
+        self._world.scheduler.push(at_us, FAULT, number << COUNTER_SHIFT, self._on_end, window)
+
+    def _end_us(self, now_us: int, fault: Fault) -> int | None:
+        if fault.ENDS_THEN:
+            return fault.at
+        length_us = fault.length_us()
+        if length_us is not None:
+            return now_us + length_us
+        if fault.until is not None:
+            return max(now_us, fault.until)
+        return None
+
+    def _on_end(self, now_us: int, _event_id: int, window: Window) -> None:
+        if window.ends_us is not None:
+            self.ahead -= 1
+            self._end(now_us, window)
+
+    def _end(self, now_us: int, window: Window) -> None:
+        self.active.remove(window)
+        self._record(now_us, window, False)
+        self.interpreter.change(now_us, window)
+        self.processes.release(now_us, window)
+        self._tell(now_us, window)
+        window.lines = window.lines and window.lines[:1]  # it needs no more than that it had some
+
+    def _record(self, now_us: int, window: Window, active: bool) -> None:
+        planned = window.planned
+        nodes = tuple(host.id for host in window.hosts)
+        self._world.recorder.record(
+            FaultChanged(now_us, "", planned.index, planned.kind, active, nodes)
+        )
+
+    def _tell(self, now_us: int, window: Window) -> None:
+        """What it has touched, if that is news."""
+        outcome = window.outcome(now_us)
+        told = window.told
+        if told is None or (outcome.touched, outcome.nothing) != (told.touched, told.nothing):
+            window.told = outcome
+            self._world.recorder.detail(outcome)
+
+    def tell_all(self, now_us: int) -> None:
+        """The run is over, or somebody wants to know how it stands: what each fault touched."""
+        for window in self._windows:
+            self._tell(now_us, window)
+        for planned in self._planned:
+            if planned.latest is None:
+                self._world.recorder.detail(planned.not_begun(now_us))
+
+    def happened(
+        self,
+        now_us: int,
+        event: str,
+        host: Host,
+        view: int | None = None,
+        sequence: int | None = None,
+    ) -> None:
+        """Something that a fault may wait for has happened at ``host``. Who says so often may ask
+        first whether it is ``awaited``."""
+        for planned in self.awaited.get(event, ()):
+            when = planned.fault.when
+            assert when is not None
+            if planned.matches == when.count or not self._matches(planned, host, view, sequence):
+                continue
+            planned.matches += 1
+            if planned.matches < when.count:
+                continue
+            if planned.fault.ENDS_THEN:
+                for window in [each for each in self.active if each.planned is planned]:
+                    self._end(now_us, window)
+            elif not self._world.closed:
+                self._begin(now_us, planned)
+
+    def _matches(
+        self, planned: Planned, host: Host, view: int | None, sequence: int | None
+    ) -> bool:
+        when = planned.fault.when
+        assert when is not None
+        if when.view is not None and view != when.view:
+            return False
+        if when.sequence is not None and sequence != when.sequence:
+            below = sequence is None or sequence < when.sequence
+            if below or when.event != "height":
+                return False
+        if when.node is None:
+            return True
+        return host in Selection(self._world, planned.name).one(when.node)
+
+
+def _most_windows(fault: Fault, until_us: int) -> int:
+    """How often a fault can begin in a run."""
+    if fault.every is None:
+        return 1
+    assert fault.at is not None, "every goes with at"
+    last_us = until_us if fault.until is None else min(until_us, fault.until)
+    return max(0, last_us - fault.at) // fault.every + 1

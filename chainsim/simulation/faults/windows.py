@@ -1,0 +1,184 @@
+"""The planned faults of a scenario, and each one while it is active."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from hashlib import sha256
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from chainsim.simulation.faults import idle
+from chainsim.simulation.faults.selectors import Selection
+from chainsim.simulation.links import LinkRule, chance
+from chainsim.simulation.mangling import Clogged, Flapping, Mangler, Ranks
+from chainsim.trace.records import FaultTouched
+from nodes.byzantine import Disguise, HostileNode
+from nodes.touched import STOPPED, Touched
+from scenarios.faults import Fault
+from scenarios.faults.primitives import (
+    Clog,
+    Corrupt,
+    Cut,
+    Down,
+    Flap,
+    Link,
+    Mangle,
+    Partition,
+    Primitive,
+    Priorities,
+)
+from scenarios.rng import Stream
+
+if TYPE_CHECKING:
+    from chainsim.simulation.host import Host
+    from chainsim.simulation.world import World
+
+P = TypeVar("P", bound=Primitive)
+
+
+class Planned:
+    """A fault of the scenario, and the windows in which it is active."""
+
+    def __init__(self, index: int, fault: Fault, name: str) -> None:
+        self.index: Final = index
+        self.fault: Final = fault
+        self.kind = fault.kind
+        self.primitives: Final = fault.primitives()
+        self.name: Final = name
+        """The same in every run that has this fault, whatever other faults it has; keys its random
+        draws."""
+        self.windows = 0
+        """How often it began."""
+        self.matches = 0
+        """How often what it waits for has happened, up to the time that counts."""
+        self.latest: Window | None = None
+        """The window that began last."""
+
+    def not_begun(self, now_us: int) -> FaultTouched:
+        """What the trace says about a fault that never began."""
+        why = idle.TOO_LATE if self.fault.when is None else idle.NEVER_CAME
+        return FaultTouched(now_us, "", self.index, self.kind, None, {}, why)
+
+    def salt(self, primitive: int) -> int:
+        """Keys the draws of one of its primitives; above the purposes that the network uses."""
+        digest = sha256(f"{self.name}/{primitive}".encode()).digest()
+        return 2 + int.from_bytes(digest[:8], "big") % ((1 << 64) - 2)
+
+
+class Window:
+    """A fault while it is active, with the nodes that its selectors meant when it began."""
+
+    def __init__(self, planned: Planned, world: World, now_us: int) -> None:
+        self.planned: Final = planned
+        self.began_us: Final = now_us
+        self.ends_us: int | None = None
+        """None: not before the run does, as far as is known."""
+        self.touched: Final = Touched()
+        self.order: Final = (planned.index, planned.windows)
+        self.selection: Final = Selection(world, f"{planned.name}/{planned.windows}")
+        self.hosts: Final = self.selection.hosts(planned.fault.selectors())
+        self.held_down = {host.instance for down in self.of(Down) for host in self.hit(down.nodes)}
+        """Nodes that it keeps down, by instance."""
+        self.rules: Final = tuple(
+            (primitive, rule)
+            for number, primitive in enumerate(planned.primitives)
+            if (rule := _rule(self, number, primitive, now_us)) is not None
+        )
+        """Its rules for lines."""
+        self.lines: list[tuple[int, int, LinkRule]] | None = None
+        """The lines to which they apply while it is active: (sender, receiver, rule). None: not
+        computed yet."""
+        self.struck = False
+        """Whether the power has been cut."""
+        self.disguises: Final[dict[int, Disguise]] = {}
+        """By instance of the nodes that it puts in hostile hands."""
+        self.liars: Final[dict[int, tuple[int, HostileNode]]] = {}
+        """By instance: (incarnation of the process, what wraps its node)."""
+        self._stopped: Final[set[int]] = set()
+        self.told: FaultTouched | None = None
+        """What was said last of what it touched."""
+        self._world = world
+        self._streams: Final[list[tuple[str, Stream]]] = []
+
+    def of(self, kind: type[P]) -> Iterator[P]:
+        """Its primitives of one kind."""
+        return (each for each in self.planned.primitives if isinstance(each, kind))
+
+    def hit(self, selectors: Iterable[str]) -> tuple[Host, ...]:
+        """The nodes that a selector named when the fault began."""
+        return self.selection.hosts(tuple(selectors))
+
+    def stream(self, host: Host) -> Stream:
+        """Its own stream of random numbers for one node."""
+        name = f"{self.planned.name}/{self.planned.windows}/{host.id}"
+        stream = Stream(self._world.settings.seed, name + self._world.reseeded)
+        self._streams.append((name, stream))
+        return stream
+
+    def stops(self, host: Host) -> None:
+        """Count a process that this fault keeps from running, once each."""
+        if host.instance not in self._stopped:
+            self._stopped.add(host.instance)
+            self.touched.add(STOPPED)
+
+    def outcome(self, now_us: int) -> FaultTouched:
+        """Its effects so far, or why it has none."""
+        planned, touched = self.planned, dict(self.touched.counts)
+        nothing = "" if touched else self._nothing()
+        since_us = self.began_us
+        return FaultTouched(now_us, "", planned.index, planned.kind, since_us, touched, nothing)
+
+    def _nothing(self) -> str:
+        touched = self.touched
+        if touched.why:
+            return touched.why
+        lineless = self.rules and not self.lines
+        if lineless or (self.planned.fault.selectors() and not self.hosts):
+            return idle.NOBODY
+        if touched.covered:
+            return idle.COVERED
+        primitives = self.planned.primitives
+        return idle.reason(primitives[-1], touched.chances) if primitives else idle.NOT_ORDERED
+
+    def reseed(self) -> None:
+        """Change its random draws from now on, as ``World.reseeded`` says."""
+        for name, stream in self._streams:
+            stream.reseed(self._world.settings.seed, name + self._world.reseeded)
+
+
+def _rule(window: Window, number: int, primitive: Primitive, now_us: int) -> LinkRule | None:
+    """What a primitive does to lines; None if nothing."""
+    planned = window.planned
+    head: dict[str, Any] = {
+        "cause": planned.kind,
+        "salt": planned.salt(number),
+        "touched": window.touched,
+    }
+    match primitive:
+        case Cut() | Partition():
+            return LinkRule(**head, cut=True)
+        case Link():
+            return LinkRule(
+                **head,
+                loss=chance(primitive.loss_ppm or 0),
+                latency_us=primitive.latency_us,
+                bandwidth_bps=primitive.bandwidth_bps,
+                duplicate=_chance(primitive.duplicate_ppm),
+                reorder=_chance(primitive.reorder_ppm),
+            )
+        case Flap(down_us=down_us, up_us=up_us):
+            return LinkRule(**head, flapping=Flapping(now_us, down_us, up_us))
+        case Corrupt(ppm=ppm):
+            return LinkRule(**head, corrupt=chance(ppm))
+        case Clog():
+            return LinkRule(**head, clog=Clogged())
+        case Priorities(nodes=nodes):
+            order = [host.instance for name in nodes for host in window.hit((name,))]
+            ranks = Ranks(primitive, list(dict.fromkeys(order)))
+            return LinkRule(**head, ranks=ranks)
+        case Mangle(ppm=ppm):
+            return LinkRule(**head, mangler=Mangler(primitive, chance(ppm)))
+    return None
+
+
+def _chance(ppm: int | None) -> int | None:
+    return None if ppm is None else chance(ppm)

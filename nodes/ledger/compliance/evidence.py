@@ -1,0 +1,74 @@
+"""EVIDENCE: records proof that a validator misbehaved, and flags the validator.
+
+``consensus.evidence`` judges the proof, under the committee of its epoch; the ledger keeps all past
+committees. The sender may propose to remove the validator. The proposal is only recorded: the
+removal itself takes a VALIDATOR_UPDATE, like any change of the committee.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+import msgspec
+
+from consensus.declaration import Declaration
+from consensus.evidence import public_rules, verify
+from consensus.misbehaviour import Misbehaviour
+from consensus.types import Committee
+from nodes.ledger.codes import E_DUP, E_EVIDENCE, Refused
+from nodes.ledger.context import Act
+from nodes.ledger.records import Configuration, Flagged
+from nodes.ledger.transactions import Evidence
+
+
+def take(act: Act, body: Evidence) -> None:
+    """EVIDENCE: accepted once for each validator and kind of misbehaviour."""
+    found = _decoded(body.misbehaviour, act.block.protocol)
+    committee = _committee(act, found.first.epoch)
+    if committee is None:
+        raise Refused(E_EVIDENCE, f"there was no epoch {found.first.epoch}")
+    if act.block.verifier is None:
+        raise Refused(E_EVIDENCE, "this ledger can't check signatures")
+    rules = public_rules(
+        act.genesis.hash,
+        committee,
+        _committee(act, committee.epoch - 1),
+        act.genesis.window,
+        act.block.verifier,
+        act.block.protocol.evidence,
+    )
+    verdict = verify(found, rules)
+    if not verdict.holds:
+        raise Refused(E_EVIDENCE, verdict.why)
+    key = ("flagged", found.culprit, found.kind)
+    if act.get(key) is not None:
+        raise Refused(E_DUP, f"{found.culprit} is flagged for {found.kind}")
+    flag = Flagged(
+        by=act.sender.id,
+        epoch=committee.epoch,
+        height=act.block.height,
+        removal_proposed=body.propose_removal,
+    )
+    act.put(key, flag)
+    act.note("culprit", found.culprit)
+    act.note("kind", found.kind)
+    act.note("proven", verdict.why)
+
+
+def _decoded(content: bytes, protocol: Declaration) -> Misbehaviour:
+    try:
+        return _decoder(protocol.message).decode(content)
+    except (msgspec.DecodeError, ValueError, OverflowError, RecursionError) as error:
+        raise Refused(E_EVIDENCE, "these bytes are no evidence") from error
+
+
+@cache
+def _decoder(message: Any) -> msgspec.msgpack.Decoder[Misbehaviour]:
+    return msgspec.msgpack.Decoder(Misbehaviour[message])
+
+
+def _committee(act: Act, epoch: int) -> Committee | None:
+    """The committee of an epoch; None if there was no such epoch."""
+    found: Configuration | None = act.get(("committee", str(epoch)))
+    return None if found is None else Committee(epoch, found.members)

@@ -1,0 +1,161 @@
+"""Parties, their keys, standing and accounts.
+
+PARTY_REGISTER, PARTY_BAR, PARTY_READMIT, KEY_ROTATE, KEY_RECOVER, ACCOUNT_OPEN.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.codes import (
+    E_CUSTODY,
+    E_DUP,
+    E_KEY,
+    E_LEI,
+    E_NO_ORDER,
+    E_ROLE,
+    E_STATE,
+    E_UNVERIFIED,
+    Refused,
+)
+from nodes.ledger.compliance.claims import is_verified
+from nodes.ledger.compliance.identifiers import valid_lei
+from nodes.ledger.context import Act, BlockScope
+from nodes.ledger.records import Account, Party
+from nodes.ledger.transactions import (
+    AccountOpen,
+    KeyRecover,
+    KeyRotate,
+    PartyBar,
+    PartyReadmit,
+    PartyRegister,
+)
+
+CUSTODIANS: Final = ("vasp", "dealer")
+"""Roles that register and keep investors."""
+SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
+"""Roles that are never barred: the market runs through their accounts."""
+
+
+def register(act: Act, body: PartyRegister) -> None:
+    """PARTY_REGISTER: a custodian registers investors, PVARA and SBP everybody else."""
+    is_custodian = act.sender.role in CUSTODIANS
+    if is_custodian != (body.role == "investor"):
+        raise Refused(E_ROLE, f"{act.sender.role} may not register a party of role {body.role}")
+    key: tuple[str, ...] = ("key", body.public_key.hex())
+    if act.party(body.id) is not None or act.get(key) is not None:
+        raise Refused(E_DUP, f"{body.id} or its key is registered already")
+    if body.lei and not valid_lei(body.lei):
+        raise Refused(E_LEI, body.lei)
+    entity: tuple[str, ...] = ("lei", body.lei)
+    if body.lei and act.get(entity) is not None:
+        raise Refused(E_DUP, f"{body.lei} is registered already")
+    party = Party(
+        id=body.id,
+        role=body.role,
+        public_key=body.public_key,
+        custodian=act.sender.id if is_custodian else "",
+        lei=body.lei,
+        name=body.name,
+        country=body.country,
+        verified=body.verified,
+    )
+    act.put(("party", body.id), party)
+    act.put(key, body.id)
+    if body.lei:
+        act.put(entity, body.id)
+
+
+def rotate_key(act: Act, body: KeyRotate) -> None:
+    """KEY_ROTATE: signed by the old key and, as a co-signature, by the new one."""
+    _change_key(act, act.sender, body.new_public_key)
+
+
+def recover_key(act: Act, body: KeyRecover) -> None:
+    """KEY_RECOVER: by the custodian and PVARA, or for any party by two authorities.
+
+    Accounts, orders, claims and LEI are stored under the party's id, so they stay with it. Requests
+    that the old key signed and that aren't ordered yet get E_SIG.
+
+    With a key that the party never had, request numbers begin at 1, because a thief may have used
+    up the highest one. With a key that it had before they continue, because otherwise all requests
+    once signed with that key could be replayed.
+    """
+    party = _known(act, body.party)
+    if act.sender.role in CUSTODIANS and party.custodian != act.sender.id:
+        raise Refused(E_CUSTODY, f"{act.sender.id} is not the custodian of {party.id}")
+    _change_key(act, party, body.public_key)
+    had: str | None = act.get(("old-key", party.id, body.public_key.hex()))
+    window = had or f"{party.id}#{body.public_key.hex()}"
+    act.put(("numbers", party.id), None if window == party.id else window)
+
+
+def _change_key(act: Act, party: Party, public_key: bytes) -> None:
+    new: tuple[str, ...] = ("key", public_key.hex())
+    if act.get(new) is not None:
+        raise Refused(E_KEY, "that key is in use")
+    act.put(("key", party.public_key.hex()), None)
+    act.put(("old-key", party.id, party.public_key.hex()), numbers_of(act, party.id))
+    act.put(new, party.id)
+    act.put(("party", party.id), replace(party, public_key=public_key))
+
+
+def numbers_of(scope: BlockScope | Act, party: str) -> str:
+    """The name under which the reply table keeps the party's request numbers; mostly its own id."""
+    return scope.get(("numbers", party)) or party
+
+
+def bar(act: Act, body: PartyBar) -> None:
+    """PARTY_BAR: the party no longer counts as verified, whatever its claims
+    (``claims.is_verified``)."""
+    party = _known(act, body.party)
+    if party.role in SUPERVISORS:
+        raise Refused(E_ROLE, f"{party.id} supervises the market")
+    if not body.order:
+        raise Refused(E_NO_ORDER, "an order reference is needed")
+    if act.get(("barred", party.id)) is not None:
+        raise Refused(E_DUP, f"{party.id} is barred")
+    act.put(("barred", party.id), body.order)
+
+
+def readmit(act: Act, body: PartyReadmit) -> None:
+    """PARTY_READMIT: the party's claims count again."""
+    if not body.order:
+        raise Refused(E_NO_ORDER, "an order reference is needed")
+    if act.get(("barred", body.party)) is None:
+        raise Refused(E_STATE, f"{body.party} is not barred")
+    act.put(("barred", body.party), None)
+
+
+def _known(act: Act, id_: str) -> Party:
+    party = act.party(id_)
+    if party is None:
+        raise Refused(E_UNVERIFIED, f"no party {id_}")
+    return party
+
+
+def open_account(act: Act, body: AccountOpen) -> None:
+    """ACCOUNT_OPEN: for the sender, for its client, or for a party that becomes its client by
+    co-signing."""
+    owner = act.party(body.owner)
+    if owner is None or not is_verified(act, owner):
+        raise Refused(E_UNVERIFIED, f"{body.owner} is not a verified party")
+    own = owner.id == act.sender.id
+    if not own and owner.custodian != act.sender.id:
+        _take_over(act, owner)
+    if act.account(body.id) is not None:
+        raise Refused(E_DUP, f"account {body.id} exists")
+    custodian = "" if own else act.sender.id
+    act.put(("account", body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
+
+
+def _take_over(act: Act, client: Party) -> None:
+    """An investor moves to another custodian; its accounts at the old one remain its own."""
+    if client.role != "investor" or act.sender.role not in CUSTODIANS:
+        raise Refused(E_CUSTODY, f"{act.sender.id} is not the custodian of {client.id}")
+    if client not in act.cosigners:
+        raise Refused(E_CUSTODY, f"{client.id} must co-sign to move to {act.sender.id}")
+    act.put(("party", client.id), replace(client, custodian=act.sender.id))
+    act.note("moved_from", client.custodian)

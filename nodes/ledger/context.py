@@ -1,0 +1,252 @@
+"""What the rule of a transaction can read and change while it executes.
+
+Reads go through two overlays, that of the transaction and that of the block, to the state. Writes
+go to the transaction's overlay, and reach the block's only if the transaction succeeds. A rule that
+finds an error raises ``codes.Refused``; then the overlay is dropped, with its postings.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date
+from heapq import merge
+from typing import Any, Final, Literal, TypeAlias, cast
+
+import msgspec
+
+from consensus.crypto import Verifier
+from consensus.declaration import Declaration
+from nodes.ledger.codes import E_CAP, E_DATE, Refused
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.schedule import recorded_by
+from nodes.ledger.market_records import IncomeNote, Recorded, Upcoming
+from nodes.ledger.receipts import Posting
+from nodes.ledger.records import (
+    MAX_SUPPLY,
+    NO_BALANCE,
+    Account,
+    Balance,
+    Day,
+    Party,
+    Series,
+    Supply,
+)
+from nodes.ledger.state import DAY, STOPPED, Key, State, groups_of, stands, stopped_us
+
+Partition: TypeAlias = Literal["free", "reserved", "frozen"]
+
+_MISSING: Final = object()
+
+
+class BlockScope:
+    """A block under execution: its height and time, the state before it, and its changes."""
+
+    __slots__ = (
+        "changes",
+        "genesis",
+        "height",
+        "protocol",
+        "state",
+        "time_us",
+        "values",
+        "verifier",
+    )
+
+    def __init__(
+        self,
+        genesis: Genesis,
+        state: State,
+        height: int,
+        time_us: int,
+        verifier: Verifier | None,
+        protocol: Declaration,
+    ) -> None:
+        self.genesis: Final = genesis
+        self.height: Final = height
+        self.time_us: Final = time_us
+        self.state: Final = state
+        self.values: Final = state.values
+        self.verifier: Final = verifier
+        self.protocol: Final = protocol
+        self.changes: Final[dict[Key, Any]] = {}
+
+    def get(self, key: Key) -> Any:
+        """The value at this point of the block, or None."""
+        value = self.changes.get(key, _MISSING)
+        return self.values.get(key) if value is _MISSING else value
+
+
+class Act:
+    """One transaction (or an action of the ledger itself) during its execution."""
+
+    __slots__ = ("_changes", "block", "cosigners", "data", "minted", "postings", "sender")
+
+    def __init__(
+        self, block: BlockScope, sender: Party | None, cosigners: tuple[Party, ...] = ()
+    ) -> None:
+        self.block: Final = block
+        self._changes: Final[dict[Key, Any]] = {}
+        self.cosigners: Final = cosigners
+        self.postings: Final[list[Posting]] = []
+        self.minted: Final[dict[str, int]] = {}
+        self.data: Final[list[tuple[str, str]]] = []
+        # The ledger's own acts have no sender, and run no rule that asks for one.
+        self.sender: Final = cast(Party, sender)
+
+    def commit(self) -> None:
+        """Hand the changes to the block."""
+        self.block.changes.update(self._changes)
+
+    # Reading and writing
+
+    def get(self, key: Key) -> Any:
+        """The value at this point of the transaction, or None."""
+        value = self._changes.get(key, _MISSING)
+        if value is _MISSING:
+            value = self.block.changes.get(key, _MISSING)
+            if value is _MISSING:
+                return self.block.values.get(key)
+        return value
+
+    def put(self, key: Key, value: Any) -> None:
+        """Set a value; None removes it."""
+        self._changes[key] = value
+
+    def note(self, name: str, value: object) -> None:
+        """Add a named result to the receipt."""
+        self.data.append((name, str(value)))
+
+    @property
+    def genesis(self) -> Genesis:
+        """Where policies, currencies and the calendar are."""
+        return self.block.genesis
+
+    def party(self, id_: str) -> Party | None:
+        """The party, if there is one."""
+        return cast("Party | None", self.get(("party", id_)))
+
+    def account(self, id_: str) -> Account | None:
+        """The account, if there is one."""
+        return cast("Account | None", self.get(("account", id_)))
+
+    def series(self, id_: str) -> Series | None:
+        """The series, if there is one."""
+        return cast("Series | None", self.get(("series", id_)))
+
+    def balance(self, account: str, asset: str) -> Balance:
+        """All partitions of a holding; zeros if it doesn't exist."""
+        return cast(Balance, self.get(("balance", account, asset)) or NO_BALANCE)
+
+    def outstanding(self, asset: str) -> int:
+        """What was issued of an asset and isn't redeemed."""
+        supply: Supply = self.get(("supply", asset)) or Supply()
+        return supply.issued - supply.redeemed
+
+    def today(self) -> date:
+        """The business date in force. Refuses with E_DATE before the first DAY_OPEN."""
+        day: Day | None = self.get(DAY)
+        if day is None:
+            raise Refused(E_DATE, "no business day is open")
+        return day.date
+
+    @property
+    def stopped_us(self) -> int:
+        """How long pauses have extended deadlines so far; 0 if policy lets deadlines run during a
+        pause. A deadline is a block time plus the pauses since it was set."""
+        return stopped_us(self.get(STOPPED), self.block.time_us)
+
+    def has_passed(self, deadline_us: int, before_us: int | msgspec.UnsetType) -> bool:
+        """Whether a deadline has passed; ``before_us`` is the value of ``stopped_us`` when it was
+        set."""
+        return self.block.time_us - self.stopped_us > deadline_us - (before_us or 0)
+
+    def group(self, *name: str, after: str = "") -> Iterator[str]:
+        """The members of a list (see ``state.groups_of``) after ``after``, in order."""
+        changed: dict[str, bool] = {}
+        for changes in (self.block.changes, self._changes):
+            for key, value in changes.items():
+                for list_, member in groups_of(key, value):
+                    if list_ == name:
+                        changed[member] = stands(value)
+        there = (m for m in self.block.state.group(name, after) if m not in changed)
+        return merge(there, sorted(m for m, stays in changed.items() if stays and m > after))
+
+    # Money: every change of a balance goes through here and leaves a posting
+
+    def post(
+        self, account: str, asset: str, partition: Partition, delta: int, cents: int = 0
+    ) -> None:
+        """Change one balance, and its part of the programme by ``cents``. The caller has checked
+        that the balance suffices."""
+        key = ("balance", account, asset)
+        old: Balance = self.get(key) or NO_BALANCE
+        self.note_holding(account, asset)
+        locked = old.locked_cents + cents
+        if partition == "free":
+            new = Balance(old.free + delta, old.reserved, old.frozen, locked)
+            left = new.free
+        elif partition == "reserved":
+            new = Balance(old.free, old.reserved + delta, old.frozen, locked)
+            left = new.reserved
+        else:
+            new = Balance(old.free, old.reserved, old.frozen + delta, locked)
+            left = new.frozen
+        assert left >= 0, f"{account} would hold {left} {asset} {partition}"
+        self._changes[key] = new
+        self.postings.append(Posting(account, asset, partition, delta))
+
+    def note_holding(self, account: str, asset: str) -> None:
+        """Keep a copy of a holding, and of the orders on it, as of past record dates. Call this
+        before any change of either. Only the first change after a record date makes a copy."""
+        upcoming: Upcoming | None = self.get(("upcoming", asset))
+        if upcoming is None:
+            return
+        day: Day | None = self.get(DAY)
+        if day is None or day.date <= upcoming.record_date:
+            return
+        series, held = self.series(asset), self.balance(account, asset)
+        assert series is not None, "only a series has coupons"
+        for coupon in recorded_by(series, self.genesis.closed, upcoming.number, day.date):
+            place = (asset, str(coupon.number), account)
+            if self.get(("recorded", *place)) is None:
+                self.put(("recorded", *place), Recorded(held.total))
+                if held.frozen:
+                    orders = self.get(("freeze", account, asset)).orders
+                    self.put(("income", *place), IncomeNote(orders))
+
+    def move(
+        self,
+        asset: str,
+        amount: int,
+        source: tuple[str, Partition],
+        target: tuple[str, Partition],
+    ) -> None:
+        """Move ``amount`` between (account, partition) pairs, with its share of the programme."""
+        cents = 0 if source[0] == target[0] else self.share_of_lock(source[0], asset, amount)
+        self.post(source[0], asset, source[1], -amount, -cents)
+        self.post(target[0], asset, target[1], amount, cents)
+
+    def share_of_lock(self, account: str, asset: str, amount: int) -> int:
+        """The US cents of the programme that ``amount`` of a holding takes, at its weighted
+        average. Rounded down; the last part of the holding takes the remainder."""
+        held = self.balance(account, asset)
+        return held.locked_cents * amount // held.total if held.locked_cents else 0
+
+    def mint(self, account: str, asset: str, amount: int, cents: int = 0) -> None:
+        """Create ``amount`` in the free partition. Refuses with E_CAP beyond ``MAX_SUPPLY``."""
+        supply: Supply = self.get(("supply", asset)) or Supply()
+        if supply.issued + amount > MAX_SUPPLY:
+            raise Refused(E_CAP, f"more {asset} than the ledger can count")
+        self.put(("supply", asset), Supply(supply.issued + amount, supply.redeemed))
+        self.post(account, asset, "free", amount, cents)
+        self.minted[asset] = self.minted.get(asset, 0) + amount
+
+    def burn(self, account: str, asset: str, amount: int, partition: Partition = "free") -> int:
+        """Destroy ``amount``; returns the US cents of the programme that it took, which the caller
+        releases. The caller has checked that the balance suffices."""
+        supply: Supply = self.get(("supply", asset)) or Supply()
+        self.put(("supply", asset), Supply(supply.issued, supply.redeemed + amount))
+        cents = self.share_of_lock(account, asset, amount)
+        self.post(account, asset, partition, -amount, -cents)
+        self.minted[asset] = self.minted.get(asset, 0) - amount
+        return cents

@@ -1,0 +1,1 @@
+"""Defining series, auctioning them and minting commodity tokens."""

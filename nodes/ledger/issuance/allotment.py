@@ -1,0 +1,92 @@
+"""How an auction is allotted: pure arithmetic on bids.
+
+Bids above the cut-off price are filled. (If bids are rates, the negative rate takes the place of
+the price.) At the cut-off, if the rest isn't enough for all:
+
+- Bids of at most one step (PKR 50 million) are filled whole, in rank order, while the rest lasts.
+- The others share what remains in proportion to their size. Each share is rounded to the nearest
+  step, half up. In rank order, it is then limited to the bid and to the whole steps that are left.
+
+So the total never exceeds the amount, and rounding may leave some of it unsold.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from fractions import Fraction
+from typing import Final
+
+import msgspec
+
+from nodes.ledger.instruments.pricing import round_half_up
+
+PRO_RATA_STEP: Final = 5_000_000_000
+"""PKR 50 million in paisa."""
+
+
+class Offer(msgspec.Struct, frozen=True):
+    """What matters of a competitive bid for allotment."""
+
+    number: int
+    """Unique in the auction."""
+    reference: int
+    """The dealer's own number."""
+    amount: int
+    """Face value, minor units."""
+    price_e4: int
+    """Clean, per 100 of face, 10^-4."""
+
+
+def rank(bid: Offer) -> tuple[int, int, int]:
+    """Sorts the best price first; then by reference, then by arrival."""
+    return -bid.price_e4, bid.reference, bid.number
+
+
+def clearing(bids: Iterable[Offer], target: int) -> tuple[int, int]:
+    """(cut-off price, amount) that sells as much of ``target`` as the bids allow.
+
+    What a central bank would announce in AUCTION_CLOSE; (0, 0) without bids.
+    """
+    total = price = 0
+    for bid in sorted(bids, key=rank):
+        if total >= target:
+            break
+        total += bid.amount
+        price = bid.price_e4
+    return price, min(total, target)
+
+
+def allot(
+    bids: Sequence[Offer], cutoff_e4: int, amount: int, step: int = PRO_RATA_STEP
+) -> dict[int, int]:
+    """Face value by bid number; bids that get nothing are left out.
+
+    Raises ``ValueError`` if the bids above the cut-off already exceed ``amount``.
+    """
+    ranked = sorted(bids, key=rank)
+    above = [bid for bid in ranked if bid.price_e4 > cutoff_e4]
+    at = [bid for bid in ranked if bid.price_e4 == cutoff_e4]
+    left = amount - sum(bid.amount for bid in above)
+    if left < 0:
+        raise ValueError("bids above the cut-off exceed the amount")
+    given = {bid.number: bid.amount for bid in above}
+    if sum(bid.amount for bid in at) <= left:
+        given.update((bid.number, bid.amount) for bid in at)
+    else:
+        given.update(_at_cutoff(at, left, step))
+    return {number: share for number, share in given.items() if share}
+
+
+def _at_cutoff(bids: Sequence[Offer], left: int, step: int) -> dict[int, int]:
+    given: dict[int, int] = {}
+    for bid in bids:
+        if bid.amount <= step:
+            given[bid.number] = min(bid.amount, left)
+            left -= given[bid.number]
+    large = [bid for bid in bids if bid.amount > step]
+    total, pool = sum(bid.amount for bid in large), left
+    for bid in large:
+        rounded = step * round_half_up(Fraction(pool * bid.amount, total * step))
+        given[bid.number] = min(rounded, bid.amount, left // step * step)
+        left -= given[bid.number]
+    return given

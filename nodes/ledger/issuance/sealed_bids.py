@@ -1,0 +1,56 @@
+"""Sealed bids: BID_COMMIT and BID_REVEAL, for series that require them.
+
+Until the auction's ``closes_at``, dealers send only the hashes of their bids, so nobody sees the
+bids while the auction is open. From then until AUCTION_CLOSE they reveal them. A bid that isn't
+revealed is void.
+"""
+
+from __future__ import annotations
+
+from hashlib import sha256
+
+from consensus.encoding import encode
+from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, Refused
+from nodes.ledger.context import Act
+from nodes.ledger.issuance.auction import check_window, enter_bid, for_bids
+from nodes.ledger.issuance.auction_book import note
+from nodes.ledger.market_records import Auction
+from nodes.ledger.state import Key
+from nodes.ledger.transactions import BidCommit, BidReveal
+
+DOMAIN = "chainsim sealed bid"
+
+
+def commitment_to(dealer: str, body: BidReveal) -> bytes:
+    """The hash that a dealer sends: SHA-256 over its name and everything that it will reveal."""
+    fields = (getattr(body, name) for name in body.__struct_fields__)
+    return sha256(encode((DOMAIN, dealer, *fields))).digest()
+
+
+def commit(act: Act, body: BidCommit) -> None:
+    """BID_COMMIT: while bids are taken."""
+    auction = for_bids(act, body.auction, sealed=True)
+    check_window(act, auction)
+    key = _key(act, auction, body.reference)
+    if act.get(key) is not None:
+        raise Refused(E_DUP, f"bid {body.reference} of {act.sender.id} exists")
+    act.put(key, body.commitment.hex())
+    note(act, auction=auction.id, reference=body.reference)
+
+
+def reveal(act: Act, body: BidReveal) -> None:
+    """BID_REVEAL: between ``closes_at`` and the close; the bid then counts like any other."""
+    auction = for_bids(act, body.auction, sealed=True)
+    assert auction.closes_at_us is not None, "a sealed auction has a time"
+    if auction.status != "OPEN":
+        raise Refused(E_LATE, "the auction is closed")
+    if not act.has_passed(auction.closes_at_us, auction.stopped_us):
+        raise Refused(E_REVEAL, "bids are still sealed")
+    committed: str | None = act.get(_key(act, auction, body.reference))
+    if committed != commitment_to(act.sender.id, body).hex():
+        raise Refused(E_REVEAL, f"not what {act.sender.id} committed to as {body.reference}")
+    enter_bid(act, auction, body)
+
+
+def _key(act: Act, auction: Auction, reference: int) -> Key:
+    return ("commitment", auction.id, act.sender.id, str(reference))

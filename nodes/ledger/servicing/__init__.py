@@ -1,0 +1,1 @@
+"""Business days, coupons and redemption."""

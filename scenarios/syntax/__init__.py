@@ -1,0 +1,1 @@
+"""Converts between TOML text, JSON Schema and the structs of a scenario."""

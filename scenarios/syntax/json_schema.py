@@ -1,0 +1,146 @@
+"""The JSON Schema of a scenario file, so that editors complete and underline."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+import msgspec
+from msgspec import inspect
+
+from consensus.protocol import PROTOCOLS, declaration_of
+from scenarios.files.table import FileTable
+from scenarios.loader import FAMILIES
+from scenarios.schema import Consensus, Scenario
+from scenarios.syntax.conversion import struct_type
+from scenarios.syntax.descriptions import as_text, descriptions
+from scenarios.tuning import settings, shown
+from scenarios.units import UNITS, Duration, Probability
+
+_REF: Final = "#/$defs/{name}"
+
+
+def json_schema() -> dict[str, Any]:
+    """JSON Schema (2020-12) of what ``scenarios.loader`` reads."""
+    members = [*(cls for family in FAMILIES.values() for cls in family.values()), FileTable]
+    refs, definitions = msgspec.json.schema_components([Scenario, *members], ref_template=_REF)
+    for base, family in FAMILIES.items():
+        tags = {tag: cls.__name__ for tag, cls in family.items()}
+        definitions[base.__name__] = {
+            "anyOf": [{"$ref": _REF.format(name=name)} for name in tags.values()],
+            "discriminator": {
+                "propertyName": "kind",
+                "mapping": {tag: _REF.format(name=name) for tag, name in tags.items()},
+            },
+        }
+    for cls in _structs([Scenario, *members]):
+        _write_defaults(cls, definitions[cls.__name__])
+        _describe(cls, definitions[cls.__name__])
+    _allow_shorthands(definitions["Scenario"])
+    _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
+    return {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "title": "chainsim scenario",
+        "$ref": refs[0]["$ref"],
+        "$defs": {name: _as_written(definitions[name]) for name in sorted(definitions)},
+    }
+
+
+def _as_written(schema: Any) -> Any:
+    """The types that a file holds, where they differ from those that are kept; no nulls."""
+    if isinstance(schema, list):
+        return [_as_written(item) for item in schema if item != {"type": "null"}]
+    if not isinstance(schema, dict):
+        return schema
+    result = {key: _as_written(value) for key, value in schema.items()}
+    if "x-file" in result:
+        del result["x-file"]
+        description = result.pop("description", None)
+        options = result.pop("anyOf", None) or [result]
+        default = result.pop("default", None)
+        result = {"anyOf": [*options, {"type": "string"}, {"$ref": _REF.format(name="FileTable")}]}
+        result |= {k: v for k, v in (("description", description), ("default", default)) if v}
+    if "x-unit" in result:
+        result["type"] = result.pop("x-unit")
+    if result.get("format") == "decimal":
+        del result["format"]
+        result["type"] = "number"
+    if len(result.get("anyOf", ())) == 1:
+        result = result.pop("anyOf")[0] | result
+    return result
+
+
+def _structs(roots: Iterable[type]) -> list[type]:
+    """Every struct that the roots are made of."""
+    found: dict[type, None] = {}
+
+    def walk(type_: Any) -> None:
+        if isinstance(type_, inspect.StructType) and type_.cls not in (*found, *FAMILIES):
+            found[type_.cls] = None
+            for field in type_.fields:
+                walk(field.type)
+        for name in ("type", "item_type", "value_type"):
+            if hasattr(type_, name):
+                walk(getattr(type_, name))
+        for member in getattr(type_, "types", ()):
+            walk(member)
+
+    for root in roots:
+        walk(struct_type(root))
+    return list(found)
+
+
+def _write_defaults(cls: type, definition: dict[str, Any]) -> None:
+    """Defaults as they are written: "2s", not 2000000."""
+    for field in struct_type(cls).fields:
+        schema = definition["properties"][field.encode_name]
+        if schema.get("default", "") is None or isinstance(schema.get("default"), dict):
+            del schema["default"]  # a table's fields have defaults of their own
+        unit = (getattr(field.type, "extra", None) or {}).get("unit")
+        if unit is not None and "default" in schema:
+            shown = UNITS[unit].show(field.default)
+            # JSON has no decimals: whoever reads a schema can take a binary fraction.
+            schema["default"] = shown if isinstance(shown, str) else float(shown)
+
+
+def _describe(cls: type, definition: dict[str, Any]) -> None:
+    """What the table and each of its fields mean, as their docstrings say."""
+    definition["description"] = as_text(cls.__doc__ or "")
+    texts = descriptions(cls)
+    for field in struct_type(cls).fields:
+        if field.name in texts:
+            schema = definition["properties"][field.encode_name]
+            of_type = (schema.get("anyOf") or [schema])[0].get("description")
+            wanted = f" Wanted: {of_type}." if of_type else ""
+            schema["description"] = texts[field.name] + wanted
+
+
+def _describe_tuning(table: dict[str, Any]) -> None:
+    """The settings that single protocols declare."""
+    table.clear()
+    table |= {"type": "object", "description": descriptions(Consensus)["tuning"], "properties": {}}
+    for name in PROTOCOLS:
+        protocol = declaration_of(name)
+        kept = msgspec.json.schema(protocol.tuning) if protocol.tuning is not None else {}
+        for key, setting in settings(protocol).items():
+            schema = _WRITTEN.get(setting.unit) or kept["properties"][setting.field]
+            table["properties"][key] = {
+                **schema,
+                "description": f"{setting.meaning} Of `{name}`.",
+                "default": shown(setting),
+            }
+
+
+_WRITTEN: Final = {
+    "duration": msgspec.json.schema(Duration),
+    "probability": msgspec.json.schema(Probability),
+}
+
+
+def _allow_shorthands(scenario: dict[str, Any]) -> None:
+    """What the loader expands before it checks."""
+    number = {"type": "integer", "minimum": 1, "maximum": 1000}
+    properties = scenario["properties"]
+    validators = properties["validators"]
+    description = validators.pop("description")
+    properties["validators"] = {"description": description, "anyOf": [validators, number]}

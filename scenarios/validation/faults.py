@@ -1,0 +1,104 @@
+"""Checks that the faults fit the cast and the fault budget."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
+from scenarios.faults import Fault, When
+from scenarios.faults.base import EVENTS
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.membership import MembershipFault, RotateKey
+from scenarios.faults.proactive_recovery import ProactiveRecovery
+from scenarios.genesis import merged
+from scenarios.schema import Scenario, followers, light_observers, seats
+from scenarios.syntax.conversion import entries, whole
+from scenarios.validation.fault_budget import budget_problems
+from scenarios.validation.protocol import declared
+
+
+def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """What is wrong with faults beyond their own fields and the names in them."""
+    yield from _protocol(scenario)
+    yield from _only_validators_lie(scenario)
+    yield from _known_clients(scenario)
+    yield from budget_problems(scenario)
+    yield from _membership(scenario)
+    yield from _recovery(scenario)
+
+
+def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Faults name messages and milestones that the protocol has."""
+    protocol = declared(scenario)
+    events = (*EVENTS, *protocol.milestones)
+    for path, fault in entries("faults", scenario.faults, Fault):
+        when = fault.when
+        if isinstance(when, When) and whole(when.event) and when.event not in events:
+            known = f"wanted one of {', '.join(events)}, got {quoted(when.event)}"
+            yield ScenarioError(f"{path}.when.event", known + nearest(when.event, events))
+        if whole(fault):
+            try:
+                fault.meant_for(protocol).check_messages(protocol)
+            except ValueError as error:
+                yield ScenarioError(path, str(error))
+
+
+def _only_validators_lie(scenario: Scenario) -> Iterator[ScenarioError]:
+    ids = [validator.id for validator in seats(scenario)]
+    for path, fault in entries("faults", scenario.faults, ByzantineFault):
+        if not whole(fault):
+            continue
+        for selector in fault.selectors():
+            plain = ":" not in selector and selector != "primary"
+            if plain and selector not in ids:
+                field = "node" if fault.node is not None else "nodes"
+                message = f'"{selector}" is no validator: only they can be byzantine'
+                yield ScenarioError(f"{path}.{field}", message)
+
+
+def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Whose transactions a liar picks out are parties of genesis."""
+    parties = [party.id for party in merged(scenario).parties]
+    for path, fault in entries("faults", scenario.faults, ByzantineFault):
+        for place, party in entries(f"{path}.clients", fault.clients, str):
+            yield from unknown(place, "party", party, parties)
+
+
+def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Who is added is an observer; who is removed or gets a key has a seat by then."""
+    members = [validator.id for validator in seats(scenario)]
+    observers = [observer.id for observer in followers(scenario)]
+    light = [observer.id for observer in light_observers(scenario)]
+    changes = [
+        (path, fault)
+        for path, fault in entries("faults", scenario.faults, MembershipFault)
+        if whole(fault) and fault.node is not None  # without one: said by its own check
+    ]
+    for path, fault in sorted(changes, key=lambda change: change[1].at or 0):
+        about, proposer = fault.about, fault.proposer
+        yield from unknown(f"{path}.proposer", "validator", proposer, members)
+        if fault.CHANGE != "add":
+            if about not in members:
+                yield from unknown(f"{path}.node", "validator", about, members)
+            elif fault.CHANGE == "remove":
+                members.remove(about)
+        elif about in members:
+            yield ScenarioError(f"{path}.node", f'"{about}" is a validator already')
+        elif about in light:
+            message = f'"{about}" is a light observer: it has no ledger to vote on'
+            yield ScenarioError(f"{path}.node", message)
+        elif about not in observers:
+            hint = did_you_mean(about, observers)
+            message = f'"{about}" is no observer: [[observers]] names who can be added{hint}'
+            yield ScenarioError(f"{path}.node", message)
+        else:
+            members.append(about)
+
+
+def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Proactive recovery counts keys by itself, and needs somebody to propose."""
+    recovering = [p for p, f in entries("faults", scenario.faults, ProactiveRecovery) if whole(f)]
+    rotating = [p for p, f in entries("faults", scenario.faults, RotateKey) if whole(f)]
+    if recovering and rotating:
+        message = f"{recovering[0]} brings new keys already; leave one of them out"
+        yield ScenarioError(rotating[0], message)

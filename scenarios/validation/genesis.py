@@ -1,0 +1,154 @@
+"""Checks that ``[genesis]`` gives a valid ledger."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from decimal import Decimal
+from typing import Any, Final
+
+from nodes.ledger.genesis import Genesis
+from scenarios.calendars import shipped_calendars
+from scenarios.errors import ScenarioError, unknown
+from scenarios.genesis import KEYS, NOTHING, POLICY_AMOUNTS, make_genesis, merged, shipped_geneses
+from scenarios.genesis_spec import (
+    PARTY_ROLES,
+    AccountSpec,
+    CrowdSpec,
+    FxSpec,
+    GenesisSpec,
+    PartySpec,
+    SeriesSpec,
+)
+from scenarios.keys import Keys
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import entries, whole
+from scenarios.units import UnitError, parse_amount
+from scenarios.workload.bodies import ten_thousandths
+
+_PLACE: Final = re.compile(r"(parties|accounts|series|balances)\[([0-9]+)\](.*)", re.DOTALL)
+
+
+def cheap_keys(scenario: Scenario) -> Keys:
+    """Keys for checking: only names and roles matter then, and the fast scheme costs nothing."""
+    return Keys(scenario.seed, "fast")
+
+
+def checked_genesis(scenario: Scenario, keys: Keys) -> tuple[Genesis | None, list[ScenarioError]]:
+    """The genesis if it is sound, and what is wrong with the section: by itself, over its include,
+    and to the ledger."""
+    found = list(_own_problems(scenario.genesis))
+    if found or not whole(scenario.genesis):
+        return None, found
+    if found := list(_merged_problems(scenario)):
+        return None, found
+    genesis = make_genesis(scenario, keys)
+    places = _Places(scenario.genesis, merged(scenario))
+    for problem in genesis.problems():
+        path, _, message = problem.partition(": ")
+        if path == "first_business_day":
+            found.append(ScenarioError("calendar.start", message))
+        elif path != "validators":  # said by the rule for [[validators]]
+            found.append(places.located(path, message))
+    return (None if found else genesis), found
+
+
+def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
+    """What is wrong with the scenario's own section, before it is laid over the included one."""
+    yield from unknown("genesis.include", "genesis", spec.include, (NOTHING, *shipped_geneses()))
+    yield from unknown("genesis.calendar", "calendar", spec.calendar, shipped_calendars())
+    for path, party in entries("genesis.parties", spec.parties, PartySpec):
+        yield from unknown(f"{path}.role", "role", party.role, PARTY_ROLES)
+    for field, key in KEYS.items():
+        seen: dict[Any, int] = {}
+        for index, item in enumerate(getattr(spec, field)):
+            name = getattr(item, key, None)
+            if name in seen and whole(name):
+                place = f"genesis.{field}[{index}].{key}"
+                yield ScenarioError(place, f'"{name}" is already genesis.{field}[{seen[name]}]')
+            seen.setdefault(name, index)
+    yield from _number_problems(spec)
+
+
+def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
+    numbers: list[tuple[str, Any]] = [("genesis.policies.ncb_share", spec.policies.ncb_share)]
+    for path, series in entries("genesis.series", spec.series, SeriesSpec):
+        numbers.append((f"{path}.coupon", series.coupon))
+        numbers.append((f"{path}.pkr_per_usd", series.pkr_per_usd))
+    for path, fix in entries("genesis.fx", spec.fx, FxSpec):
+        numbers.append((f"{path}.pkr_per_usd", fix.pkr_per_usd))
+    for path, number in numbers:
+        if isinstance(number, int | Decimal):
+            try:
+                if ten_thousandths(number) < 0:
+                    raise UnitError("wanted a number of 0 or more")
+            except UnitError as error:
+                yield ScenarioError(path, f"{error}, got {number}")
+    for name, asset in POLICY_AMOUNTS.items():
+        value = getattr(spec.policies, name)
+        if isinstance(value, str) and parse_amount(value).asset != asset:
+            yield ScenarioError(f"genesis.policies.{name}", f"wanted an amount in {asset}")
+
+
+def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """What is missing once the sections lie over each other; paths name the scenario's entries."""
+    spec = merged(scenario)
+    places = {
+        (field, item.id): f"genesis.{field}[{index}]"
+        for field in ("parties", "accounts", "crowds", "series")
+        for index, item in enumerate(getattr(scenario.genesis, field))
+    }
+    for index, row in enumerate(scenario.genesis.balances):
+        places.setdefault(("accounts", row.account), f"genesis.balances[{index}]")
+    for party in spec.parties:
+        if party.role is None:
+            place = places["parties", party.id]
+            yield ScenarioError(f"{place}.role", f'missing: "{party.id}" is a new party')
+    for account in spec.accounts:
+        if account.owner is None:
+            place = places["accounts", account.id]
+            yield ScenarioError(f"{place}.owner", f'missing: "{account.id}" is a new account')
+    for crowd in spec.crowds:
+        for name in ("owner", "count"):
+            if getattr(crowd, name) is None:
+                place = places["crowds", crowd.id]
+                yield ScenarioError(f"{place}.{name}", f'missing: "{crowd.id}" is a new crowd')
+    for series in spec.series:
+        for name in ("instrument", "issue_date", "maturity_date", "denomination", "issuer_account"):
+            if name == "maturity_date" and series.metal:
+                continue
+            if getattr(series, name) is None:
+                place = places["series", series.id]
+                yield ScenarioError(f"{place}.{name}", f'missing: "{series.id}" is a new series')
+
+
+class _Places:
+    """The ledger counts the entries of the merged section; people know their own file's."""
+
+    def __init__(self, own: GenesisSpec, spec: GenesisSpec) -> None:
+        self._own = own
+        accounts: list[tuple[str, AccountSpec | CrowdSpec]]
+        accounts = [("accounts", account) for account in spec.accounts]
+        accounts += [("crowds", crowd) for crowd in spec.crowds for _ in range(crowd.count or 0)]
+        self._entries = {
+            "parties": [("parties", party.id) for party in spec.parties],
+            "series": [("series", series.id) for series in spec.series],
+            "accounts": [(field, item.id) for field, item in accounts],
+            "balances": [(field, item.id) for field, item in accounts for _ in item.balance or ()],
+        }
+
+    def located(self, path: str, message: str) -> ScenarioError:
+        """An error of the ledger's at its place in the file."""
+        found = _PLACE.fullmatch(path)
+        if found is None:
+            return ScenarioError(f"genesis.{path}", message)
+        field, name = self._entries[found[1]][int(found[2])]
+        rest = ".balance" if found[1] == "balances" else found[3]
+        own = [item.id for item in getattr(self._own, field)]
+        if name in own:
+            return ScenarioError(f"genesis.{field}[{own.index(name)}]{rest}", message)
+        listed = [row.account for row in self._own.balances]
+        if field == "accounts" and name in listed:
+            return ScenarioError(f"genesis.balances[{listed.index(name)}]", message)
+        place = f'"{name}" of the included "{self._own.include}"'
+        return ScenarioError(f"genesis.{field}", f"{place}: {message}")

@@ -1,0 +1,33 @@
+"""Checks the light observers: whom they watch, and their names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from nodes.ledger.genesis import Genesis
+from scenarios.errors import ScenarioError, unknown
+from scenarios.genesis import merged
+from scenarios.schema import Observer, Scenario
+from scenarios.syntax.conversion import entries
+from scenarios.validation.expect import account_names
+
+
+def observer_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
+    """What is wrong with ``[[observers]]`` beyond single fields."""
+    known: list[str] = []
+    parties: list[str] = []
+    if genesis is not None:
+        parties = [party.id for party in merged(scenario).parties]
+        known = [*account_names(scenario, genesis), *parties]
+    for path, observer in entries("observers", scenario.observers, Observer):
+        if observer.light is not True:
+            if observer.watch:
+                message = "only a light observer is shown accounts: the others keep the ledger"
+                yield ScenarioError(f"{path}.watch", f"{message}; add light = true")
+            continue
+        if observer.id in parties:
+            message = f'a party is called "{observer.id}" already'
+            yield ScenarioError(f"{path}.id", f"{message}; give the observer a name of its own")
+        for place, name in entries(f"{path}.watch", observer.watch, str):
+            if known:
+                yield from unknown(place, "account or party", name, known)
