@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from consensus.causes import Cause
 from consensus.common.timeouts import MAX_DOUBLINGS, least_us
 from consensus.effects import TimerKey
 from consensus.messages import Batch, Request
@@ -139,8 +140,8 @@ class Timeouts:
             return
         if client != FILL and self._forgives(client, number):
             return
-        what = f"request {number} of {client}" if client != FILL else f"slot {number} of the epoch"
-        self.give_up(f"{what} not executed in time")
+        cause = Cause.EPOCH_FILL_TIMEOUT if client == FILL else Cause.REQUEST_TIMEOUT
+        self.give_up(cause.text(number=number, client=client))
 
     def _forgives(self, client: NodeId, number: int) -> bool:
         """Whether an overdue request can no longer be executed, because others replaced its
@@ -189,8 +190,8 @@ class Timeouts:
             self.core.pool.drop_stale()
             if not self.something_waits():
                 return
-        cause = "no request executed in the new view" if self.core.active else "no valid NEW-VIEW"
-        self.give_up(f"{cause} in time")
+        cause = Cause.FIRST_EXECUTION_TIMEOUT if self.core.active else Cause.NEW_VIEW_TIMEOUT
+        self.give_up(cause.text())
 
     def something_waits(self) -> bool:
         """Whether anything is to be executed in the active view."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from consensus.causes import Cause
 from consensus.messages import (
     NewView,
     PrePrepare,
@@ -99,7 +100,7 @@ class ViewChanger:
             if len(higher) < core.committee.weak_quorum:
                 return
             before = core.view
-            self.start(min(higher), f"{len(higher)} others changed view")
+            self.start(min(higher), Cause.JOINED_VIEW_CHANGE.text(count=len(higher)))
             if core.view == before:
                 return
 

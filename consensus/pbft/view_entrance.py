@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from consensus.causes import Cause
 from consensus.common.answers import Answers
 from consensus.limits import MAX_VIEW
 from consensus.messages import (
@@ -117,7 +118,7 @@ class Entrance:
         if held is not None and held.new_view.view == message.view:
             del self.entries[message.sender]
         if not core.active and message.view == core.view:
-            core.timeouts.give_up("invalid NEW-VIEW")
+            core.timeouts.give_up(Cause.INVALID_NEW_VIEW.text())
 
     def forget(self, view: View) -> None:
         """Drop NEW-VIEWs for views up to ``view``."""

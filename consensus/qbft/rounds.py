@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from consensus.causes import Cause
 from consensus.common.timeouts import MAX_DOUBLINGS, least_us
 from consensus.effects import TimerKey
 from consensus.qbft.core import Core
@@ -92,7 +93,7 @@ class Rounds:
         self._running = False
         self.core.pool.drop_stale()
         if self.something_waits:
-            self.leave(self.core.view + 1, "nothing decided in time")
+            self.leave(self.core.view + 1, Cause.ROUND_TIMEOUT.text())
         self.watch()
 
     # -- entering a round -----------------------------------------------------------------
@@ -178,7 +179,7 @@ class Rounds:
             ]
             before = core.view
             if len(later) >= core.committee.weak_quorum:
-                self.leave(min(later), f"{len(later)} others changed round")
+                self.leave(min(later), Cause.JOINED_ROUND_CHANGE.text(count=len(later)))
             if core.view == before:
                 return
 

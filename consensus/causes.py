@@ -1,0 +1,49 @@
+"""Causes of view changes (PBFT) and round changes (QBFT).
+
+The text of a cause is recorded in the ``view-change-started`` milestone and hashed into the run's
+digest, so it must never be reworded.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import StrEnum
+from typing import Final
+
+
+class Cause(StrEnum):
+    """A validator's reason to leave a view. Each value is a template of the recorded text."""
+
+    REQUEST_TIMEOUT = "request {number} of {client} not executed in time"
+    EPOCH_FILL_TIMEOUT = "slot {number} of the epoch not executed in time"
+    NEW_VIEW_TIMEOUT = "no valid NEW-VIEW in time"
+    FIRST_EXECUTION_TIMEOUT = "no request executed in the new view in time"
+    ROUND_TIMEOUT = "nothing decided in time"
+    INVALID_NEW_VIEW = "invalid NEW-VIEW"
+    JOINED_VIEW_CHANGE = "{count} others changed view"
+    JOINED_ROUND_CHANGE = "{count} others changed round"
+
+    @property
+    def is_timeout(self) -> bool:
+        """Whether the validator's own timer started the change."""
+        return self in _TIMEOUTS
+
+    def text(self, **fields: int | str) -> str:
+        """Return the text to record, with ``fields`` substituted into the template."""
+        return self.value.format(**fields)
+
+
+_TIMEOUTS: Final = (
+    Cause.REQUEST_TIMEOUT,
+    Cause.EPOCH_FILL_TIMEOUT,
+    Cause.NEW_VIEW_TIMEOUT,
+    Cause.FIRST_EXECUTION_TIMEOUT,
+    Cause.ROUND_TIMEOUT,
+)
+# Templates contain no characters that are special in a regular expression.
+_PATTERNS: Final = {c: re.compile(c.text(number=r"\d+", count=r"\d+", client=".+")) for c in Cause}
+
+
+def cause_of(text: str) -> Cause | None:
+    """Parse a recorded cause. Return None for any other text, such as a custom protocol's."""
+    return next((cause for cause, pattern in _PATTERNS.items() if pattern.fullmatch(text)), None)

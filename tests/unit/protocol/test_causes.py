@@ -1,0 +1,29 @@
+"""The recorded text of view-change causes, which is hashed and must not change."""
+
+import pytest
+
+from consensus.causes import Cause, cause_of
+
+RECORDED = {
+    Cause.REQUEST_TIMEOUT: ("request 17 of bank-a not executed in time", True),
+    Cause.EPOCH_FILL_TIMEOUT: ("slot 17 of the epoch not executed in time", True),
+    Cause.NEW_VIEW_TIMEOUT: ("no valid NEW-VIEW in time", True),
+    Cause.FIRST_EXECUTION_TIMEOUT: ("no request executed in the new view in time", True),
+    Cause.ROUND_TIMEOUT: ("nothing decided in time", True),
+    Cause.INVALID_NEW_VIEW: ("invalid NEW-VIEW", False),
+    Cause.JOINED_VIEW_CHANGE: ("2 others changed view", False),
+    Cause.JOINED_ROUND_CHANGE: ("2 others changed round", False),
+}
+
+
+@pytest.mark.parametrize("cause", Cause)
+def test_cause_round_trips_through_its_released_text(cause):
+    text, is_timeout = RECORDED[cause]
+    assert cause.text(number=17, client="bank-a", count=2) == text
+    assert cause_of(text) is cause
+    assert cause.is_timeout == is_timeout
+
+
+@pytest.mark.parametrize("text", ["", "in time", "no others changed view", "invalid NEW-VIEW!"])
+def test_unknown_text_parses_to_no_cause(text):
+    assert cause_of(text) is None
