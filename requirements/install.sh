@@ -19,7 +19,7 @@ version_of() {
 }
 
 # Built without profile-guided optimisation, as pyenv does unless told otherwise, an interpreter
-# takes a tenth to a quarter longer for the same run (docs/performance.md).
+# takes a tenth to a quarter longer for the same run (docs/internals/performance.md).
 is_optimised() {
     "$1" -c 'import sysconfig
 of = sysconfig.get_config_var

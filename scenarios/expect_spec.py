@@ -46,7 +46,7 @@ class ExpectReceipts(Table, frozen=True, kw_only=True):
     tx: str
     """The transaction type, for instance TRANSFER."""
     code: str = "OK"
-    """The receipt code: OK, or an E_ code of docs/ledger.md."""
+    """The receipt code: OK, or an E_ code of docs/reference/ledger.md."""
     sender: str | None = None
     """Only transactions of this party."""
     count: Count | None = None
@@ -72,7 +72,7 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
     """A number of the summary compared with ``value``."""
 
     name: str
-    """The metric; docs/scenarios.md lists all."""
+    """The metric; docs/guides/scenarios.md lists all."""
     op: Literal["==", "!=", "<", "<=", ">", ">="] = "=="
     """How the measured value must compare with ``value``."""
     value: int | str

@@ -252,6 +252,6 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     fx: tuple[FxSpec, ...] = ()
     """Exchange rates from before the first day."""
     policies: PolicySpec = PolicySpec()
-    """Rules where the public record is silent: docs/ledger.md."""
+    """Rules where the public record is silent: docs/reference/ledger.md."""
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances as a list."""

@@ -23,7 +23,7 @@ BalanceKey = tuple[str, str, str]
 class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     """Known before the run; times in microseconds.
 
-    ``honest`` are the validators that count as honest (docs/adversary.md): all but the
+    ``honest`` are the validators that count as honest (docs/reference/adversary.md): all but the
     Byzantine, those whose disk loses what it acknowledged, and those whose clock is beyond the
     drift bound. A crash does not make a validator hostile.
     """

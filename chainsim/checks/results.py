@@ -17,7 +17,7 @@ from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import Body, decode
 
 ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
-"""Failures that don't use up the request number (docs/ledger.md, Transactions)."""
+"""Failures that don't use up the request number (docs/reference/ledger.md, Transactions)."""
 
 
 class Outcome(msgspec.Struct, frozen=True, array_like=True):

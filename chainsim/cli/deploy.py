@@ -36,7 +36,7 @@ def command(scenario: str, out: Path, hosts: str, port: int, overrides: tuple[st
     """Found a real network: a folder with new keys for each validator and party.
 
     It takes the scenario's validators, genesis and consensus settings, and leaves out workload,
-    faults, latencies and light observers. docs/deployment.md walks through it.
+    faults, latencies and light observers. docs/guides/deployment.md walks through it.
     """
     from chainsim.processes.deployed.deploy import deploy
 

@@ -55,7 +55,7 @@ MOST_VALIDATORS: Final = 512
     type=click.Choice(STRATEGIES),
     default="swarm",
     show_default=True,
-    help="How faults are drawn; docs/exploring.md compares the strategies.",
+    help="How faults are drawn; docs/guides/exploring.md compares the strategies.",
 )
 @click.option("--time", "limit", metavar="5m", help="Start no more seeds after this time.")
 @click.option("--stop-on-failure", is_flag=True, help="Stop at the first seed that fails.")

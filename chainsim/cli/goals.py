@@ -35,8 +35,8 @@ STYLES: Final = {
     type=options.FOLDER,
     help="Where `make acceptance` keeps its results.  [default: .acceptance]",
 )
-@options.file("--bugs", "The table of `mutants --save`.  [default: docs/mutants.json]")
-@options.file("--save", "Save the readings with the code.  [read from: docs/goals.json]")
+@options.file("--bugs", "The table of `mutants --save`.  [default: tests/measured/mutants.json]")
+@options.file("--save", "Save the readings with the code.  [read from: tests/measured/goals.json]")
 @options.as_json
 def command(
     measure: str | None,

@@ -25,7 +25,7 @@ BEST: Final = "swarm"
 QUICK: Final = (2_000, 1)
 """Seeds of a sweep, and sweeps: a pass of some minutes."""
 FULL: Final = (10_000, 5)
-"""What the table of docs/planted-bugs.md takes: hours."""
+"""What the table of docs/internals/testing.md takes: hours."""
 
 
 @click.command("mutants")

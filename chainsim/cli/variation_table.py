@@ -71,7 +71,7 @@ COLUMNS: Final = (
     Column("signed", _a_block(lambda row: row.signatures), _tenths),
     Column("checked", _a_block(lambda row: row.verifications), _tenths),
 )
-"""docs/commands.md explains them."""
+"""docs/reference/commands.md explains them."""
 NOTE: Final = "msgs, kB, signed and checked are for each block"
 
 

@@ -1,4 +1,4 @@
-"""A node's disk as files of a folder, with the bytes of ``docs/disk.md``.
+"""A node's disk as files of a folder, with the bytes of ``docs/internals/disk.md``.
 
 Writes are appended in memory. An fsync takes all of them: ``start`` hands over what a worker thread
 is to do (``Flush.sync``), and ``complete`` says that it is done. The marks follow afterwards

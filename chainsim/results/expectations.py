@@ -77,7 +77,7 @@ def exit_code(
     *,
     interrupted: bool = False,
 ) -> ExitCode:
-    """What the run's process ends with (docs/commands.md, exit codes)."""
+    """What the run's process ends with (docs/reference/commands.md, exit codes)."""
     expect = scenario.expect
     codes = []
     if interrupted:

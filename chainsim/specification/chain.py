@@ -12,7 +12,7 @@ from typing import NamedTuple
 from chainsim.specification.facts import CHECKPOINT, COMMIT, Facts, Validator, Vote
 
 UNUSED = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
-"""Codes of requests that were ordered and didn't use up their number (docs/ledger.md)."""
+"""Codes of requests that were ordered and didn't use up their number (docs/reference/ledger.md)."""
 
 
 class Request(NamedTuple):

@@ -15,7 +15,7 @@
 
 A cluster is a simulation like any other: the real protocol, ledger, network, disks and checks.
 ``cluster(protocol=MyProtocol)`` runs anything with the interface of
-``consensus.protocol.ConsensusProtocol``; see docs/your-own-protocol.md. With pytest there is a
+``consensus.protocol.ConsensusProtocol``; see docs/guides/own-protocol.md. With pytest there is a
 fixture ``cluster`` and a marker ``seeds`` (``chainsim.pytest_plugin``), and Hypothesis finds
 schedules and transactions in ``chainsim.testing.strategies``.
 """

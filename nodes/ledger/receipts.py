@@ -45,7 +45,7 @@ class Posting(msgspec.Struct, frozen=True):
 
 
 class Receipt(msgspec.Struct, frozen=True, dict=True):
-    """The outcome of one ordered request; ``code`` is "OK" or an E_ code of docs/ledger.md."""
+    """Outcome of an ordered request; ``code`` is "OK" or listed in docs/reference/ledger.md."""
 
     height: int
     index: int

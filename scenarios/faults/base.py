@@ -137,7 +137,7 @@ class Fault(
 
     def makes_hostile(self) -> bool:
         """Whether the nodes that it hits count as hostile: they lie, or lose what they
-        acknowledged (docs/adversary.md)."""
+        acknowledged (docs/reference/adversary.md)."""
         return False
 
     def check(self) -> None:

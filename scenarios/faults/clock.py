@@ -2,7 +2,7 @@
 
 A node takes the block times of its proposals from its clock, and measures its time-outs by it (PBFT
 rule 8). A validator whose clock is wrong by more than the drift bound counts as hostile
-(docs/adversary.md).
+(docs/reference/adversary.md).
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Node names in primitives are still selectors (``primary``, ``role:exchange``); the world
 resolves them once each time a fault begins. Several on one line, CPU, disk or clock act together,
-whatever their order in the file: see "Several at once" in ``docs/faults.md``.
+whatever their order in the file: see "Several at once" in ``docs/reference/faults.md``.
 """
 
 from __future__ import annotations

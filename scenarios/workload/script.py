@@ -26,7 +26,7 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     from_: PartyId
     """The party that sends it."""
     tx: str
-    """Its type, for instance TRANSFER: docs/ledger.md lists all."""
+    """Its type, for instance TRANSFER: docs/reference/ledger.md lists all."""
     body: dict[str, Any] = {}  # noqa: RUF012 - msgspec copies it
     """The fields of the transaction."""
     cosigners: tuple[PartyId, ...] = ()

@@ -1,4 +1,4 @@
-"""The examples of docs/ledger.md, carried out: a function for each code, named as the code is.
+"""Executable examples for the receipt codes of docs/reference/ledger.md, one function per code.
 
 Its docstring is what the page says; what it returns is the code of the last receipt.
 """

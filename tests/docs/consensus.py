@@ -1,4 +1,4 @@
-"""The protocols beside each other, out of what the command of docs/which-consensus.md prints."""
+"""Builds the PBFT and QBFT comparison table by running the command on its page."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import NamedTuple
 from chainsim.text.quantities import seconds
 from tests.docs.pages import ROOT, Session, blocks, listed
 
-PAGE = ROOT / "docs/which-consensus.md"
+PAGE = ROOT / "docs/guides/which-consensus.md"
 WAITS = (
     "while nothing fails",
     "v0 dies",

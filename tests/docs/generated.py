@@ -43,10 +43,10 @@ from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
 ROOT = Path(__file__).parents[2]
 
 
-FURTHER = "docs/further-bugs.json"
+FURTHER = "tests/measured/further.json"
 """Likewise, of ``tests.mutants.further``."""
 
-BENCH = "docs/bench.json"
+BENCH = "tests/measured/bench.json"
 """The last measurements that ``chainsim bench --save`` kept for the page."""
 
 
@@ -188,22 +188,22 @@ def headlines() -> str:
         (
             "known bugs, planted in the code, that `chainsim explore` finds",
             bug_report.verdict(found).removesuffix(" found"),
-            "[docs/planted-bugs.md](docs/planted-bugs.md)",
+            "[docs/internals/testing.md](docs/internals/testing.md)",
         ),
         (
             "alarms of PBFT without a planted bug",
             alarms.replace(" alarms", "").replace(" seeds", " runs").split(" of random")[0],
-            "[docs/harness.md](docs/harness.md)",
+            "[docs/internals/testing.md](docs/internals/testing.md)",
         ),
         (
             "CPU time of a run of `chainsim explore`, four validators",
             f"{cost['explore']} ms",
-            "[docs/performance.md](docs/performance.md)",
+            "[docs/internals/performance.md](docs/internals/performance.md)",
         ),
         (
             "CPU time of a block, 4 and 64 validators",
             f"{cost['decide-4']} ms, {cost['decide-64']} ms",
-            "[docs/performance.md](docs/performance.md)",
+            "[docs/internals/performance.md](docs/internals/performance.md)",
         ),
     )
     return table(("measured", "result", "how"), rows)
@@ -351,7 +351,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "disk-example": disk_example,
     "planted-bugs": lambda: planted_bugs(bugs()),
     "further-bugs": lambda: planted_bugs(bug_table(ROOT / FURTHER)),
-    "qbft-bugs": lambda: planted_bugs(bug_table(ROOT / "docs/qbft-bugs.json")),
+    "qbft-bugs": lambda: planted_bugs(bug_table(ROOT / "tests/measured/qbft.json")),
     "bench-rows": bench_rows,
     "harness-goals": harness_goals,
     "properties": properties,

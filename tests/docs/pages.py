@@ -29,7 +29,7 @@ from scenarios.schema import Scenario
 
 ROOT = Path(__file__).parents[2]
 PAGES = tuple(
-    sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/*.md"), *ROOT.glob("consensus/*/README.md")])
+    sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("consensus/*/README.md")])
 )
 
 FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)

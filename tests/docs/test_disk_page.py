@@ -13,7 +13,7 @@ from tests.docs.generated import example_log
 from tests.docs.pages import ROOT, blocks
 from tests.unit.nodes.test_wal import real_logs
 
-PAGE = (ROOT / "docs" / "disk.md").read_text("utf-8")
+PAGE = (ROOT / "docs/internals/disk.md").read_text("utf-8")
 
 
 def reader() -> Any:

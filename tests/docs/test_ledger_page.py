@@ -20,7 +20,7 @@ from scenarios.validation.genesis import cheap_keys
 from tests.docs.code_examples import EXAMPLES
 from tests.docs.pages import ROOT
 
-PAGE = (ROOT / "docs" / "ledger.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/reference/ledger.md").read_text(encoding="utf-8")
 
 
 def table(heading: str) -> list[str]:

@@ -163,7 +163,7 @@ def rows(page: str, heading: str) -> list[str]:
 
 
 def test_exit_codes() -> None:
-    assert [int(row) for row in rows("docs/commands.md", "## Exit codes")] == [
+    assert [int(row) for row in rows("docs/reference/commands.md", "## Exit codes")] == [
         int(c) for c in ExitCode
     ]
 
@@ -186,17 +186,17 @@ def test_exit_codes() -> None:
     ],
 )
 def test_the_run_folder_page_names_everything(heading: str, names: tuple[str, ...]) -> None:
-    assert sorted(rows("docs/run-folder.md", heading)) == sorted(names)
+    assert sorted(rows("docs/reference/run-folder.md", heading)) == sorted(names)
 
 
 def test_the_world_page_gives_the_round_trips_in_force() -> None:
-    text = (ROOT / "docs/simulated-world.md").read_text("utf-8")
+    text = (ROOT / "docs/reference/simulation.md").read_text("utf-8")
     shown = re.findall(r"^\| (\w+) - (\w+) \| (\d+) \|$", text, re.MULTILINE)
     reader = csv.reader(data_text("latency-pakistan-gulf.csv").splitlines()[1:])
     assert [(a.lower(), b.lower(), ms) for a, b, ms in shown] == [tuple(row) for row in reader]
 
 
-@pytest.mark.parametrize("page", ["docs/simulated-world.md", "docs/settings.md"])
+@pytest.mark.parametrize("page", ["docs/reference/simulation.md", "docs/guides/planning.md"])
 def test_defaults_are_those_in_force(page: str) -> None:
     scenario = loader.load_text('name = "defaults"\nduration = "1s"\nvalidators = 4\n')
     resolved = tomllib.loads(loader.resolved_toml(scenario))
@@ -209,7 +209,7 @@ def test_defaults_are_those_in_force(page: str) -> None:
 
 
 def test_every_setting_of_the_protocol_can_be_chosen() -> None:
-    text = (ROOT / "docs/settings.md").read_text("utf-8")
+    text = (ROOT / "docs/guides/planning.md").read_text("utf-8")
     shown = re.findall(r"^\| `consensus\.(\w+)` \|", text, re.MULTILINE)
     assert sorted(shown) == sorted({*Consensus.__struct_fields__} - {"protocol"})
 

@@ -1,4 +1,4 @@
-"""The walk of docs/deployment.md, as the page has it, in a real shell."""
+"""The walk of docs/guides/deployment.md, as the page has it, in a real shell."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ def free_ports() -> int:
 
 @pytest.mark.skipif(not (shutil.which("bash") and shutil.which("curl")), reason="needs bash, curl")
 def test_the_walk_of_the_page(tmp_path: Path) -> None:
-    walk, first = (ROOT / "docs/deployment.md").read_text("utf-8").split("\n## ")[1], free_ports()
+    walk, first = (
+        (ROOT / "docs/guides/deployment.md").read_text("utf-8").split("\n## ")[1],
+        free_ports(),
+    )
     script = "\n".join(block.text for block in blocks(walk))
     script = re.sub(r"\b740(\d)\b", lambda found: str(first + int(found[1])), script)
     (tmp_path / "tmp").mkdir()

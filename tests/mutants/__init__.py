@@ -1,4 +1,4 @@
-"""Planted bugs: each row of docs/planted-bugs.md as a small patch of the code in memory.
+"""Planted bugs: each row of docs/internals/testing.md as a small patch of the code in memory.
 
 ``python -m chainsim mutants`` looks for each of them by exploring alone. A row that can't be
 planted yet says why. To add one, write a context manager that swaps what it breaks, and its row.

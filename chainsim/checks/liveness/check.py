@@ -3,8 +3,8 @@
 The same goes for validators that lag behind: they catch up within the bound. Requests that are
 still open at the end of the run are violations, too, each with its reason. Time-outs that were
 doubled fall back once nothing waits. ``expect.within`` additionally promises that everything is
-final that long after the last fault ends. docs/properties.md, "When progress is owed", defines the
-bound.
+final that long after the last fault ends. docs/reference/properties.md, "When progress is owed",
+defines the bound.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 While others decide blocks, each member that runs and reaches them votes for some of them within a
 bound. Otherwise one validator may be out for good while the others have a quorum, and the next
 crash halts the network. A validator that left for a view to which nobody followed it may vote in no
-lower one (rule 12): it is asked for nothing until others come to its view. docs/properties.md,
+lower one (rule 12): it need not vote until others reach its view. docs/reference/properties.md,
 "When a vote is owed", defines the bound.
 """
 

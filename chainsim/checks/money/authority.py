@@ -2,8 +2,8 @@
 
 The check reads roles.csv itself, follows parties, keys, licences, pauses and the committee from
 genesis through the ordered transactions, and judges each success at its position in the block
-(docs/ledger.md, invariant 12). A validator whose licence is revoked loses its seat as soon as four
-others remain and no other change is in progress.
+(docs/reference/ledger.md, invariant 12). A validator whose licence is revoked loses its seat as
+soon as four others remain and no other change is in progress.
 """
 
 from __future__ import annotations

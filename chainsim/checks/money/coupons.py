@@ -1,7 +1,7 @@
 """Each account gets each coupon once, and the issuer pays exactly what the accounts get.
 
 The check compares what a COUPON_PAY reports with the earlier pages of the same coupon
-(docs/ledger.md, invariant 6). ``entitlements`` judges the amounts.
+(docs/reference/ledger.md, invariant 6). ``entitlements`` judges the amounts.
 """
 
 from __future__ import annotations

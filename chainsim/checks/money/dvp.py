@@ -3,7 +3,7 @@
 The check reads the terms of each instruction from the ordered DVP_PROPOSE. It compares them with
 each later receipt: accepting reserves exactly both legs, settling moves exactly both, and
 cancelling or expiring returns exactly what was reserved. Securities that are sold and not delivered
-when their series is redeemed give way to the proceeds (docs/ledger.md, invariant 5).
+when their series is redeemed give way to the proceeds (docs/reference/ledger.md, invariant 5).
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ The check compares, for each account, the coupons that it received with those th
 the coupon of its holding on the record date. If a trade was due by then and settles later, its part
 is due to the buyer. Securities that were to be issued by then and are issued later earn the coupon,
 too. What was frozen on the record date earns a frozen coupon. The issuer's own accounts are due
-nothing (docs/ledger.md, "Coupons").
+nothing (docs/reference/ledger.md, "Coupons").
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 An issue takes the value of its quantity at the rate (for metal also the price) that its receipt
 names. What moves takes its share along, and what is burned releases its share. The ledger rounds
-up, so its count is never below this one (docs/ledger.md, invariant 4).
+up, so its count is never below this one (docs/reference/ledger.md, invariant 4).
 """
 
 from __future__ import annotations

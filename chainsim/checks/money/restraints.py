@@ -5,7 +5,7 @@ which turns it into frozen cash. From a frozen account only the latter two take 
 party receives coupons and redemptions, may withdraw cash and metal, and does nothing else. Client
 balances at an exchange that may not hold client assets only fall, with two exceptions: coupons and
 redemptions, which the issuer owes, and, by policy, settlement of what was fully reserved before a
-suspension (docs/ledger.md, invariants 7 and 8).
+suspension (docs/reference/ledger.md, invariants 7 and 8).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Securities come in whole units, are backed where they must be, and end when they are redeemed.
 
 The check reads terms, assets and attestations from genesis and from the ordered transactions, and
-counts supplies from receipts (docs/ledger.md, invariants 9, 10 and 13).
+counts supplies from receipts (docs/reference/ledger.md, invariants 9, 10 and 13).
 """
 
 from __future__ import annotations

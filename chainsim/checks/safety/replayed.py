@@ -1,8 +1,8 @@
 """Executing the chain again from genesis gives the same receipts and roots at every height.
 
-A separate ledger does it, which shares nothing with the run (docs/ledger.md, invariant 11). Each
-receipt is a leaf under the receipts root of its block, so any change can be proven to whoever holds
-the header.
+A separate ledger does it, which shares nothing with the run (docs/reference/ledger.md, invariant
+11). Each receipt is a leaf under the receipts root of its block, so any change can be proven to
+whoever holds the header.
 """
 
 from __future__ import annotations

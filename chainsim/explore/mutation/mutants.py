@@ -27,7 +27,7 @@ class NoMutants(Refused):
 
 
 class Mutant(msgspec.Struct, frozen=True, kw_only=True):
-    """A planted bug: a row of docs/planted-bugs.md."""
+    """A planted bug: a row of docs/internals/testing.md."""
 
     number: int
     name: str

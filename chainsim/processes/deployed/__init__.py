@@ -1,1 +1,1 @@
-"""A network that operators run, one folder for each node (docs/deployment.md)."""
+"""A network that operators run, one folder for each node (docs/guides/deployment.md)."""

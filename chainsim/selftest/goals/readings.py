@@ -17,7 +17,7 @@ from chainsim.explore.mutation.table import BugTable
 
 JOURNALS: Final = ".acceptance"
 """Below the checkout's root, as ``make acceptance`` has it."""
-BUGS: Final = "docs/mutants.json"
+BUGS: Final = "tests/measured/mutants.json"
 """The last full table of planted bugs."""
 
 Result = dict[str, Any]

@@ -38,7 +38,7 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
 
 
 HARNESS: Final = "make acceptance AREA=harness"
-TABLE: Final = "chainsim mutants --full --jobs 2 --save docs/mutants.json"
+TABLE: Final = "chainsim mutants --full --jobs 2 --save tests/measured/mutants.json"
 
 GOALS: Final[tuple[Goal, ...]] = (
     Goal("planted bugs", f"every safety bug within {bugs.WITHIN:,} seeds", bugs.safety, TABLE),

@@ -15,7 +15,7 @@ from chainsim.exit_codes import Refused
 from chainsim.selftest.goals.rows import TABLE, Line
 from chainsim.selftest.goals.verdict import State
 
-SAVED: Final = "docs/goals.json"
+SAVED: Final = "tests/measured/goals.json"
 """Below the checkout's root."""
 
 

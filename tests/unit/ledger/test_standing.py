@@ -140,7 +140,7 @@ def test_onboarding_from_noc_to_licence() -> None:
 
 
 def test_only_the_edges_of_the_machine() -> None:
-    """All pairs of states, against the drawing in docs/ledger.md."""
+    """All pairs of states, against the drawing in docs/reference/ledger.md."""
     drawn = {
         ("NONE", "NOC_GRANTED"),
         ("NOC_GRANTED", "APPLIED"),

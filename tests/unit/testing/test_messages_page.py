@@ -1,5 +1,5 @@
 """A protocol with messages, certificate and milestones of its own, in a folder of its own, runs; if
-it is wrong, exploring finds that. docs/your-own-messages.md shows the same."""
+it is wrong, exploring finds that. docs/guides/own-protocol.md shows the same."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.unit.testing.test_page import patterns
 __all__ = ["chainsim"]
 
 ROOT = Path(__file__).parents[3]
-PAGE = (ROOT / "docs/your-own-messages.md").read_text("utf-8")
+PAGE = (ROOT / "docs/guides/own-protocol.md").read_text("utf-8").split("# Custom messages")[1]
 DECLARED, IMPATIENT = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 SHOWN = re.findall(r"^```text\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 EXAMPLE = (ROOT / "chainsim/examples/one_leader.py").read_text("utf-8")

@@ -1,4 +1,4 @@
-"""What docs/your-own-protocol.md shows is what happens, and its example is short."""
+"""What docs/guides/own-protocol.md shows is what happens, and its example is short."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.unit.cli.conftest import Chainsim, chainsim
 __all__ = ["chainsim"]
 
 ROOT = Path(__file__).parents[3]
-PAGE = (ROOT / "docs/your-own-protocol.md").read_text("utf-8")
+PAGE = (ROOT / "docs/guides/own-protocol.md").read_text("utf-8")
 PYTHON = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 TEXT = re.findall(r"^```text\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 
