@@ -1,7 +1,8 @@
-"""Run folders of earlier releases open by every command that takes a run.
+"""Run folders of earlier releases open with every command that takes a run.
 
 ``6f8ddc4/`` has a quiet run, and two that come out differently today: a fork with evidence and a
-coupon day in a partition. New releases add folders; these stay as they are.
+coupon day in a partition. ``f4a4dff/`` has a QBFT run and a run of real processes. Stored samples
+never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -16,13 +17,14 @@ import pytest
 
 from tests.unit.cli.conftest import Chainsim
 
-STORED = Path(__file__).parent / "6f8ddc4"
+STORED = {path.parent.name: path.parent for path in Path(__file__).parent.glob("*/*/summary.json")}
 QUIET, FORK, COUPON = (
     "quick-1-04e00a6d",
     "colluders-fork-1-eb706c95",
     "coupon-day-partition-1-34b792e1",
 )
-RUNS = (QUIET, FORK, COUPON)
+QBFT, REAL = "quick-1-4030b8f7", "quick-1-2f32aa6d"
+RUNS = (QUIET, FORK, COUPON, QBFT, REAL)
 PARTED = (FORK, COUPON)
 """Played again, they come out differently, and always will."""
 
@@ -34,12 +36,12 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 
 def copied(name: str, tmp_path: Path) -> str:
     """Commands write into a run's folder: into a copy here."""
-    shutil.copytree(STORED / name, tmp_path / "runs" / name)
+    shutil.copytree(STORED[name], tmp_path / "runs" / name)
     return name
 
 
 def summary_of(name: str) -> Any:
-    return json.loads((STORED / name / "summary.json").read_text("utf-8"))
+    return json.loads((STORED[name] / "summary.json").read_text("utf-8"))
 
 
 def test_a_page_shows_all_that_the_summary_holds(chainsim: Chainsim, run: str) -> None:
@@ -82,7 +84,7 @@ def test_curves_are_those_of_the_recording(tmp_path: Path) -> None:
     from chainsim.report.observed import observe
     from scenarios.loader import load
 
-    folder, summary = STORED / COUPON, summary_of(COUPON)
+    folder, summary = STORED[COUPON], summary_of(COUPON)
     observed = observe(load(str(folder / "scenario.toml")), folder)
     recording = observed.recording
     assert recording is not None
@@ -107,8 +109,11 @@ def test_a_trace_for_perfetto(chainsim: Chainsim, tmp_path: Path) -> None:
 
 def test_replay_says_that_another_version_recorded_it(chainsim: Chainsim, run: str) -> None:
     done = chainsim("replay", run, "--verify")
+    if run == REAL:
+        assert (done.returncode, "real processes" in done.stderr) == (2, True)
+        return
     if run not in PARTED and done.returncode == 0:
-        assert "equal: 1,390 milestones" in done.stdout
+        assert re.search(r"equal: [\d,]+ milestones", done.stdout)
         return
     assert done.returncode == 5
     assert "another version recorded the run" in done.stdout
@@ -133,7 +138,7 @@ def test_forensics_convict_as_they_did(chainsim: Chainsim, tmp_path: Path) -> No
         assert chainsim("verify", proof["evidence"]).returncode == 0
 
 
-@pytest.mark.parametrize("name", [QUIET, COUPON])
+@pytest.mark.parametrize("name", [QUIET, COUPON, QBFT])
 def test_forensics_of_a_chain_without_a_fork(chainsim: Chainsim, tmp_path: Path, name: str) -> None:
     done = chainsim("forensics", copied(name, tmp_path))
     assert done.returncode == 0, done.stderr

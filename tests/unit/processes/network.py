@@ -29,12 +29,15 @@ parsed = cache(load_text)
 
 
 class Network:
-    """An fsync takes 2 ms, and a line no time."""
+    """Runs the deployment in ``root``, creating it if needed. Fsync takes 2 ms; links, no time."""
 
-    def __init__(self, root: Path, nursery: trio.Nursery, clock, monkeypatch) -> None:
+    def __init__(
+        self, root: Path, nursery: trio.Nursery, clock, monkeypatch, scenario: str = SCENARIO
+    ) -> None:
         self.root, self.nursery = root, nursery
         self.services: dict[str, Service] = {}
         self._lives: dict[str, trio.Nursery] = {}
+        self._stopping: set[str] = set()
 
         async def on_disk(work) -> None:
             await trio.sleep(0.002)
@@ -49,7 +52,8 @@ class Network:
         monkeypatch.setattr(wall_clock, "common_ns", now_ns)
         monkeypatch.setattr(wall_clock, "calendar_us", lambda: 18 * 10**14 + now_ns() // 1000)
         monkeypatch.setattr("scenarios.loader.load", lambda path: parsed(Path(path).read_text()))
-        deploy(parsed(SCENARIO), root, (), 7000)
+        if not root.exists():
+            deploy(parsed(scenario), root, (), 7000)
         self.folders = {path.name: Folder(path) for path in root.iterdir()}
         clock.jump(10)
 
@@ -74,6 +78,14 @@ class Network:
             async with trio.open_nursery() as life:
                 self.services[name], self._lives[name] = service, life
                 service.start(life)
+            if name in self._stopping:
+                self._stopping.remove(name)
+                service.stop()
+
+    async def stop(self, *names: str) -> None:
+        """Shuts validators down cleanly, as SIGTERM does."""
+        self._stopping.update(names)
+        await self.kill(*names)
 
     async def kill(self, *names: str) -> None:
         for name in names:

@@ -1,0 +1,10 @@
+"""Unpacks the archived samples."""
+
+import tarfile
+from pathlib import Path
+
+
+def unpack(archive: Path, target: Path) -> None:
+    with tarfile.open(archive) as opened:
+        opened.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
+        opened.extractall(target)

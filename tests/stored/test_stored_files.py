@@ -1,0 +1,50 @@
+"""Scenario files, sweep journals and saved benchmarks of earlier releases stay readable."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import msgspec
+
+from chainsim.explore.sweep.journal import Header, Line
+from chainsim.selftest.bench import runner
+from scenarios.loader import load
+from tests.stored.archives import unpack
+
+
+def preserved_fields(stored: dict, loaded: msgspec.Struct) -> dict:
+    """The values that ``loaded`` has for the keys of ``stored``."""
+    fields = json.loads(msgspec.json.encode(loaded))
+    return {key: fields[key] for key in stored}
+
+
+def test_every_released_scenario_file_loads(release: Path, tmp_path: Path) -> None:
+    unpack(release / "scenarios.tar.xz", tmp_path)
+    files = sorted(tmp_path.rglob("*.toml"))
+    assert len(files) >= 65
+    for file in files:
+        load(str(file))
+
+
+def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
+    (journal,) = release.glob("sweep/*/journal.jsonl")
+    header, line = journal.read_bytes().splitlines()
+    assert msgspec.json.decode(header, type=Header).chunk == 16
+    stored = json.loads(line)["chunk"]
+    assert preserved_fields(stored, msgspec.json.decode(line, type=Line).chunk) == stored
+
+
+def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
+    (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
+    stored = journal.read_bytes()
+    done = chainsim("explore", "explore-base", "--seeds", "1", "--jobs", "1", "--resume")
+    assert done.returncode == 0, done.stderr
+    assert journal.read_bytes().startswith(stored)
+
+
+def test_a_released_benchmark_file_loads_without_loss(release: Path) -> None:
+    (stored,) = json.loads((release / "bench.json").read_bytes())["rows"]
+    (row,) = runner.read(release / "bench.json").rows
+    assert preserved_fields(stored, row) == stored
