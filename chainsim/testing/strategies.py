@@ -22,6 +22,7 @@ from chainsim.explore.generate.byzantine import draw_hostile
 from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel
 from chainsim.testing.base import ProtocolFactory, protocol_name
+from chainsim.testing.generator import PROTOCOLS, draw_scenario, validated
 from chainsim.testing.orders import ASSET, Order
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import max_faulty
@@ -29,6 +30,7 @@ from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.faults import Fault
 from scenarios.faults.membership import LASTING
 from scenarios.rng import PPM, Stream
+from scenarios.schema import Scenario
 
 DEALERS: Final = ("dealer-a", "dealer-b", "dealer-c", "dealer-d")
 """The parties with cash in the network of ``cluster(n)``."""
@@ -52,6 +54,15 @@ class _Choices(Stream):
 
     def chance(self, ppm: int) -> bool:
         return self.below(PPM) >= PPM - ppm  # the smallest choice is "no"
+
+
+@st.composite
+def scenarios(draw: st.DrawFn, protocols: tuple[str, ...] = PROTOCOLS) -> Scenario:
+    """Complete scenarios: cluster, settings, traffic and faults, each over orders of magnitude.
+
+    A correct protocol is safe in all of them, and live unless ``generator.ends_without_quorum``.
+    """
+    return validated(draw_scenario(_Choices(draw), protocols))
 
 
 @st.composite

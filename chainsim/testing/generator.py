@@ -1,0 +1,218 @@
+"""Generates complete scenarios whose correct verdict follows from their faults alone.
+
+Every scenario is safe, because at most f validators are Byzantine. Only crashes and Byzantine
+behaviour may be permanent. Either the remaining honest validators form a quorum, and the run must
+be live, or the crashes alone leave none.
+
+Quantities are drawn independently and log-uniformly. Each scenario also draws a message budget,
+which caps the number of transfers and sets lower limits for the periodic timers.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from chainsim.testing.generator_faults import HOUR, MINUTE, MS, SECOND, FaultDraws, end_us, spread
+from consensus.types import quorum_size
+from scenarios import schema
+from scenarios.cities import city_matrix
+from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
+from scenarios.loader import load_text, resolved_toml
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+from scenarios.validation.rules import largest_round_trip_us
+from scenarios.workload.transfers import Transfers
+
+PROTOCOLS: Final = ("pbft", "qbft")
+SIZES: Final = (*[4] * 12, 5, 5, 5, 6, 6, 7, 7, 7, 7, 1, 2, 3, 10, 10, 16)
+LONG_FAULT_US: Final = 10 * MINUTE
+MESSAGE_BITS: Final = 800
+"""A lower bound on the size of a signed transfer, and about the size of a vote."""
+OVERLOAD_TRANSFERS: Final = 20
+"""A shorter burst doesn't count as overload, whatever its rate."""
+_MATRIX: Final = "pakistan-gulf"
+
+
+def generate(seed: int) -> Scenario:
+    """Return the validated scenario for ``seed``; it is equal on every machine."""
+    return validated(draw_scenario(Stream(seed, "generator")))
+
+
+def validated(scenario: Scenario) -> Scenario:
+    """Pass a scenario through the loader, as if read from a file. Raises ``ScenarioErrors``."""
+    return load_text(resolved_toml(scenario), scenario.name)
+
+
+def ends_without_quorum(scenario: Scenario) -> bool:
+    """Whether the permanent crashes of a generated scenario leave less than a quorum running."""
+    crashes = [fault for fault in scenario.faults if fault.kind == "crash" and fault.for_ is None]
+    n = len(scenario.validators)
+    return n - len({id_ for crash in crashes for id_ in crash.selectors()}) < quorum_size(n)
+
+
+def has_long_fault(scenario: Scenario) -> bool:
+    """Whether a temporary fault lasts longer than ten minutes."""
+    return any((fault.length_us() or 0) > LONG_FAULT_US for fault in scenario.faults)
+
+
+def is_overloaded(scenario: Scenario) -> bool:
+    """Whether a burst of transfers arrives faster than the leader's CPU or link can serve it."""
+    return any(
+        _count(burst) >= OVERLOAD_TRANSFERS and burst.rate * _service_us(scenario) > HOUR
+        for burst in scenario.workload
+        if isinstance(burst, Transfers)
+    )
+
+
+def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Scenario:
+    """Draw a scenario from ``stream``, without validating it."""
+    protocol = stream.pick(protocols)
+    budget = spread(stream, 4_000, 64_000)
+    overload = stream.chance(100_000)
+    cluster = _cluster(stream, overload)
+    bursts = _traffic(stream, cluster, budget, overload)
+    faults = FaultDraws(stream, cluster, protocol, bursts).schedule(LONG_FAULT_US)
+    busy_us = max([SECOND, *(burst.stop for burst in bursts), *map(end_us, faults)])
+    scenario = msgspec.structs.replace(
+        cluster,
+        workload=bursts,
+        faults=faults,
+        duration=busy_us + spread(stream, 10 * MS, 10 * MINUTE),
+    )
+    consensus = _consensus(stream, scenario, protocol, budget, busy_us)
+    return msgspec.structs.replace(scenario, consensus=consensus)
+
+
+def _cluster(stream: Stream, overload: bool) -> Scenario:
+    """Draw validators, clients, network and hardware; ``overload`` makes the CPU or link slow."""
+    n = stream.pick(SIZES)
+    cities = stream.sample(city_matrix(_MATRIX).cities, stream.between(1, 6))
+    clients = [f"dealer-{index}" for index in range(spread(stream, 2, 24))]
+    scarce = stream.pick(("cpu", "link")) if overload else None
+
+    def rarely(max_ppm: int) -> int:
+        return spread(stream, 100, max_ppm) if stream.chance(250_000) else 0
+
+    return Scenario(
+        name="generated",
+        seed=stream.bits(32),
+        duration=0,
+        validators=tuple(schema.Validator(id=f"v{i}", city=stream.pick(cities)) for i in range(n)),
+        network=schema.Network(
+            latency=_latency(stream),
+            jitter=stream.pick((0, 10_000, 100_000, 500_000)),
+            loss=rarely(200_000),
+            duplicate=rarely(200_000),
+            reorder=rarely(500_000),
+            bandwidth=1000 * spread(stream, 64, 1000 if scarce == "link" else 10**7),
+        ),
+        cpu=schema.Cpu(
+            sign=spread(stream, 5, 5 * MS),
+            verify=spread(stream, 5, 5 * MS),
+            execute=spread(stream, 5 * MS if scarce == "cpu" else 1, 200 * MS),
+        ),
+        disk=schema.Disk(fsync=spread(stream, 20, 200 * MS), rewrite_after=spread(stream, 8, 1024)),
+        genesis=GenesisSpec(
+            include="none",
+            parties=(
+                PartySpec(id="sbp", role="sbp", city=cities[0]),
+                *(PartySpec(id=id_, role="dealer", city=stream.pick(cities)) for id_ in clients),
+            ),
+            accounts=tuple(
+                AccountSpec(id=f"{id_}/cash", owner=id_, balance=("100000000.00 PKR",))
+                for id_ in clients
+            ),
+        ),
+    )
+
+
+def _latency(stream: Stream) -> str | schema.Latency:
+    if not stream.chance(500_000):
+        return _MATRIX
+    typical = spread(stream, 100, 500 * MS)
+    models: tuple[schema.Latency, ...] = (
+        schema.ConstantLatency(value=typical),
+        schema.UniformLatency(low=typical // 10, high=2 * typical),
+        schema.NormalLatency(mean=typical, deviation=typical // 4),
+        schema.LognormalLatency(median=typical, p99=5 * typical),
+        schema.ExponentialLatency(mean=typical, floor=typical // 2),
+    )
+    return stream.pick(models)
+
+
+def _traffic(
+    stream: Stream, cluster: Scenario, budget: int, overload: bool
+) -> tuple[Transfers, ...]:
+    """Draw up to three bursts of transfers with idle gaps between them; rarely no traffic."""
+    if not overload and stream.chance(15_000):
+        return ()
+    n = len(cluster.validators)
+    bursts = []
+    now_us = 0
+    for index in range(stream.between(1, 3)):
+        if overload and index == 0:
+            count = spread(stream, OVERLOAD_TRANSFERS, max(30, min(300, budget // (16 * n))))
+            rate = HOUR * spread(stream, 12, 300) // (10 * _service_us(cluster))
+        else:
+            count = spread(stream, 1, max(3, min(60, budget // (20 * n * n))))
+            rate = spread(stream, 120, 1000 * 3600)
+        rate -= rate % 10  # stays an integer when time is scaled by ten
+        start = now_us + spread(stream, 10 * MS, 20 * MINUTE if index else 10 * SECOND)
+        now_us = start + (count - 1) * HOUR // rate + 1
+        bursts.append(Transfers(rate=rate, start=start, stop=now_us))
+    return tuple(bursts)
+
+
+def _consensus(
+    stream: Stream, scenario: Scenario, protocol: str, budget: int, busy_us: int
+) -> schema.Consensus:
+    """Draw the protocol settings, with timers long enough to stay near ``budget`` messages."""
+    n, cpu, network = len(scenario.validators), scenario.cpu, scenario.network
+    bursts = [burst for burst in scenario.workload if isinstance(burst, Transfers)]
+    transfers = sum(map(_count, bursts))
+    block_interval = spread(stream, MS, 10 * SECOND)
+    view_change_timeout = spread(stream, 50 * MS, MINUTE)
+    round_trip_us = largest_round_trip_us(scenario)
+    broadcast_us = cpu.sign + n * (cpu.verify + MESSAGE_BITS * SECOND // network.bandwidth)
+    drain_us = block_interval + 3 * round_trip_us + transfers * _service_us(scenario)
+    stuck_us = scenario.duration if ends_without_quorum(scenario) else 0
+
+    # Clients resend each open request to all validators every second request time-out.
+    waiting_us = 0
+    for burst in bursts:
+        ends = [end_us(fault) for fault in scenario.faults if (fault.begins_us() or 0) < burst.stop]
+        waiting_us += _count(burst) * (max(burst.start, stuck_us, *ends) - burst.start + drain_us)
+    request_timeout = max(spread(stream, 50 * MS, MINUTE), waiting_us * n // budget)
+
+    run_us = max(busy_us, stuck_us) + drain_us + 4 * (request_timeout + view_change_timeout)
+    status_interval = max(
+        spread(stream, 20 * MS, 30 * SECOND),
+        run_us * n * n // budget,
+        3 * round_trip_us + MS,  # the loader's limit, at the highest jitter
+        4 * broadcast_us,  # if STATUS alone saturated a node, delays would have no bound
+    )
+    checkpoint_interval = spread(stream, 1, 100)
+    return schema.Consensus(
+        protocol=protocol,
+        signatures="fast",
+        block_max_txs=max(spread(stream, 1, 1000), transfers * 8 * n * n // budget),
+        block_interval=block_interval,
+        checkpoint_interval=checkpoint_interval,
+        window=checkpoint_interval * stream.between(2, 4),
+        request_timeout=request_timeout,
+        view_change_timeout=view_change_timeout,
+        status_interval=status_interval,
+    )
+
+
+def _count(burst: Transfers) -> int:
+    return -((burst.start - burst.stop) * burst.rate // HOUR)
+
+
+def _service_us(scenario: Scenario) -> int:
+    """A lower bound on the time that one transfer occupies the leader's CPU or link."""
+    bits = MESSAGE_BITS * (len(scenario.validators) - 1)
+    cpu = scenario.cpu
+    return max(cpu.verify + cpu.execute, bits * SECOND // scenario.network.bandwidth)

@@ -1,0 +1,176 @@
+"""Draws the faults of a generated scenario; ``generator`` states what they guarantee."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from consensus.protocol import CLOCK_DRIFT_US, declaration_of
+from consensus.types import max_faulty, quorum_size
+from nodes.byzantine import BEHAVIOURS
+from scenarios.faults import FAULTS, Fault, When
+from scenarios.rng import PPM, Stream
+from scenarios.schema import Scenario
+from scenarios.workload.transfers import Transfers
+
+MS: Final = 1000
+SECOND: Final = 1000 * MS
+MINUTE: Final = 60 * SECOND
+HOUR: Final = 60 * MINUTE
+
+_NODE_KINDS: Final = (
+    "crash", "crash", "crash", "pause", "pause", "isolate", "isolate", "restart", "late-start",
+    "slow", "slow-fsync", "full", "power-loss", "torn-write",
+)  # fmt: skip
+_LINK_KINDS: Final = (*["partition", "link"] * 3, "mangle", "mangle", "clog", "flapping")
+_BEHAVIOURS: Final = (
+    "silent", "withhold", "equivocate", "twins", "wrong-digest", "conflicting-votes", "censor",
+    "stale-replay", "delay-proposals", "reorder-transactions", "bogus-view-change", "usurp-view",
+    "bogus-new-view", "bogus-checkpoint", "bogus-state", "false-reply", "bad-block-time",
+    "random-mutation", "wrong-field",
+)  # fmt: skip
+
+
+def spread(stream: Stream, low: int, high: int) -> int:
+    """Draw an integer from ``low`` to ``high``, with each doubling about equally likely."""
+    floor = low << stream.below(max(1, ((high - 1) // low).bit_length()))
+    return stream.between(floor, min(high, 2 * floor))
+
+
+def end_us(fault: Fault) -> int:
+    """The time at which a timed fault ends, or at which a permanent one begins."""
+    return (fault.at or 0) + (fault.length_us() or 0)
+
+
+class FaultDraws:
+    """Draws one fault schedule for a cluster and its bursts of traffic."""
+
+    def __init__(
+        self, stream: Stream, cluster: Scenario, protocol: str, bursts: tuple[Transfers, ...]
+    ) -> None:
+        self._stream = stream
+        self._ids = [validator.id for validator in cluster.validators]
+        self._clients = [account.owner for account in cluster.genesis.accounts]
+        self._protocol = declaration_of(protocol)
+        self._bursts = bursts
+
+    def schedule(self, long_us: int) -> tuple[Fault, ...]:
+        """Draw all faults; about one schedule in ten has one that lasts beyond ``long_us``."""
+        stream, n = self._stream, len(self._ids)
+        f, spare = max_faulty(n), n - quorum_size(n)
+        order = stream.sample(self._ids, n)
+        byzantine = order[: stream.between(1, f)] if f and stream.chance(300_000) else []
+        honest = order[len(byzantine) :]
+        dead = []
+        if stream.chance(70_000):
+            dead = honest[: stream.between(spare + 1, len(honest))]
+        elif spare > len(byzantine) and stream.chance(250_000):
+            dead = honest[: stream.between(1, spare - len(byzantine))]
+
+        faults = [fault for id_ in byzantine for fault in self._byzantine(id_)]
+        after_traffic = dead and self._bursts and stream.chance(250_000)
+        from_us = self._bursts[-1].stop + 10 * SECOND if after_traffic else 0
+        faults += [_fault("crash", node=id_, at=max(from_us, self._moment_us())) for id_ in dead]
+        lengths = [spread(stream, MS, long_us // 2) for _ in range(stream.below(5))]
+        if stream.chance(100_000):
+            lengths.append(spread(stream, long_us + SECOND, 160 * MINUTE))
+        kinds = [*_NODE_KINDS, *(_LINK_KINDS if n > 1 else ())]
+        if dead:
+            kinds.remove("restart")  # it would end a permanent crash
+        for length_us in lengths:
+            faults += self._temporary(stream.pick(kinds), length_us)
+        if stream.chance(100_000):
+            faults.append(self._clock_error(stream.pick(honest), CLOCK_DRIFT_US))
+        return tuple(faults)
+
+    def _moment_us(self) -> int:
+        """Draw a start time before, during or after a burst of traffic."""
+        stream = self._stream
+        offset_us = spread(stream, MS, 30 * SECOND)
+        if not self._bursts:
+            return offset_us
+        burst = stream.pick(self._bursts)
+        during = stream.between(burst.start, burst.stop)
+        return stream.pick((during, max(1, burst.start - offset_us), burst.stop + offset_us))
+
+    def _window(self) -> dict[str, int]:
+        return {"at": self._moment_us(), "for_": spread(self._stream, MS, 2 * MINUTE)}
+
+    def _some(self, limit: int) -> tuple[str, ...]:
+        return tuple(sorted(self._stream.sample(self._ids, spread(self._stream, 1, limit))))
+
+    def _clock_error(self, node: str, max_us: int) -> Fault:
+        by = self._stream.pick((1, -1)) * spread(self._stream, MS, max_us)
+        return _fault(self._stream.pick(("skew", "jump")), node=node, by=by, **self._window())
+
+    def _byzantine(self, node: str) -> list[Fault]:
+        """Draw faults that count against f: misbehaviour, data loss or an unbounded clock error."""
+        stream, window = self._stream, self._window()
+        if not stream.chance(250_000):
+            messages = set(self._protocol.messages)
+            able = [b for b in _BEHAVIOURS if b == "twins" or set(BEHAVIOURS[b].NEEDS) <= messages]
+            timing = window if stream.chance(300_000) else {}
+            return [_fault("byzantine", node=node, behaviour=stream.pick(able), **timing)]
+        match stream.pick(("amnesia", "lost-fsync", "bit-rot", "drift", "clock")):
+            case "amnesia":
+                return [_fault("crash", node=node, mode="amnesia", **window)]
+            case "drift":
+                rate = stream.pick((PPM // 4, 990_000, 1_010_000, 4 * PPM))
+                return [_fault("drift", node=node, rate=rate, **window)]
+            case "clock":
+                return [self._clock_error(node, HOUR)]
+            case kind:
+                return _with_crash(_fault(kind, node=node, **window))
+
+    def _temporary(self, kind: str, length_us: int) -> list[Fault]:
+        """Draw a benign fault that ends; it may hit any number of validators, or a client."""
+        stream, n = self._stream, len(self._ids)
+        fields = self._link(kind, length_us) if kind in _LINK_KINDS else {"nodes": self._some(n)}
+        if kind == "late-start":
+            return [_fault(kind, at=length_us, **fields)]
+        if kind in ("crash", "pause", "isolate") and stream.chance(300_000):
+            fields = {"node": stream.pick(("primary", "primary", stream.pick(self._clients)))}
+        if kind in ("slow", "slow-fsync"):
+            fields["factor"] = PPM * spread(stream, 2, 500)
+        fields["downtime" if kind == "restart" else "for_"] = length_us
+        if kind == "torn-write":
+            return _with_crash(_fault(kind, at=self._moment_us(), **fields))
+        # A long triggered fault could outlast the run, and would then count as permanent.
+        if length_us < 30 * SECOND and stream.chance(150_000):
+            event = stream.pick(("prepared", "committed", "executed", "view-change-started"))
+            return [_fault(kind, when=When(event=event, count=spread(stream, 1, 4 * n)), **fields)]
+        return [_fault(kind, at=self._moment_us(), **fields)]
+
+    def _link(self, kind: str, length_us: int) -> dict[str, Any]:
+        """Draw the fields of a network fault, except its timing."""
+        stream = self._stream
+        some = self._some(len(self._ids) - 1)
+        if kind == "partition":
+            rest = tuple(id_ for id_ in self._ids if id_ not in some)
+            return {"groups": (some, rest), "asymmetric": stream.chance(200_000)}
+        fields: dict[str, Any] = {stream.pick(("from_", "to")): some}
+        share = stream.pick((PPM, 600_000, 200_000, 20_000))
+        delay_us = spread(stream, MS, 30 * SECOND)
+        effects: dict[str, Any]
+        if kind == "link":
+            effects = dict.fromkeys(("loss", "duplicate", "reorder", "corrupt"), share)
+            effects |= {"latency": delay_us, "bandwidth": 1000 * spread(stream, 16, 1000)}
+            fields.update(stream.sample(list(effects.items()), stream.between(1, 2)))
+        elif kind == "mangle":
+            types = (*self._protocol.agreement, *self._protocol.moves, "checkpoint", "status")
+            fields |= {"type": stream.pick(types), "probability": share}
+            effects = {"drop": True, "delay": delay_us, "replay": delay_us}
+            fields.update([stream.pick(list(effects.items()))])
+        elif kind == "flapping":
+            fields |= {phase: length_us // spread(stream, 2, 200) for phase in ("down", "up")}
+        return fields
+
+
+def _fault(kind: str, **fields: Any) -> Fault:
+    return FAULTS[kind](**fields)
+
+
+def _with_crash(fault: Fault) -> list[Fault]:
+    """Add a crash halfway through a disk fault, whose damage shows only at the next boot."""
+    half_us = (fault.for_ or 0) // 2
+    crash = _fault("crash", nodes=fault.selectors(), at=end_us(fault) - half_us, for_=half_us)
+    return [fault, crash]

@@ -1,0 +1,88 @@
+"""Runs a generated scenario with all checks, and compares the verdict with the one it must get."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from chainsim.checks import SPECIFICATION, CheckResult
+from chainsim.exit_codes import ExitCode
+from chainsim.runs.build import build
+from chainsim.simulation.swaps import code_is_whole
+from chainsim.testing.generator import ends_without_quorum
+from consensus.protocol import declaration_of
+from scenarios.schema import Scenario
+
+MAX_MESSAGES = 150_000
+MAX_EVENTS = 1_500_000
+"""Includes timers and the kernel's polls, which cost far less than messages."""
+CAPPED = "event cap reached"
+
+
+class _CapReached(Exception):
+    pass
+
+
+class Run(NamedTuple):
+    """The outcome of one run. At the event cap, only the violations so far are known."""
+
+    failed: tuple[CheckResult, ...]
+    messages: int
+    not_judged: str = CAPPED
+    """The reason why liveness has no verdict; empty if it has one."""
+    exit_code: ExitCode | None = None
+    digest: str = ""
+
+    @property
+    def safe(self) -> bool:
+        return all(check.kind == "liveness" for check in self.failed)
+
+    @property
+    def live(self) -> bool | None:
+        """Whether all liveness checks passed; None if liveness was not judged."""
+        if any(check.kind == "liveness" for check in self.failed):
+            return False
+        return None if self.not_judged else True
+
+
+def run(scenario: Scenario, max_events: int = MAX_EVENTS) -> Run:
+    """Run with all checks, including the specification if the protocol has one."""
+    further = (SPECIFICATION,) if declaration_of(scenario.consensus.protocol).specified else ()
+    simulation = build(scenario, memoise=code_is_whole(), further=further)
+    world = simulation.world
+
+    def enforce_cap(progress) -> None:
+        if progress.messages > MAX_MESSAGES or world.scheduler.events > max_events:
+            raise _CapReached
+
+    try:
+        result = simulation.run(enforce_cap)
+    except _CapReached:
+        outcome = Run(_failed(simulation.suite.so_far()), world.progress().messages)
+    else:
+        liveness = next(check for check in result.checks if check.name == "liveness")
+        reason = "" if liveness.judged else liveness.detail
+        messages = world.progress().messages
+        outcome = Run(_failed(result.checks), messages, reason, result.exit_code, result.digest)
+    simulation.discard()
+    return outcome
+
+
+def _failed(checks) -> tuple[CheckResult, ...]:
+    return tuple(check for check in checks if not check.ok)
+
+
+def alarms(scenario: Scenario, outcome: Run) -> list[str]:
+    """One line for each difference from the correct verdict, as ``class: detail``."""
+    no_quorum = ends_without_quorum(scenario)
+    lines = []
+    for check in outcome.failed:
+        wrong = [f for f in check.findings if not (no_quorum and f.category == "no-quorum")]
+        if wrong:
+            lines.append(f"{check.name}/{wrong[0].category}".rstrip("/") + f": {wrong[0]}")
+    if lines or outcome.exit_code is None:
+        return lines
+    if no_quorum and outcome.exit_code != ExitCode.LIVENESS:
+        return [f"wrong-verdict: ends without a quorum, but exits {outcome.exit_code}"]
+    if not no_quorum and outcome.exit_code != ExitCode.OK:
+        return [f"wrong-verdict: is safe and live, but exits {outcome.exit_code}"]
+    return []
