@@ -1,4 +1,4 @@
-"""``chainsim bench``: how fast this machine runs the simulator."""
+"""``chainsim bench``: measures the speed of the simulator on this machine."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from scenarios.errors import did_you_mean
     "--all", "everything", is_flag=True, help="Include the long rows: hours on a slow machine."
 )
 @click.option("--list", "listing", is_flag=True, help="List the rows, measure nothing.")
-@click.option("--save", type=click.Path(path_type=Path), metavar="FILE", help="Save the readings.")
+@click.option("--save", type=click.Path(path_type=Path), metavar="FILE", help="Save the results.")
 @click.option(
     "--compare",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="Compare with saved readings.",
+    help="Compare with saved results.",
 )
 @options.as_json
 def command(
@@ -35,10 +35,9 @@ def command(
 ) -> int:
     """Measure how much CPU time a decision, a run or a transaction takes on this machine.
 
-    ROWS are names from --list. Without any, all short rows are measured. The lines below the table
-    say which goals the readings miss, and by how much.
+    ROWS are names from --list. Without any, all short rows are measured.
     """
-    from chainsim.selftest.bench import goals, runner, table
+    from chainsim.selftest.bench import runner, table
     from chainsim.selftest.bench.catalogue import ENTRIES
     from chainsim.selftest.bench.measure import BenchmarkFailed
 
@@ -68,15 +67,12 @@ def command(
         found.append(row)
         if not as_json:
             output.write(table.line(row, before.get(name)) + "\n")
-        if save is not None:  # after each, so that an interrupt keeps what there is
+        if save is not None:  # Save after each row, so that an interrupt loses only one.
             with output.writing(save):
                 save.write_bytes(runner.encoded(tuple(found)))
     if as_json:
         output.write(runner.encoded(tuple(found)).decode())
         return ExitCode.OK
-    for text in (
-        *(table.differences(tuple(found), before) if before else ()),
-        *goals.report(found),
-    ):
+    for text in table.differences(tuple(found), before) if before else ():
         output.write(text + "\n")
     return ExitCode.OK

@@ -1,1 +1,1 @@
-"""What measures chainsim itself: benchmark and goals."""
+"""Measurements of chainsim itself: the benchmark and the acceptance goals."""

@@ -1,4 +1,4 @@
-"""The commit of this checkout, to label saved readings."""
+"""Finds the git commit of this checkout, to label saved measurements."""
 
 from __future__ import annotations
 
@@ -7,12 +7,11 @@ from pathlib import Path
 from typing import Final
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-"""Where the four packages lie."""
+"""Directory that contains the top-level packages."""
 
 
 def commit() -> str:
-    """The short name of the checkout's commit, with ``+`` if files differ from it; empty where
-    there is no git or no checkout."""
+    """Returns the short hash of HEAD, plus ``+`` if tracked files changed; empty without git."""
     name = _git("rev-parse", "--short=10", "HEAD")
     return name + "+" if name and _git("status", "--porcelain", "--untracked-files=no") else name
 

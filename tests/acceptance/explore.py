@@ -12,7 +12,7 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutation.mutants import Planted
 from chainsim.explore.mutation.search import hunt, shrunk
 from chainsim.explore.sweep.runner import executor_for
-from chainsim.selftest.goals.runs import SEEDS_PER_CORE_S
+from chainsim.selftest.goals import SEEDS_PER_CORE_S
 from scenarios.loader import load
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict

@@ -13,11 +13,8 @@ from functools import partial
 from typing import Final
 
 from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.selftest.goals import measure as goals
-from chainsim.selftest.goals.readings import Readings
-from chainsim.selftest.goals.rows import GOALS, HARNESS
-from chainsim.selftest.goals.runs import CLEAN, FORKS, TWICE
-from chainsim.selftest.goals.verdict import State
+from chainsim.selftest.goals import CLEAN_SEEDS, PARTLY, REACHED, SEEDS, TABLE, rate
+from tests.acceptance import measure as goals
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.mutants import MUTANTS
@@ -63,14 +60,14 @@ def _spans(seeds: int) -> Iterator[tuple[int, int]]:
 
 
 def _forks(scale: Scale) -> Iterator[Step]:
-    for first, last in _spans(scale.of(FORKS)):
+    for first, last in _spans(scale.of(SEEDS)):
         yield Step(f"forensics/{first}", partial(goals.forensics, first, last, CORES))
 
 
 def _twice(scale: Scale) -> Iterator[Step]:
     """All ways of one chunk before the next, so that a part compares already."""
-    for first, last in _spans(scale.of(TWICE)):
-        for name, (python, hash_seed) in goals.ways().items():
+    for first, last in _spans(scale.of(SEEDS)):
+        for name, (python, hash_seed) in goals.environments().items():
             run = partial(
                 goals.determinism, first, last, hash_seed=hash_seed, python=python, jobs=CORES
             )
@@ -79,7 +76,7 @@ def _twice(scale: Scale) -> Iterator[Step]:
 
 def _clean(scale: Scale) -> Iterator[Step]:
     """As many seeds of each strategy as make the goal together."""
-    each = -(-CLEAN // len(STRATEGIES))
+    each = -(-CLEAN_SEEDS // len(STRATEGIES))
     for first, last in _spans(scale.of(each)):
         for strategy in STRATEGIES:
             yield Step(
@@ -89,14 +86,9 @@ def _clean(scale: Scale) -> Iterator[Step]:
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     """The goals that this area measures; of a sample a part is enough."""
-    readings = Readings(journal.matching(""))
-    found = []
-    for goal in GOALS:
-        if goal.how not in (HARNESS, "chainsim bench"):
-            continue
-        read = goal.read(readings)
-        enough = read.state is State.REACHED or (
-            scale.sample is not None and read.state is State.PARTLY
-        )
-        found.append(Verdict(f"{goal.area}: {goal.goal}", read.state.value, read.got, enough))
-    return found
+    passing = (REACHED,) if scale.sample is None else (REACHED, PARTLY)
+    return [
+        Verdict(f"{line.area}: {line.goal}", line.state, line.got, line.state in passing)
+        for line in rate(journal.matching("")).values()
+        if line.how != TABLE
+    ]

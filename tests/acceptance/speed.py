@@ -8,18 +8,15 @@ the short ways and by the long one.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 from typing import Any, Final
 
-import msgspec
-
 from chainsim.explore.sweep.runner import executor_for
 from chainsim.selftest.bench.catalogue import ENTRIES
-from chainsim.selftest.bench.goals import judged
-from chainsim.selftest.bench.measure import Row
-from chainsim.selftest.goals.measure import bench
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
+from tests.acceptance.measure import bench
 from tests.unit.explore.both_ways import compared
 
 STRATEGIES: Final = ("random", "swarm")
@@ -27,6 +24,24 @@ SEEDS: Final = 2_000
 """Of each strategy."""
 CHUNK: Final = 100
 """Seeds of one step: what an interrupt can cost."""
+TARGETS: Final = {
+    "decide-4": {"ms_each": 1.1},
+    "decide-16": {"ms_each": 5, "delivered_per_s": 150_000},
+    "decide-32": {"delivered_per_s": 150_000},
+    "decide-64": {"ms_each": 50, "delivered_per_s": 150_000},
+    "decide-128": {"ms_each": 220, "delivered_per_s": 150_000},
+    "decide-256": {"ms_each": 1_000},
+    "decide-512": {"ms_each": 5_000, "peak_mb": 300},
+    "explore": {"per_s": 35},
+    "twins": {"per_s": 100},
+    "ledger-1000": {"per_s": 20_000},
+    "ledger-1000000": {"per_s": 20_000},
+    "million": {"cpu_s": 360},
+    "million-once": {"cpu_s": 250},
+    "start-help": {"ms_each": 200},
+    "start-quick": {"ms_each": 1_000},
+}
+"""Bounds on benchmark fields for a 2.5 GHz core: minima for rates, maxima otherwise."""
 
 
 def steps(scale: Scale) -> list[Step]:
@@ -65,7 +80,6 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     ]
     wanted = len(STRATEGIES) * scale.of(SEEDS)
     same = f"{seeds - len(differing):,}, CPUs ahead in {ahead:,} {' '.join(differing[:5])}"
-    rows = [msgspec.convert(row, Row) for row in journal.matching("bench/").values()]
     return [
         Verdict(
             "faulty seeds that come to the same by short ways and by the long one",
@@ -73,5 +87,14 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
             same.strip(),
             seeds == wanted and not differing and ahead > 0,
         ),
-        *(Verdict(each.row, each.goal, each.reading, each.reached) for each in judged(rows)),
+        *_benchmarks(journal),
     ]
+
+
+def _benchmarks(journal: Journal) -> Iterator[Verdict]:
+    for row in journal.matching("bench/").values():
+        for field, bound in TARGETS.get(row["name"], {}).items():
+            value, is_rate = row[field], field.endswith("per_s")
+            target = f"{field} {'>=' if is_rate else '<='} {bound:,}"
+            met = value >= bound if is_rate else value <= bound
+            yield Verdict(row["name"], target, f"{value:,}", met)

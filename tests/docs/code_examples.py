@@ -1,6 +1,6 @@
 """Executable examples for the receipt codes of docs/reference/ledger.md, one function per code.
 
-Its docstring is what the page says; what it returns is the code of the last receipt.
+Each docstring is the text shown on the page; each function returns its last receipt's code.
 """
 
 from __future__ import annotations

@@ -13,23 +13,23 @@ from tests.docs.pages import ROOT, Session, blocks, listed
 
 PAGE = ROOT / "docs/guides/which-consensus.md"
 WAITS = (
-    "while nothing fails",
-    "v0 dies",
+    "no faults",
+    "v0 crashes",
     "v0 proposes two blocks at a time",
     "v0 proposes as late as it can",
     "Singapore is cut off for 10 s",
 )
-"""What happens in the command's lists of faults, in their order."""
+"""Row labels for the fault lists in the page's command, in order."""
 TOTALS = {
-    "messages a block": ("agreement_messages", 1),
-    "kB a block": ("agreement_bytes", 1000),
-    "signatures made a block": ("signatures", 1),
-    "signatures checked a block": ("verifications", 1),
+    "messages per block": ("agreement_messages", 1),
+    "kB per block": ("agreement_bytes", 1000),
+    "signatures made per block": ("signatures", 1),
+    "signatures checked per block": ("verifications", 1),
 }
-"""Column of ``--csv``, and its unit."""
+"""Row label -> CSV column and divisor."""
 
 Run = dict[str, str]
-"""A line of ``--csv``."""
+"""One row of ``run --vary --csv``."""
 
 
 class Column(NamedTuple):
@@ -40,18 +40,18 @@ class Column(NamedTuple):
 
 
 def compared() -> tuple[tuple[str, ...], Iterator[tuple[str, ...]]]:
-    """Heading and rows: a column for each size and protocol."""
+    """Returns the comparison table's heading and rows, with a column per size and protocol."""
     columns: dict[Column, list[Run]] = {}
     for run in runs():
         assert run["exit_code"] == "0", run
         of = Column(run["validators"], run["consensus.protocol"])
         columns.setdefault(of, []).append(run)
     heading = (f"{of.protocol.upper()}, n = {of.validators}" for of in columns)
-    return ("clients wait: median, longest", *heading), rows(list(columns.values()))
+    return ("finality: median, longest", *heading), rows(list(columns.values()))
 
 
 def rows(columns: list[list[Run]]) -> Iterator[tuple[str, ...]]:
-    """What clients wait with each list of faults; what a block costs without any."""
+    """Yields finality under each fault list, then the cost per block without faults."""
     for happens, of_each in zip(WAITS, zip(*columns, strict=True), strict=True):
         waits = ([int(run[f"finality_{what}"]) for what in ("p50", "max")] for run in of_each)
         yield happens, *(f"{seconds(median)}, {seconds(longest)}" for median, longest in waits)
@@ -63,7 +63,7 @@ def rows(columns: list[list[Run]]) -> Iterator[tuple[str, ...]]:
 
 
 def runs() -> list[Run]:
-    """What the page's reader gets from its first command that compares protocols."""
+    """Runs the page's protocol comparison command and returns its CSV rows."""
     page = PAGE.read_text("utf-8")
     commands = (
         line for block in blocks(page) if block.language == "sh" for line in listed(block.text)

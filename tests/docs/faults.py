@@ -1,4 +1,4 @@
-"""What the page about scenarios says of each fault: an example of it, and who uses it."""
+"""Generates an example of each fault kind, and finds the scenarios and tests that use it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.docs.pages import library
 
 ROOT: Final = Path(__file__).parents[2]
 
-CAST: Final = """schema = 1
+BASE_SCENARIO: Final = """schema = 1
 name = "example"
 duration = "60s"
 
@@ -42,7 +42,7 @@ id = "auditor"
 """ + "".join(
     f'[[validators]]\nid = "{id_}"\n' for id_ in ("mof", "sbp", "pvara", "exchange-a", "bank-a")
 )
-"""Whom the examples name."""
+"""Scenario that defines the nodes and parties named in the fault examples."""
 
 SAMPLES: Final[dict[str, str]] = {
     "rate": '"50/s"',
@@ -52,7 +52,7 @@ SAMPLES: Final[dict[str, str]] = {
     "probability": "0.2",
     "bandwidth": '"1Mbit"',
 }
-"""By the unit of a field that must be given."""
+"""Example value for a required field, by unit."""
 
 CHOICES: Final[dict[str, str]] = {
     "add-validator": 'node = "auditor"',
@@ -67,33 +67,33 @@ CHOICES: Final[dict[str, str]] = {
     "byzantine": 'behaviour = "equivocate"',
     "restart": 'downtime = "2s"',
 }
-"""What an example says where the schema leaves the choice, or where this says more."""
+"""Explicit example fields for fault kinds that need more than the required ones."""
 
-BEST: Final = 4
-"""Lines of an example, below ``[[faults]]``; one more where less would be no fault."""
+MAX_LINES: Final = 4
+"""Line limit of a fault example, exceeded only if the fault would otherwise be invalid."""
 
 _BASE: Final = {field.encode_name for field in inspect.type_info(Fault).fields}  # type: ignore[union-attr]
 
 
 def example(kind: str) -> str:
-    """A table ``[[faults]]`` of this kind, in at most four lines, that the loader takes."""
+    """Builds a short, valid ``[[faults]]`` table of the given kind."""
     lines = [f'kind = "{kind}"']
     given = {line.split(" = ")[0]: line for line in CHOICES.get(kind, "").splitlines()}
     struct = FAULTS[kind]
     if not {"node", "nodes", "from", "type", "order", "groups"} & set(given):
-        lines += _whom(struct)
+        lines += _target(struct)
     lines += given.values()
     for field in _fields(struct):
         if field.required and field.encode_name not in given:
             lines.append(f"{field.encode_name} = {_sample(field.type)}")
     for further in ('at = "5s"', 'for = "2s"'):
         needed = not _loads(lines)
-        if (needed or len(lines) < BEST) and _loads([*lines, further]):
+        if (needed or len(lines) < MAX_LINES) and _loads([*lines, further]):
             lines.append(further)
     return "\n".join(["[[faults]]", *lines])
 
 
-def _whom(struct: type[Fault]) -> list[str]:
+def _target(struct: type[Fault]) -> list[str]:
     if issubclass(struct, ClientFault):
         return ['node = "mallory"']
     if issubclass(struct, NodeFault):
@@ -115,32 +115,30 @@ def _sample(type_: inspect.Type) -> str:
 
 def _loads(lines: list[str]) -> bool:
     try:
-        loader.load_text(CAST + "[[faults]]\n" + "\n".join(lines) + "\n")
+        loader.load_text(BASE_SCENARIO + "[[faults]]\n" + "\n".join(lines) + "\n")
     except ScenarioErrors:
         return False
     return True
 
 
 def examples() -> str:
-    """All kinds, one after the other, in one block."""
+    """Formats the examples of all fault kinds as one TOML block."""
     parts = []
     for kind, struct in FAULTS.items():
         fields = [f.encode_name for f in _fields(struct) if f.encode_name not in _BASE]
         known = [name for name in fields if name not in ("node", "nodes")]
-        more = f"# Fields of its own: {', '.join(known)}.\n" if known else ""
+        more = f"# Specific fields: {', '.join(known)}.\n" if known else ""
         parts.append(f"{more}{example(kind)}\n")
     return "```toml\n" + "\n".join(parts) + "```\n"
 
 
-# Who uses what
-
 FOLDERS: Final = ("tests/simulation", "tests/unit/simulation", "tests/unit/nodes")
 SHOWN: Final = 3
-"""Scenarios that a row names at most: so that few changes touch it."""
+"""Maximum number of scenarios listed per fault."""
 
 
 def usage() -> str:
-    """Each kind of fault and each behaviour that a shipped scenario has, with some of those."""
+    """Tabulates the shipped scenarios that use each fault kind and behaviour."""
     rows = [("fault", "shipped scenarios"), ("---",) * 2]
     for name in (*FAULTS, *NAMES):
         if name != "byzantine" and (found := shipped_with(name)):
@@ -165,7 +163,7 @@ def _names(scenario: Scenario) -> Iterator[str]:
 
 
 def tested_in(name: str) -> list[str]:
-    """Test files that inject it: as a table, by its struct, or through a helper of theirs."""
+    """Returns the test files that inject the fault kind or behaviour ``name``."""
     made = rf'"(?:{re.escape(name)})(?:/[\w-]+)?"'
     pattern = rf"(?:kind|behaviour) = {made}|^ *{made}: |\w+\({made}|parametrize\(.*{made}"
     if name in FAULTS:

@@ -1,4 +1,4 @@
-"""Tables of the pages that follow from the code's own tables."""
+"""Generates the pages' tables from the code's registries and saved measurements."""
 
 from __future__ import annotations
 
@@ -16,13 +16,10 @@ from chainsim.cli.group import cli
 from chainsim.dashboard.app import KEYS
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.explore.mutation import report as bug_report
-from chainsim.explore.mutation.table import BugTable, shares
-from chainsim.selftest.bench import goals as bench_goals
+from chainsim.explore.mutation.mutants import load as load_mutants
+from chainsim.explore.mutation.table import BugTable
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
-from chainsim.selftest.goals.readings import BUGS, Readings, bug_table
-from chainsim.selftest.goals.rows import lines_of
-from chainsim.selftest.goals.saved import SAVED, filled, load
 from consensus.declaration import Declaration
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
@@ -36,38 +33,38 @@ from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 from scenarios.syntax.descriptions import descriptions
 from scenarios.workload import WORKLOADS
-from tests.docs import consensus, faults, liars, settings
+from tests.docs import byzantine, consensus, faults, settings
 from tests.docs.pages import library
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
 
 ROOT = Path(__file__).parents[2]
 
 
-FURTHER = "tests/measured/further.json"
-"""Likewise, of ``tests.mutants.further``."""
-
-BENCH = "tests/measured/bench.json"
-"""The last measurements that ``chainsim bench --save`` kept for the page."""
+MEASURED = ROOT / "tests/measured"
+MUTANT_SETS = {"mutants": "published bugs", "further": "implementation mistakes", "qbft": "QBFT"}
+"""Description of each result file of ``mutants --save`` in ``MEASURED``."""
 
 
-def expected_in_vain() -> str:
-    """What shipped scenarios expect of PBFT alone."""
+def pbft_only_expectations() -> str:
+    """Tabulates the expectations of shipped scenarios that only PBFT meets."""
     rows = [("any", f"`{name}`", why) for name, why in EVERYWHERE.items()]
     for scenario, missed in SOMEWHERE.items():
-        told: dict[str, list[str]] = {}
+        by_reason: dict[str, list[str]] = {}
         for name, why in missed.items():
-            told.setdefault(why, []).append(f"`{name}`")
-        rows += [(f"`{scenario}`", ", ".join(names), why) for why, names in told.items()]
+            by_reason.setdefault(why, []).append(f"`{name}`")
+        rows += [(f"`{scenario}`", ", ".join(names), why) for why, names in by_reason.items()]
     return table(("scenario", "expectation", "why not"), rows)
 
 
 def commands() -> str:
-    """The command line: how each is called, and what it does."""
+    """Tabulates the usage and summary of each visible command."""
     rows = []
     context = click.Context(cli, info_name="chainsim")
     for name in cli.list_commands(context):
         command = cli.get_command(context, name)
         assert command is not None
+        if command.hidden:
+            continue
         pieces = command.collect_usage_pieces(click.Context(command, info_name=name))
         called = " ".join([name, *(piece for piece in pieces if piece != "[OPTIONS]")])
         rows.append((f"`{called}`".replace("|", "\\|"), command.get_short_help_str(200)))
@@ -75,20 +72,19 @@ def commands() -> str:
 
 
 def shipped() -> str:
-    """The scenarios of the library."""
+    """Tabulates the shipped scenarios with their titles."""
     scenarios = library()
     return table(("scenario", "what happens"), [(f"`{s.name}`", s.title) for s in scenarios])
 
 
-def rooms(registry: Mapping[str, type], heading: str) -> str:
-    """A registry whose classes live in a file each: what the file says of itself, or, where it
-    holds several, what each class does."""
-    crowded = Counter(kind.__module__ for kind in registry.values())
+def registry_table(registry: Mapping[str, type], heading: str) -> str:
+    """Tabulates a registry from module docstrings, or class docstrings where a module is shared."""
+    per_module = Counter(kind.__module__ for kind in registry.values())
     rows = []
     for name, kind in registry.items():
-        alone = crowded[kind.__module__] == 1
+        alone = per_module[kind.__module__] == 1
         rows.append((f"`{name}`", first_sentence(kind.__module__) if alone else summary(kind)))
-    return table((heading, "what it is"), rows)
+    return table((heading, "description"), rows)
 
 
 def summary(kind: type) -> str:
@@ -98,7 +94,7 @@ def summary(kind: type) -> str:
 
 
 def transactions() -> str:
-    """What parties can send, and what the specification knows beyond it."""
+    """Tabulates the transaction types, and notes any that exist only in ``roles.csv``."""
     says = {name: (body.__doc__ or "").splitlines()[0] for name, body in BODIES.items()}
     rows = [(f"`{name}`", text.replace("``", "`")) for name, text in says.items()]
     later = sorted({row.transaction for row in access.ROWS} - set(BODIES))
@@ -107,7 +103,7 @@ def transactions() -> str:
 
 
 def properties() -> str:
-    """The properties with their whole definitions, as their files have them."""
+    """Tabulates each check with its module docstring as the definition."""
     rows = []
     for name, check in CHECKS.items():
         assert isinstance(check, type)
@@ -116,43 +112,43 @@ def properties() -> str:
     return table(("property", "kind", "definition"), rows)
 
 
-def bugs() -> BugTable | None:
-    """The last table of planted bugs that was saved."""
-    return bug_table(ROOT / BUGS)
+def mutation_results() -> list[BugTable]:
+    files = (MEASURED / f"{name}.json" for name in MUTANT_SETS)
+    return [msgspec.json.decode(file.read_bytes(), type=BugTable) for file in files]
 
 
-def planted_bugs(found: BugTable | None) -> str:
-    """A table of planted bugs, as it was saved."""
-    if found is None:
-        return "Nothing was measured yet.\n"
-    strategies = found.strategies
-    rows = []
-    for row in found.mutants:
-        cells = {cell.strategy: bug_report.seeds_of(cell) for cell in row.cells}
-        seeds = (cells.get(name, "") for name in strategies)
-        by = bug_report.found_by(row)
-        by += f": {row.unseen}" if row.unseen and not row.found else ""
-        rows.append((str(row.number), row.name, row.breaks, by, *seeds, bug_report.size_of(row)))
-    heading = ("#", "bug", "breaks", "found by", *strategies, "size")
-    verdict = f"{bug_report.verdict(found)}. {bug_report.settings(found)}."
-    return f"{table(heading, rows)}\n{verdict}\n"
+def score(*results: BugTable) -> str:
+    """Formats the number of mutants found, such as ``45 of 52``."""
+    found = [row.found for result in results for row in result.applicable]
+    return f"{sum(found)} of {len(found)}"
 
 
-def property_shares() -> str:
-    """What each property finds alone, and which bugs survive without it."""
-    found = bugs()
-    if found is None:
-        return "Nothing was measured yet.\n"
+def mutant_totals() -> str:
+    """Tabulates the score and search effort of each mutant set."""
+    results = mutation_results()
     rows = [
-        (f"`{share.check}`", str(len(share.alone)), bug_report.numbers(share.lost))
-        for share in shares(found.mutants)
+        (name, f"`{r.module}`", score(r), ", ".join(r.strategies), f"{r.sweeps} x {r.seeds:,}")
+        for name, r in zip(MUTANT_SETS.values(), results, strict=True)
     ]
-    of = sum(row.found for row in found.mutants)
-    return table(("property", f"alone finds, of {of} bugs", "bugs that survive without it"), rows)
+    heading = ("set", "`--module`", "found", "strategies", "sweeps x seeds, at most")
+    return table(heading, [*rows, ("**total**", "", f"**{score(*results)}**", "", "")])
+
+
+def mutants() -> str:
+    """Tabulates each mutant with the checks that found it and the seeds that ``swarm`` needed."""
+    rows = []
+    for result in mutation_results():
+        sources = load_mutants(result.module)
+        for row in result.mutants:
+            mutant = sources[row.number]
+            swarm = next(cell for cell in row.cells if cell.strategy == "swarm")
+            by = bug_report.found_by(row) if row.found else f"**not found**: {mutant.unseen}"
+            rows.append((str(row.number), mutant.name, row.breaks, by, bug_report.seeds_of(swarm)))
+    return table(("#", "bug", "breaks", "found by", "seeds"), rows)
 
 
 def bench_rows() -> str:
-    """Every row that was saved, with its goals."""
+    """Tabulates the saved benchmark results."""
 
     def cells(row: Row) -> Iterable[str]:
         yield f"`{row.name}`"
@@ -160,57 +156,28 @@ def bench_rows() -> str:
         yield f"{row.heap_events_each:,.0f}"
         yield f"{row.delivered_per_s:,}" if row.delivered_per_s else ""
         yield f"{row.peak_mb:,}"
-        yield "; ".join(
-            f"{goal.goal}: {'reached' if goal.reached else f'{goal.times_off:.1f} times off'}"
-            for goal in bench_goals.judged((row,))
-        )
 
-    saved = runner.read(ROOT / BENCH)
-    heading = ("row", "ms each", "loop events", "delivered a second", "peak MB", "goals")
+    saved = runner.read(MEASURED / "bench.json")
+    heading = ("row", "ms each", "loop events", "delivered a second", "peak MB")
     return f"{table(heading, map(cells, saved.rows))}\nPython {saved.python}.\n"
 
 
-def harness_goals() -> str:
-    """What the harness must reach, beside the readings that are saved with the code."""
-    lines = filled(lines_of(Readings({}, bugs())), load(ROOT / SAVED))
-    rows = [(line.area, line.goal, line.state, line.got, line.commit) for line in lines]
-    return table(("area", "goal", "state", "reading", "commit"), rows)
-
-
 def headlines() -> str:
-    """The few figures that the README gives, out of the same files as the tables of the pages."""
-    read = {(line.area, line.goal): line.got for line in load(ROOT / SAVED)}
-    cost = {row.name: f"{row.ms_each:,.3g}" for row in runner.read(ROOT / BENCH).rows}
-    found = bugs()
-    assert found is not None
-    alarms = read["correct code", "no alarm in 100,000 seeds of all strategies"]
+    """Tabulates the README's figures from the saved measurements."""
+    cost = {row.name: f"{row.ms_each:,.3g} ms" for row in runner.read(MEASURED / "bench.json").rows}
+    found = score(*mutation_results())
+    speed = "[performance](docs/internals/performance.md)"
     rows = (
-        (
-            "known bugs, planted in the code, that `chainsim explore` finds",
-            bug_report.verdict(found).removesuffix(" found"),
-            "[docs/internals/testing.md](docs/internals/testing.md)",
-        ),
-        (
-            "alarms of PBFT without a planted bug",
-            alarms.replace(" alarms", "").replace(" seeds", " runs").split(" of random")[0],
-            "[docs/internals/testing.md](docs/internals/testing.md)",
-        ),
-        (
-            "CPU time of a run of `chainsim explore`, four validators",
-            f"{cost['explore']} ms",
-            "[docs/internals/performance.md](docs/internals/performance.md)",
-        ),
-        (
-            "CPU time of a block, 4 and 64 validators",
-            f"{cost['decide-4']} ms, {cost['decide-64']} ms",
-            "[docs/internals/performance.md](docs/internals/performance.md)",
-        ),
+        ("seeded bugs that `explore` finds", found, "[mutants](docs/internals/testing.md#mutants)"),
+        ("CPU time per explored run, 4 validators", cost["explore"], speed),
+        ("CPU time per block, 4 validators", cost["decide-4"], speed),
+        ("CPU time per block, 64 validators", cost["decide-64"], speed),
     )
-    return table(("measured", "result", "how"), rows)
+    return table(("measurement", "result", "details"), rows)
 
 
 def proofs() -> str:
-    """What can be proven against a validator, and by which signed messages."""
+    """Tabulates each kind of evidence with the signed messages that it needs."""
     kinds: dict[str, list[str]] = {}
     for kind, judge in KINDS.items():
         kinds.setdefault((judge.__doc__ or "").splitlines()[0], []).append(f"`{kind}`")
@@ -219,7 +186,7 @@ def proofs() -> str:
 
 
 def keys() -> str:
-    """The dashboard's keys; those that do the same share a row."""
+    """Tabulates the dashboard's keys, one row per action."""
     rows: dict[str, list[str]] = {}
     for key, entry in KEYS.items():
         rows.setdefault(entry.help, []).append("space" if key == " " else key)
@@ -229,7 +196,7 @@ def keys() -> str:
 
 
 def live_faults() -> str:
-    """What can be done to a validator from the dashboard's menus."""
+    """Tabulates the faults in the dashboard's menus."""
     rows = [(f"`f` `{p.key}`", p.label) for p in LIVE_FAULTS]
     rows += [(f"`b` `{p.key}`", p.label) for p in LIVE_BEHAVIOURS]
     return table(("keys", "what happens to the selected validator"), rows)
@@ -239,40 +206,40 @@ GIVEN = {
     "id": "its node's name",
     "party": "its name on the ledger",
     "chain": "the genesis hash",
-    "committee": "who validates, as far as its own node knows",
-    "validators": "who validates",
+    "committee": "the validator set, as known to its node",
+    "validators": "the validator set",
     "signer": "its own key",
     "keys": "its own keys, after rotations too",
-    "draws": "random numbers of its own, so that it doesn't change anybody else's",
+    "draws": "a private random stream",
     "options": "its settings in the scenario",
     "tactics": "its settings in the scenario",
     "parameters": "the settings of the protocol, the same for all",
-    "purse": "what its party had in genesis, and the accounts of others that hold the same",
-    "protocol": "what the protocol declares: its messages, and who leads",
-    "proposer": "who proposed the last block, in protocols where the next leader depends on it",
+    "purse": "its party's genesis balances, and other accounts that hold those assets",
+    "protocol": "the protocol's declaration: message types and leader order",
+    "proposer": "the proposer of the last block, in protocols where the next leader depends on it",
     "accessories": "the keys of the other members of its coalition (`collude`); else none",
 }
-"""What an attacker is given: a field that has no line here may be more than it should have."""
+"""Description of each attacker field. A new field fails the tests until it is documented here."""
 
 
 def given(attacker: type[msgspec.Struct]) -> str:
-    """Everything that a behaviour is given."""
+    """Tabulates the data available to an attacker."""
     rows = [(f"`{name}`", GIVEN[name]) for name in attacker.__struct_fields__]
-    return table(("it is given", "which is"), rows)
+    return table(("field", "content"), rows)
 
 
 def disk_files() -> str:
-    """The files of a validator's disk."""
+    """Tabulates the files on a validator's disk."""
     rows = [
         (f"`{durable.SUPERBLOCK}`", "whose disk it is, and how far each file is durable", "yes")
     ]
     for area, format_ in durable.FORMATS.items():
         rows.append((f"`{area}`", format_.holds, "yes" if format_.binds else "no: fetched again"))
-    return table(("file", "what is in it", "is its loss amnesia?"), rows)
+    return table(("file", "content", "is its loss amnesia?"), rows)
 
 
 def disk_example() -> str:
-    """A small vote log, byte by byte."""
+    """Formats the example vote log as an annotated hex dump."""
     data = example_log()
     header, record = wal.ends(data)
     parts = [(0, len(wal.MAGIC), "magic")]
@@ -294,7 +261,7 @@ def disk_example() -> str:
 
 
 def example_log() -> bytes:
-    """The bytes that the page about disks shows."""
+    """Builds the one-record vote log shown on the disk format page."""
     id_ = wal.FileId("v0", "log")
     return wal.new_file(id_) + wal.frame(id_.key, 1, encode(HaltedRecord("another state")))
 
@@ -307,7 +274,7 @@ def first_sentence(module: str) -> str:
 
 
 def described(name: str) -> str:
-    """The settings of one table of a scenario file, as ``chainsim schema`` explains them."""
+    """Tabulates the settings of the scenario table ``name``."""
     return table(("setting", "default", "meaning"), settings.of_table(name))
 
 
@@ -324,12 +291,12 @@ GENERATED: dict[str, Callable[[], str]] = {
     "keys": keys,
     "live_faults": live_faults,
     "scenarios": shipped,
-    "expected-in-vain": expected_in_vain,
+    "expected-in-vain": pbft_only_expectations,
     "metrics": lambda: table(
         ("metric", "meaning"), [(f"`{n}`", metric.meaning) for n, metric in METRICS.items()]
     ),
     "declaration": lambda: table(
-        ("field", "what it says"),
+        ("field", "meaning"),
         [(f"`{name}`", text) for name, text in descriptions(Declaration).items()],
     ),
     "settings-network": lambda: described("network"),
@@ -339,31 +306,28 @@ GENERATED: dict[str, Callable[[], str]] = {
         ("command", "median finality", "longest", "view changes", "blocks"), settings.measured()
     ),
     "protocols": lambda: table(*consensus.compared()),
-    "faults": lambda: rooms(FAULTS, "fault"),
+    "faults": lambda: registry_table(FAULTS, "fault"),
     "transactions": transactions,
-    "workloads": lambda: rooms(WORKLOADS, "workload"),
-    "behaviours": lambda: rooms({**BEHAVIOURS, "twins": Twins}, "behaviour"),
+    "workloads": lambda: registry_table(WORKLOADS, "workload"),
+    "behaviours": lambda: registry_table({**BEHAVIOURS, "twins": Twins}, "behaviour"),
     "fault-examples": faults.examples,
     "fault-usage": faults.usage,
     "given-to-validators": lambda: given(Attacker),
     "given-to-clients": lambda: given(ClientAttacker),
     "disk-files": disk_files,
     "disk-example": disk_example,
-    "planted-bugs": lambda: planted_bugs(bugs()),
-    "further-bugs": lambda: planted_bugs(bug_table(ROOT / FURTHER)),
-    "qbft-bugs": lambda: planted_bugs(bug_table(ROOT / "tests/measured/qbft.json")),
+    "mutant-totals": mutant_totals,
+    "mutants": mutants,
     "bench-rows": bench_rows,
-    "harness-goals": harness_goals,
     "properties": properties,
-    "property-shares": property_shares,
     "proofs": proofs,
     "attacks": lambda: table(
         ("behaviour", "rules that stop it", "protocol without the defence", "then breaks"),
-        liars.attacks(),
+        byzantine.attacks(),
     ),
-    "proven-liars": lambda: table(("behaviour", "proven against it"), liars.proven()),
-    "hostile-scenarios": lambda: table(
-        ("scenario", "behaviours", "expects", "proven guilty"), liars.hostile_scenarios()
+    "proven-byzantine": lambda: table(("behaviour", "proven against it"), byzantine.proven()),
+    "byzantine-scenarios": lambda: table(
+        ("scenario", "behaviours", "expects", "proven guilty"), byzantine.scenarios()
     ),
 }
-"""By the name in the page's marker."""
+"""Table generators by the name in a page's ``generated`` marker."""

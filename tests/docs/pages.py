@@ -1,4 +1,4 @@
-"""The Markdown pages of this repository, and what in them is checked by doing it.
+"""Parses the repository's Markdown pages and runs their examples.
 
 - A ``console`` block holds commands (``$ chainsim …``), each followed by all that it prints. They
   run in order, in one new folder per page.
@@ -36,15 +36,15 @@ FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SECTION = re.compile(r"(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
 PROGRESS = re.compile(r"^\d+\.\d s simulated, .*\n", re.MULTILINE)
 WALL = re.compile(r"^ *(.* simulated in )\d+\.\d s", re.MULTILINE)
-"""In a centred line: its length shifts the whole."""
+"""Matches the wall time, and the indentation of its centred line, which depends on it."""
 LONG_CALL = ".venv/bin/python -m chainsim "
 
 MAKE = {"make run": "chainsim run sovereign-day"}
-"""What a target runs once everything is installed; the Makefile is held to it."""
+"""The command behind each make target; a test compares it with the Makefile."""
 
 
 class Block(NamedTuple):
-    """A fenced block and where its text stands in the page."""
+    """A fenced code block with its offsets in the page."""
 
     language: str
     text: str
@@ -53,7 +53,7 @@ class Block(NamedTuple):
 
 
 class Step(NamedTuple):
-    """A command of a ``console`` block and what the page says that it prints."""
+    """A command of a ``console`` block with its documented output."""
 
     command: str
     output: str
@@ -61,7 +61,7 @@ class Step(NamedTuple):
 
 @cache
 def library() -> tuple[Scenario, ...]:
-    """The scenarios of the library, of which several pages have tables."""
+    """Loads all shipped scenarios."""
     return tuple(map(loader.load, loader.shipped()))
 
 
@@ -85,13 +85,13 @@ def listed(block: str) -> list[str]:
 
 
 def comparable(output: str) -> str:
-    """Output without what may differ from run to run."""
+    """Normalises output by removing wall times and the program's path."""
     output = WALL.sub(r"\1… s", output.replace(LONG_CALL, "chainsim "))
     return "\n".join(line.rstrip() for line in output.strip("\n").splitlines())
 
 
 class Session:
-    """A new folder in which a page's commands run, as its reader would run them."""
+    """Runs a page's commands in an empty folder, with ``chainsim`` on the PATH."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -111,14 +111,14 @@ class Session:
         }
 
     def save_scenarios(self, page: str) -> None:
-        """Writes the page's scenarios to files that are called as they are."""
+        """Writes each complete scenario on the page to NAME.toml."""
         for block in blocks(page):
             if block.language == "toml" and block.text.startswith("schema"):
                 name = tomllib.loads(block.text)["name"]
                 (self._folder / f"{name}.toml").write_text(block.text, encoding="utf-8")
 
     def run(self, command: str) -> str:
-        """Standard output and error together, as on a terminal that nobody watches."""
+        """Runs a command or make target and returns its output as a page shows it."""
         target = command.partition(" | ")[0]
         if target in MAKE:
             output = self.shell("cat" + command.removeprefix(target), _output_of(target))
@@ -129,7 +129,7 @@ class Session:
         return text.replace(" chainsim replay ", f" {LONG_CALL}replay ") if target in MAKE else text
 
     def shell(self, command: str, stdin: str = "") -> str:
-        """All that it prints, but for lines of progress."""
+        """Runs a shell command and returns stdout and stderr without progress lines."""
         done = subprocess.run(
             ["sh", "-c", command],
             cwd=self._folder,
@@ -144,13 +144,13 @@ class Session:
 
 @cache
 def _output_of(target: str) -> str:
-    """A target runs once for all pages, in a folder of its own."""
+    """Runs a make target's command in a temporary folder and caches the output."""
     with TemporaryDirectory() as folder:
         return Session(Path(folder)).shell(MAKE[target])
 
 
 def replayed(page: str, folder: Path) -> str:
-    """The page with the output of its commands as it is today."""
+    """Returns the page with the current output of each ``console`` command."""
     session = Session(folder)
     session.save_scenarios(page)
     result, done = "", 0

@@ -1,4 +1,4 @@
-"""Tables about the settings of a scenario: what they mean, their defaults, what values come to."""
+"""Table rows about scenario settings: defaults, descriptions and measured effects."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ MEASURED = {
 
 
 def of_table(name: str) -> Iterator[tuple[str, str, str]]:
-    """Each field of a table of the file, with its default and what the schema says of it."""
+    """Yields the name, default and description of each field of a scenario table."""
     tables = json_schema()["$defs"]
     kind = tables["Scenario"]["properties"][name]["$ref"].rpartition("/")[2]
     for field, schema in tables[kind]["properties"].items():
@@ -27,7 +27,7 @@ def of_table(name: str) -> Iterator[tuple[str, str, str]]:
 
 
 def measured() -> Iterator[tuple[str, ...]]:
-    """What a shipped scenario comes to with some values of a setting."""
+    """Runs each case in ``MEASURED`` and yields its finality, view changes and height."""
     for setting, (scenario, values) in MEASURED.items():
         for value in values:
             run = build(loader.load(scenario, [f"{setting}={value}"]), memoise=True).run()

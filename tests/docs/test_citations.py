@@ -1,4 +1,4 @@
-"""Whoever cites a page cites one that exists: in code, comments, scenarios and pages."""
+"""Every page cited in code, scenarios or other pages must exist."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ def files() -> Iterator[Path]:
 
 
 def absent(path: Path, text: str) -> list[str]:
-    """The pages cited in ``text`` that are neither beside its file nor at the root nor in docs."""
+    """Returns the pages cited in ``text`` that do not exist."""
     places = (path.parent, ROOT, ROOT / "docs")
     cited = set(CITED.findall(text)) if ".md" in text else set()
     return sorted(name for name in cited if not any((at / name).exists() for at in places))
 
 
-def test_every_page_that_is_cited_exists() -> None:
+def test_every_cited_page_exists() -> None:
     found = {
         str(path.relative_to(ROOT)): missing
         for path in files()
@@ -37,7 +37,7 @@ def test_every_page_that_is_cited_exists() -> None:
     assert not found
 
 
-def test_an_absent_page_is_found() -> None:
+def test_citation_check_reports_a_missing_page() -> None:
     here = Path(__file__)
     page = "RULES" + ".md"
     assert absent(here, f"as {page} says") == [page]

@@ -1,4 +1,4 @@
-"""The page about disks says enough to read one: its own reader, its own example."""
+"""Tests the example reader and hex dump of the disk format page."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ PAGE = (ROOT / "docs/internals/disk.md").read_text("utf-8")
 
 
 def reader() -> Any:
-    """``frames`` as the page gives it."""
+    """Returns the ``frames`` function defined on the page."""
     (source,) = [block.text for block in blocks(PAGE) if block.language == "python"]
     names: dict[str, Any] = {}
     exec(source, names)
     return names["frames"]
 
 
-def test_the_example_is_read_by_the_reader_of_the_page() -> None:
+def test_documented_reader_decodes_the_documented_hex_dump() -> None:
     (dump,) = [block.text for block in blocks(PAGE) if block.language == "text"]
     data = b"".join(
         bytes.fromhex(line) for line in re.findall(r"^ *\d+  ([0-9a-f ]{2,47})", dump, re.MULTILINE)
@@ -35,7 +35,7 @@ def test_the_example_is_read_by_the_reader_of_the_page() -> None:
     assert record == {"type": "halted", "reason": "another state"}
 
 
-def test_the_reader_of_the_page_reads_what_is_written_and_stops_at_damage() -> None:
+def test_documented_reader_decodes_real_logs_and_stops_at_damage() -> None:
     frames = reader()
     for log in real_logs():
         payloads = [encode(record) for record in log]

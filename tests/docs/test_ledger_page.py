@@ -1,5 +1,4 @@
-"""The page about the ledger: every code with an example that is carried out, every policy with its
-default, every measure, and no other."""
+"""Compares the ledger page's codes, policies, measures and invariants with the code."""
 
 from __future__ import annotations
 
@@ -29,30 +28,29 @@ def table(heading: str) -> list[str]:
     return re.findall(r"^\| `([^`]+)` \|", section, flags=re.MULTILINE)
 
 
-def test_codes() -> None:
+def test_ledger_page_lists_every_receipt_code() -> None:
     assert sorted(table("Codes")) == sorted(n for n in vars(codes) if n.startswith("E_"))
 
 
 def cells(heading: str) -> dict[str, list[str]]:
-    """The other columns of that table, by the name in the first."""
+    """Returns the rows of the table under a heading, keyed by their first cell."""
     section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
     rows = re.findall(r"^\| `([^`]+)` \|(.*)\|$", section, flags=re.MULTILINE)
     return {name: [cell.strip() for cell in rest.split("|")] for name, rest in rows}
 
 
 @pytest.mark.parametrize("code", sorted(EXAMPLES))
-def test_the_example_of_each_code_gets_it(code: str) -> None:
+def test_each_documented_example_produces_its_receipt_code(code: str) -> None:
     assert cells("Codes")[code] == [EXAMPLES[code].__doc__]
     assert EXAMPLES[code]() == code
 
 
-def test_every_code_has_an_example() -> None:
+def test_every_receipt_code_has_an_example() -> None:
     assert sorted(EXAMPLES) == sorted(table("Codes"))
 
 
 @pytest.mark.parametrize("name", PolicySpec.__struct_fields__)
-def test_defaults_of_policies(name: str) -> None:
-    """What the page says, set in a scenario, is what holds when nothing is set."""
+def test_documented_policy_defaults_match_the_code(name: str) -> None:
     written = cells("Policies")[name][0].strip("`")
     if name == "claim_topics":
         assert written.split(", ") == [entry.topic for entry in Policies().claim_topics]
@@ -82,14 +80,13 @@ OTHERS = {
 }
 
 
-def test_policies() -> None:
+def test_ledger_page_lists_every_policy() -> None:
     written = {ours: theirs for theirs, ours in _POLICY_NAMES.items()}
     names = [written.get(field.name, field.name) for field in fields(Policies)]
     assert sorted(table("Policies")) == sorted(names)
 
 
-def test_measures() -> None:
-    """The page has those of the summary, under the names by which scenarios ask for them."""
+def test_ledger_page_lists_every_market_measure() -> None:
     scenario = load("quick")
     genesis = make_genesis(scenario, cheap_keys(scenario))
     measured = market(scenario, genesis, (), ((0, 1),), (), 1)
@@ -101,7 +98,7 @@ def test_measures() -> None:
     assert set(named) <= set(METRICS)
 
 
-def test_invariants_name_properties() -> None:
+def test_each_ledger_invariant_names_an_existing_check() -> None:
     section = PAGE.split("\n## Invariants\n")[1].split("\n## ")[0]
     rows = re.findall(r"^\| (\d+) \|.*\| `([a-z-]+)` \|$", section, flags=re.MULTILINE)
     assert [int(number) for number, _ in rows] == list(range(1, 15))

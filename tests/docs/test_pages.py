@@ -1,4 +1,4 @@
-"""What the pages show is what happens; what they name exists."""
+"""Checks the pages' transcripts, generated tables, commands, links and paths against the code."""
 
 from __future__ import annotations
 
@@ -35,7 +35,20 @@ from tests.docs.pages import (
 IDS = [str(page.relative_to(ROOT)) for page in PAGES]
 every_page = pytest.mark.parametrize("page", PAGES, ids=IDS)
 
-UPDATE = "make golden-update writes it anew; then review the diff"
+UPDATE = "make golden-update regenerates the page; then review the diff"
+
+SLOW = {
+    "README.md",
+    "docs/guides/planning.md",
+    "docs/guides/results.md",
+    "docs/guides/which-consensus.md",
+}
+"""Pages whose transcripts or tables need long simulations."""
+every_page_marked = pytest.mark.parametrize(
+    "page",
+    [pytest.param(ROOT / name, marks=[pytest.mark.slow] if name in SLOW else []) for name in IDS],
+    ids=IDS,
+)
 
 
 @pytest.fixture
@@ -44,13 +57,13 @@ def updating(request: pytest.FixtureRequest) -> bool:
 
 
 def code(page: Path) -> list[str]:
-    """Everything between single backticks, outside of blocks."""
+    """Returns the inline code spans of a page."""
     prose = re.sub(r"^```.*?^```$", "", page.read_text("utf-8"), flags=re.MULTILINE | re.DOTALL)
     return re.findall(r"`([^`\n]+)`", prose)
 
 
 def shell_lines(page: Path) -> list[str]:
-    """All commands that the page gives, shown with their output or not."""
+    """Returns the commands of a page's ``sh`` and ``console`` blocks."""
     lines = []
     for block in blocks(page.read_text("utf-8")):
         if block.language == "sh":
@@ -60,8 +73,10 @@ def shell_lines(page: Path) -> list[str]:
     return [line for line in lines if line and not line.startswith("#")]
 
 
-@every_page
-def test_commands_print_what_the_page_shows(page: Path, tmp_path: Path, updating: bool) -> None:
+@every_page_marked
+def test_console_commands_print_the_documented_output(
+    page: Path, tmp_path: Path, updating: bool
+) -> None:
     text = page.read_text("utf-8")
     today = replayed(text, tmp_path)
     if updating:
@@ -70,8 +85,8 @@ def test_commands_print_what_the_page_shows(page: Path, tmp_path: Path, updating
     assert comparable(today) == comparable(text), UPDATE
 
 
-@every_page
-def test_generated_tables(page: Path, updating: bool) -> None:
+@every_page_marked
+def test_generated_tables_are_up_to_date(page: Path, updating: bool) -> None:
     text = page.read_text("utf-8")
     today = SECTION.sub(lambda found: found[1] + GENERATED[found[2]]() + found[4], text)
     if updating:
@@ -80,13 +95,13 @@ def test_generated_tables(page: Path, updating: bool) -> None:
     assert today == text, UPDATE
 
 
-def test_every_generated_table_is_shown_somewhere() -> None:
+def test_every_generated_table_appears_on_a_page() -> None:
     shown = {found[2] for page in PAGES for found in SECTION.finditer(page.read_text("utf-8"))}
     assert shown == set(GENERATED)
 
 
 @every_page
-def test_commands_parse(page: Path) -> None:
+def test_documented_commands_have_valid_arguments(page: Path) -> None:
     for line in shell_lines(page):
         words = shlex.split(line.split(" | ")[0])
         if words[0] == "make":
@@ -98,11 +113,11 @@ def test_commands_parse(page: Path) -> None:
 
 
 def targets() -> set[str]:
-    """Of the Makefile."""
+    """Returns the names of the Makefile's targets."""
     return set(re.findall(r"^([\w-]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
 
 
-def test_a_target_runs_what_the_pages_say() -> None:
+def test_make_targets_run_the_commands_that_page_tests_substitute() -> None:
     makefile = (ROOT / "Makefile").read_text("utf-8")
     for target, command in MAKE.items():
         recipe = makefile.split(f"\n{target.removeprefix('make ')}:", 1)[1].split("\n\n")[0]
@@ -110,24 +125,26 @@ def test_a_target_runs_what_the_pages_say() -> None:
 
 
 @every_page
-def test_links_lead_somewhere(page: Path) -> None:
+def test_links_point_to_existing_files_and_headings(page: Path) -> None:
     text = page.read_text("utf-8")
-    for target in re.findall(r"\]\(([^)#]+)(?:#[^)]*)?\)", text):
-        if "://" not in target:
-            assert (page.parent / target).exists(), target
+    for target, anchor in re.findall(r"\]\(([^)#:]*)(?:#([^)]*))?\)", text):
+        path = page.parent / target if target else page
+        assert path.exists(), target
+        if anchor:
+            headings = re.findall(r"^#+ (.*)", path.read_text("utf-8").lower(), re.MULTILINE)
+            assert anchor in [re.sub(r"[^\w -]", "", h).replace(" ", "-") for h in headings], target
 
 
-def test_every_page_is_in_the_table_of_the_readme() -> None:
-    """Links are given from the root, and lead to each page once."""
-    section = (ROOT / "README.md").read_text("utf-8").split("\n## Pages\n")[1].split("\n## ")[0]
-    linked = re.findall(r"^\| \[([^]]+)\]\(([^)]+)\) \|", section, re.MULTILINE)
-    assert all(shown == target for shown, target in linked)
-    assert sorted(target for _, target in linked) == sorted({*IDS} - {"README.md"})
+def test_docs_index_links_to_every_page() -> None:
+    index = ROOT / "docs/README.md"
+    targets = re.findall(r"\]\(([^)#]+)", index.read_text("utf-8"))
+    linked = {(index.parent / target).resolve() for target in targets}
+    assert linked == {page.resolve() for page in PAGES if page != index}
 
 
 @every_page
-def test_named_files_exist(page: Path) -> None:
-    """Paths in prose are given from the root. Capitals (NAME) stand for something."""
+def test_paths_named_in_pages_exist(page: Path) -> None:
+    """Paths are relative to the repository root; those with capitals are placeholders."""
     for name in code(page):
         inside = re.fullmatch(
             r"(consensus|nodes|scenarios|chainsim|tests|docs)/[a-z0-9_./-]*", name
@@ -137,7 +154,7 @@ def test_named_files_exist(page: Path) -> None:
 
 
 @every_page
-def test_named_targets_and_commands_exist(page: Path) -> None:
+def test_make_targets_and_commands_named_in_pages_exist(page: Path) -> None:
     for name in code(page):
         words = name.split()
         if words[0] == "make" and len(words) > 1:
@@ -146,8 +163,7 @@ def test_named_targets_and_commands_exist(page: Path) -> None:
             assert words[1] in COMMANDS, name
 
 
-def test_scenarios_shown_in_full_hold() -> None:
-    """A page's scenario loads; that it runs is up to the commands below it."""
+def test_complete_scenarios_in_pages_load() -> None:
     texts = [b.text for p in PAGES for b in blocks(p.read_text("utf-8")) if b.language == "toml"]
     whole = [text for text in texts if text.startswith("schema")]
     assert whole
@@ -162,7 +178,7 @@ def rows(page: str, heading: str) -> list[str]:
     return [cell.strip("`") for cell in cells[1:] if not cell.startswith("---")]
 
 
-def test_exit_codes() -> None:
+def test_commands_page_lists_every_exit_code() -> None:
     assert [int(row) for row in rows("docs/reference/commands.md", "## Exit codes")] == [
         int(c) for c in ExitCode
     ]
@@ -185,11 +201,13 @@ def test_exit_codes() -> None:
         ),
     ],
 )
-def test_the_run_folder_page_names_everything(heading: str, names: tuple[str, ...]) -> None:
+def test_run_folder_page_lists_every_field_record_and_table(
+    heading: str, names: tuple[str, ...]
+) -> None:
     assert sorted(rows("docs/reference/run-folder.md", heading)) == sorted(names)
 
 
-def test_the_world_page_gives_the_round_trips_in_force() -> None:
+def test_documented_round_trips_match_the_latency_matrix() -> None:
     text = (ROOT / "docs/reference/simulation.md").read_text("utf-8")
     shown = re.findall(r"^\| (\w+) - (\w+) \| (\d+) \|$", text, re.MULTILINE)
     reader = csv.reader(data_text("latency-pakistan-gulf.csv").splitlines()[1:])
@@ -197,7 +215,7 @@ def test_the_world_page_gives_the_round_trips_in_force() -> None:
 
 
 @pytest.mark.parametrize("page", ["docs/reference/simulation.md", "docs/guides/planning.md"])
-def test_defaults_are_those_in_force(page: str) -> None:
+def test_documented_setting_defaults_match_the_loader(page: str) -> None:
     scenario = loader.load_text('name = "defaults"\nduration = "1s"\nvalidators = 4\n')
     resolved = tomllib.loads(loader.resolved_toml(scenario))
     given = re.findall(
@@ -208,20 +226,20 @@ def test_defaults_are_those_in_force(page: str) -> None:
         assert tomllib.loads(f"value = {value}")["value"] == resolved[table][field], field
 
 
-def test_every_setting_of_the_protocol_can_be_chosen() -> None:
+def test_planning_page_lists_every_consensus_setting() -> None:
     text = (ROOT / "docs/guides/planning.md").read_text("utf-8")
     shown = re.findall(r"^\| `consensus\.(\w+)` \|", text, re.MULTILINE)
     assert sorted(shown) == sorted({*Consensus.__struct_fields__} - {"protocol"})
 
 
-def test_a_page_that_lies_is_found(tmp_path: Path) -> None:
-    truth = "```console\n$ echo 7 | chainsim --version\nchainsim 0\n```\n"
-    today = replayed(truth, tmp_path)
-    assert comparable(today) != comparable(truth)
+def test_transcript_check_detects_stale_output(tmp_path: Path) -> None:
+    stale = "```console\n$ echo 7 | chainsim --version\nchainsim 0\n```\n"
+    today = replayed(stale, tmp_path)
+    assert comparable(today) != comparable(stale)
     assert comparable(today) == comparable(replayed(today, _empty(tmp_path)))
 
 
-def test_a_slow_machine_is_no_lie() -> None:
+def test_transcript_comparison_ignores_wall_time_but_not_virtual_time() -> None:
     quick = "   seed 1 · 103 s simulated in 9.9 s · digest 2e18   \n"
     slow = "  seed 1 · 103 s simulated in 10.1 s · digest 2e18   \n"
     assert comparable(quick) == comparable(slow)

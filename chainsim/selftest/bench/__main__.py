@@ -1,4 +1,4 @@
-"""Measures one row in this process and prints it as JSON: ``runner`` starts this."""
+"""Subprocess entry point: measures one benchmark row and prints it as JSON."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from chainsim.selftest.bench.measure import BenchmarkFailed, empty_heap_loop, ro
 
 
 def main(name: str) -> ExitCode:
-    """Prints the row, or on standard error why there is none."""
+    """Measures the row ``name`` and prints it; a failure goes to standard error."""
     heap_events_per_s = empty_heap_loop()
     try:
         measured = row(name, ENTRIES[name].work(), heap_events_per_s)

@@ -1,4 +1,4 @@
-"""The rows of the benchmark: add one here."""
+"""Registry of benchmark rows."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from chainsim.trace.recorder import Level
 
 
 class Entry(msgspec.Struct, frozen=True):
-    """One row: what it measures, and how."""
+    """A benchmark row: its description and the function that measures it."""
 
     about: str
     work: Callable[[], Work]
     long: bool = False
-    """Takes more than some seconds: only measured if it is asked for."""
+    """True for slow rows, which run only by name or with ``--all``."""
 
 
 MILLION: Final = 1_000_000
@@ -71,7 +71,7 @@ def _transactions() -> Entries:
 
 
 def _overheads() -> Entries:
-    """What length, trace, dashboard and start-up add to a run."""
+    """Yields the rows that measure the overhead of run length, tracing, dashboard and start-up."""
     for times in (1, 10, 100):
         about = f"one decision, 4 validators, in a run {times} times as long"
         work = partial(network.decisions, 4, 100 * times)
@@ -91,4 +91,4 @@ def _overheads() -> Entries:
 
 
 ENTRIES: Final = dict((*_decisions(), *_seeds(), *_transactions(), *_overheads()))
-"""By name, in the order of the table."""
+"""Benchmark rows by name, in output order."""

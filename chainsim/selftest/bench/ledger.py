@@ -1,8 +1,7 @@
-"""How fast one ledger executes transfers by itself, in CPU time: no network, no consensus.
+"""Benchmarks transfers on a single ledger, without network or consensus.
 
-Signatures count as checked and requests as hashed, as they are when a validator executes, and the
-garbage collector is frozen, as it is during a run. State hashing is told apart: rates with it, and
-without.
+As in a real run, signatures are already verified, requests are already hashed and the garbage
+collector is off.
 """
 
 from __future__ import annotations
@@ -29,19 +28,19 @@ _KEY: Final = b"d" * 32
 
 
 ROUNDS: Final = 3
-"""Of which the quickest counts: what else the machine does only ever slows one down."""
+"""Timing repetitions. The fastest counts, because background load only adds time."""
 
 
 class Alone:
-    """One ledger among so many accounts, with no network and no consensus."""
+    """A standalone ledger with a given number of accounts, for timing transfers."""
 
     def __init__(self, accounts: int) -> None:
         self._accounts: Final = accounts
-        self._genesis: Final = crowded(accounts)
+        self._genesis: Final = funded_genesis(accounts)
         self._ledger: Final = Ledger(self._genesis)
 
     def transfers_ns(self, *, hashing: bool) -> int:
-        """CPU nanoseconds for ``TRANSFERS`` transfers, in the quickest of some rounds."""
+        """Returns the CPU nanoseconds for ``TRANSFERS`` transfers, best of ``ROUNDS``."""
         return min(self._round_ns(hashing=hashing) for _ in range(ROUNDS))
 
     def _round_ns(self, *, hashing: bool) -> int:
@@ -56,12 +55,12 @@ class Alone:
 
 
 def _unhashed(state: State, changes: object) -> StateTree:
-    """In the place of ``State.rehashed``: the tree stands still."""
+    """Replacement for ``State.rehashed`` that skips state hashing."""
     return state.tree
 
 
-def crowded(accounts: int) -> Genesis:
-    """One dealer with so many accounts that hold cash."""
+def funded_genesis(accounts: int) -> Genesis:
+    """Builds a genesis in which one dealer owns ``accounts`` funded cash accounts."""
     return Genesis(
         chain="speed",
         validators=(Seat(id="v", public_key=bytes(32)),),
@@ -76,7 +75,7 @@ def crowded(accounts: int) -> Genesis:
 
 
 def blocks(genesis: Genesis, accounts: int, height: int) -> list[Batch]:
-    """Transfers between accounts that are far apart, in the blocks after ``height``."""
+    """Builds the batches that follow ``height``, with transfers spread over all accounts."""
     found = []
     for block in range(height, height + BLOCKS):
         requests = []
@@ -87,7 +86,7 @@ def blocks(genesis: Genesis, accounts: int, height: int) -> list[Batch]:
             body = Transfer(source=f"d/{source}", target=f"d/{target}", amount=Money("PKR", 1))
             operation = Transaction(body).encode()
             request = Request(genesis.hash, 0, "d", number, operation, _KEY)
-            assert request.digest  # remembered: whoever took it in has hashed it
+            assert request.digest  # Caches the digest, as admission to the mempool does.
             requests.append(request)
         found.append(Batch(block + 1, tuple(requests)))
     return found

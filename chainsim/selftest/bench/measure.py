@@ -1,4 +1,4 @@
-"""What a measurement is, and the empty heap loop that each is compared with."""
+"""Benchmark result types, timing helpers and the reference event loop."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from chainsim import wall_clock
 
 HEAP_EVENTS: Final = 300_000
 HEAP_DEPTH: Final = 4096
-"""Events that wait at any time, like a busy network's."""
+"""Number of pending events in the reference loop, typical of a busy network."""
 
 
 class BenchmarkFailed(Exception):
-    """What was measured isn't a correct run, so its speed means nothing."""
+    """The benchmarked run failed, so its timing is invalid."""
 
 
 class Work(msgspec.Struct, frozen=True, kw_only=True):
-    """``count`` of what ``unit`` names, and what doing them took."""
+    """Raw benchmark result: the time and messages spent on ``count`` units of work."""
 
     unit: str
     count: int
@@ -47,16 +47,16 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     sent_per_s: int
     delivered_per_s: int
     peak_mb: int
-    """Of the process that measured this row and nothing else."""
+    """Peak memory of the subprocess that measured this row."""
     heap_events_per_s: int
-    """Of the empty heap loop, in the same process."""
+    """Speed of the empty reference loop in that subprocess."""
     heap_events_each: float
-    """What one unit costs, in events of that loop."""
+    """Cost of one unit of work, in events of the reference loop."""
     detail: dict[str, int | str] = {}
 
 
 def row(name: str, work: Work, heap_events_per_s: int) -> Row:
-    """A row from its raw numbers."""
+    """Derives the rates and per-unit costs of a benchmark row from its raw result."""
     cpu_ns = max(1, work.cpu_ns)
     return Row(
         name=name,
@@ -76,13 +76,12 @@ def row(name: str, work: Work, heap_events_per_s: int) -> Row:
 
 
 def _rounded(value: float) -> float:
-    """To three digits, or to a whole number from 100 on."""
+    """Rounds to three significant digits, or to an integer from 100 up."""
     return float(f"{value:.3g}") if value < 100 else float(round(value))
 
 
 def peak_mb() -> int:
-    """The most memory that this process, or one that it started, ever had, in MB; 0 where nobody
-    counts (Windows)."""
+    """Returns the peak resident memory of this process or any child, in MB; 0 on Windows."""
     try:
         import resource
     except ImportError:
@@ -93,8 +92,7 @@ def peak_mb() -> int:
 
 
 def empty_heap_loop(events: int = HEAP_EVENTS) -> int:
-    """Pops ``events`` tuples shaped like the kernel's, and pushes one for each; how many a
-    second of CPU time."""
+    """Times a heap-based event loop with no handlers; returns events per CPU second."""
     heap: list[tuple[int, int, int, None]] = []
     for number in range(HEAP_DEPTH):
         heappush(heap, (number * 7919 % HEAP_DEPTH, 3, number, None))
@@ -103,7 +101,7 @@ def empty_heap_loop(events: int = HEAP_EVENTS) -> int:
     start_ns = wall_clock.cpu_ns()
     for number in range(HEAP_DEPTH, HEAP_DEPTH + events):
         at_us, priority, _, nothing = heappop(heap)
-        # Spread like latencies: a fixed linear congruence, no draw.
+        # Spread the times like latencies, without drawing random numbers.
         heappush(heap, (at_us + 1 + number * 7919 % HEAP_DEPTH, priority, number, nothing))
     cpu_ns = wall_clock.cpu_ns() - start_ns
     gc.unfreeze()
@@ -111,14 +109,14 @@ def empty_heap_loop(events: int = HEAP_EVENTS) -> int:
 
 
 class Stopwatch:
-    """CPU and wall time since it was made."""
+    """Measures CPU and wall time from its construction."""
 
     def __init__(self, cpu_ns: Callable[[], int] = wall_clock.cpu_ns) -> None:
         self._cpu_ns: Final = cpu_ns
         self._start_ns: Final = cpu_ns(), wall_clock.now_ns()
 
     def work(self, unit: str, count: int) -> Work:
-        """What was done since then."""
+        """Returns the elapsed time as the cost of ``count`` units of work."""
         cpu_ns, wall_ns = (
             self._cpu_ns() - self._start_ns[0],
             wall_clock.now_ns() - self._start_ns[1],

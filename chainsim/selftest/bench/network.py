@@ -1,4 +1,4 @@
-"""Rows that run a whole network: PBFT, ledger, durable log, checks and trace."""
+"""Benchmarks of a complete simulated network: PBFT, ledger, durable log, checks and trace."""
 
 from __future__ import annotations
 
@@ -42,17 +42,17 @@ rate = "{rate}/s"
 start = "1s"
 stop = "{stop}s"
 """
-"""Ten blocks a second; ``rate`` over ten is the size of a block."""
+"""Scenario template with ten blocks a second, each holding ``rate`` / 10 transfers."""
 
 BLOCKS_PER_S: Final = 10
 PER_BLOCK: Final = 200
-"""Transactions per block where transactions are what counts."""
+"""Block size in the transaction throughput benchmarks."""
 SLICE_NS: Final = 20_000_000
-"""Wall time between two frames of a dashboard that nobody sees."""
+"""Wall time between two frames in the dashboard benchmark."""
 
 
 def steady(n: int, blocks: int, *, size: int = 1, signatures: str = "fast") -> Scenario:
-    """``n`` validators that order ``blocks`` blocks of ``size`` transfers."""
+    """Builds a scenario in which ``n`` validators order ``blocks`` blocks of ``size`` transfers."""
     stop = 1 + blocks / BLOCKS_PER_S
     text = STEADY.format(
         n=n,
@@ -64,10 +64,10 @@ def steady(n: int, blocks: int, *, size: int = 1, signatures: str = "fast") -> S
     return loader.load_text(text, "benchmark")
 
 
-def _finished(
+def _timed_run(
     scenario: Scenario, *, level: Level = "milestones", memoise: bool = False
 ) -> tuple[RunResult, Work]:
-    """A full run, and its decisions. Raises ``BenchmarkFailed`` if it isn't right."""
+    """Runs and times a scenario. Raises ``BenchmarkFailed`` unless its exit code is 0."""
     with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:
         recorder = Recorder(level, Path(folder) / TRACE)
         simulation = build(scenario, recorder, memoise=memoise)
@@ -96,13 +96,13 @@ def decisions(
     level: Level = "milestones",
     memoise: bool = False,
 ) -> Work:
-    """Decisions on blocks of one transaction; ``memoise``: each block is executed once."""
-    return _finished(steady(n, blocks, signatures=signatures), level=level, memoise=memoise)[1]
+    """Times decisions on one-transaction blocks; with ``memoise``, validators share execution."""
+    return _timed_run(steady(n, blocks, signatures=signatures), level=level, memoise=memoise)[1]
 
 
 def transactions(count: int, *, memoise: bool) -> Work:
-    """So many transactions through four validators; ``memoise``: each block is executed once."""
-    result, work = _finished(steady(4, count // PER_BLOCK, size=PER_BLOCK), memoise=memoise)
+    """Times ``count`` transactions on four validators; with ``memoise``, they share execution."""
+    result, work = _timed_run(steady(4, count // PER_BLOCK, size=PER_BLOCK), memoise=memoise)
     detail = work.detail | {"height": result.height}
     return replace(
         work, unit="transactions", count=result.measures.transactions.final, detail=detail
@@ -110,13 +110,13 @@ def transactions(count: int, *, memoise: bool) -> Work:
 
 
 def shipped(name: str) -> Work:
-    """A scenario of the library."""
-    result, work = _finished(loader.load(name))
+    """Times one run of the shipped scenario ``name``."""
+    result, work = _timed_run(loader.load(name))
     return replace(work, unit="runs", count=1, detail=work.detail | {"height": result.height})
 
 
 def watched(blocks: int) -> Work:
-    """Decisions of seven validators under the dashboard, frames drawn for nobody."""
+    """Times decisions of seven validators while the dashboard renders off screen."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.live_run import LiveRun
 

@@ -1,4 +1,4 @@
-"""Rows about seeds, about the ledger alone, and about starting up."""
+"""Benchmarks of sweeps, standalone ledger execution and command start-up."""
 
 from __future__ import annotations
 
@@ -25,32 +25,26 @@ from chainsim.selftest.commit import ROOT
 from scenarios import loader
 
 STARTS: Final = 5
-"""A start is timed as often; the quickest counts, as the machine does other things too."""
+"""Repetitions of a start-up measurement; the fastest counts."""
 
 
 def exploring(seeds: int) -> Work:
-    """Seeds of the shipped base at n = 4 with drawn faults, judged as ``chainsim explore`` does,
-    in a warm process.
-
-    Raises ``BenchmarkFailed``.
-    """
+    """Times a sweep of ``explore-base`` with four validators and all checks, after a warm-up."""
     base = loader.load("explore-base")
     model = msgspec.structs.replace(model_of(base), sizes=(4,))
     job = Job(base=base, strategy="random", model=model, further=tuple(ON_REQUEST))
-    return _swept(job, seeds, "seeds")
+    return _timed_sweep(job, seeds, "seeds")
 
 
 def twins(schedules: int) -> Work:
-    """Schedules of ``explore --strategy twins`` on its base: 4 validators and one's twin, and for
-    each of 4 rounds 2 partitions; all checks on. Raises ``BenchmarkFailed``.
-    """
+    """Times a Twins sweep: four validators, one twin, four rounds of two partitions."""
     base = loader.load("explore-twins")
     job = Job(base=base, strategy="twins", model=model_of(base), further=tuple(ON_REQUEST))
-    return _swept(job, schedules, "schedules")
+    return _timed_sweep(job, schedules, "schedules")
 
 
-def _swept(job: Job, seeds: int, unit: str) -> Work:
-    run_chunk(job, 0, 2)  # what is loaded at the first use isn't the seeds' work
+def _timed_sweep(job: Job, seeds: int, unit: str) -> Work:
+    run_chunk(job, 0, 2)  # Warm up, so that lazy loading is not timed.
     found = sweep(job, 0, seeds, Here())
     if found.failures:
         raise BenchmarkFailed(f"seed {found.first_failure} of {job.base.name} breaks a property")
@@ -65,25 +59,25 @@ def _swept(job: Job, seeds: int, unit: str) -> Work:
 
 
 def exploring_command(seeds: int) -> Work:
-    """The same as a whole command, start-up and all."""
+    """Times ``chainsim explore`` as a subprocess, including start-up."""
     arguments = ("explore", "explore-base", "--sizes", "4", "--seeds", str(seeds), "--jobs", "1")
     return _command(arguments, "seeds", seeds)
 
 
 def ledger_alone(accounts: int, *, hashing: bool) -> Work:
-    """Transfers that one ledger executes, with and without hashing its state."""
+    """Times transfers on a standalone ledger, with or without state hashing."""
     spent_ns = Alone(accounts).transfers_ns(hashing=hashing)
     return Work(unit="transfers", count=TRANSFERS, cpu_ns=spent_ns, wall_ns=spent_ns)
 
 
 def start_up(*arguments: str) -> Work:
-    """A whole command; the quickest of some."""
+    """Times a complete chainsim command, best of ``STARTS``."""
     starts = (_command(arguments, "runs", 1) for _ in range(STARTS))
     return min(starts, key=lambda work: (work.cpu_ns, work.wall_ns))
 
 
 def _command(arguments: tuple[str, ...], unit: str, count: int) -> Work:
-    """A command in a process of its own. Raises ``BenchmarkFailed``."""
+    """Times a chainsim command in a subprocess. Raises ``BenchmarkFailed``."""
     command = [sys.executable, "-m", "chainsim", *arguments]
     env = {**os.environ, "PYTHONPATH": str(ROOT)}
     with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:

@@ -1,4 +1,4 @@
-"""Rows of consensus alone: the cost of a decision without ledger, disk and network."""
+"""Benchmarks consensus alone: the cost of a decision without ledger, disk and network."""
 
 from __future__ import annotations
 
@@ -26,8 +26,7 @@ CLIENT: Final = "client"
 
 
 class Replicas:
-    """The validators' replicas, and a queue of messages between them: no ledger, disk, network,
-    clock, record or check."""
+    """PBFT replicas connected by an in-memory queue, without ledger, disk, trace or checks."""
 
     def __init__(self, n: int, blocks: int) -> None:
         scenario = steady(n, blocks)
@@ -55,19 +54,19 @@ class Replicas:
             for member in self._members
         }
         self._hosts: Final = {id_: Host(Disk()) for id_ in self._replicas}
-        """Nothing waits for their disks: they count no write."""
-        self._on_its_way: Final[deque[tuple[NodeId, Message]]] = deque()
+        """Hosts whose disks ignore writes, so that no message waits for an fsync."""
+        self._in_flight: Final[deque[tuple[NodeId, Message]]] = deque()
         self.delivered = 0
         self.executed = 0
         for id_, replica in self._replicas.items():
             self._apply(id_, 0, replica.handle(Boot(0)))
 
     def decide(self, now_us: int, request: Request) -> None:
-        """Has the primary take a request, and all messages arrive that this leads to."""
-        on_its_way, replicas = self._on_its_way, self._replicas
-        on_its_way.append((self.primary, request))
-        while on_its_way:
-            to, message = on_its_way.popleft()
+        """Sends a request to the primary and delivers messages until none is left."""
+        in_flight, replicas = self._in_flight, self._replicas
+        in_flight.append((self.primary, request))
+        while in_flight:
+            to, message = in_flight.popleft()
             self.delivered += 1
             replica = replicas[to]
             if replica.count(message, now_us) < 0:
@@ -77,9 +76,9 @@ class Replicas:
         for effect in self._hosts[id_].apply(now_us, effects):
             kind: Any = type(effect)
             if kind is Broadcast:
-                self._on_its_way.extend((to, effect.message) for to in effect.to)  # type: ignore[attr-defined]
+                self._in_flight.extend((to, effect.message) for to in effect.to)  # type: ignore[attr-defined]
             elif kind is Send:
-                self._on_its_way.append((effect.to, effect.message))  # type: ignore[attr-defined]
+                self._in_flight.append((effect.to, effect.message))  # type: ignore[attr-defined]
             elif kind is Deliver:
                 self.executed += 1
                 at = effect.sequence  # type: ignore[attr-defined]
@@ -88,7 +87,7 @@ class Replicas:
 
 
 def alone(n: int, blocks: int) -> Work:
-    """Decisions on blocks of one request. Raises ``BenchmarkFailed``."""
+    """Times ``n`` bare replicas deciding one-request blocks. Raises ``BenchmarkFailed``."""
     replicas = Replicas(n, blocks)
     with resting_collector():
         stopwatch = Stopwatch()

@@ -1,4 +1,4 @@
-"""Measures rows, each in a process of its own; keeps what was measured in a file."""
+"""Runs each benchmark row in a subprocess, and encodes and reads saved results."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ FORMAT: Final = 2
 
 
 class Saved(msgspec.Struct, frozen=True, kw_only=True):
-    """What ``--save`` writes and ``--compare`` reads."""
+    """File format of ``bench --save`` and ``bench --compare``."""
 
     bench: int = FORMAT
     """Version of this format."""
@@ -29,11 +29,11 @@ class Saved(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class NotSaved(Exception):
-    """A file that holds no measurements: says why, and what to do."""
+    """A file is not a readable result of ``bench --save``."""
 
 
 def measured(name: str) -> Row:
-    """The row ``name``. Raises ``BenchmarkFailed``."""
+    """Measures the row ``name`` in a subprocess. Raises ``BenchmarkFailed``."""
     done = subprocess.run(
         [sys.executable, "-m", "chainsim.selftest.bench", name],
         env={**os.environ, "PYTHONPATH": str(ROOT)},
@@ -47,13 +47,13 @@ def measured(name: str) -> Row:
 
 
 def encoded(rows: tuple[Row, ...]) -> bytes:
-    """Rows as a file keeps them."""
+    """Encodes benchmark rows as the JSON of ``bench --save``."""
     saved = Saved(chainsim=__version__, python=platform.python_version(), rows=rows)
     return msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n"
 
 
 def read(path: Path) -> Saved:
-    """What ``encoded`` wrote to ``path``. Raises ``NotSaved``."""
+    """Reads a file written by ``bench --save``. Raises ``NotSaved``."""
     try:
         saved = msgspec.json.decode(path.read_bytes(), type=Saved)
     except OSError as error:
@@ -64,6 +64,6 @@ def read(path: Path) -> Saved:
         ) from error
     if saved.bench != FORMAT:
         raise NotSaved(
-            f"{path}: format {saved.bench}, and this version reads {FORMAT}; measure anew"
+            f"{path}: format {saved.bench}, and this version reads {FORMAT}; measure again"
         )
     return saved

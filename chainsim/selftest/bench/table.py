@@ -1,4 +1,4 @@
-"""What ``chainsim bench`` prints: one line a row, and how it differs from an earlier one."""
+"""Formats the output of ``chainsim bench``, including comparisons with saved results."""
 
 from __future__ import annotations
 
@@ -11,11 +11,10 @@ HEADER: Final = (
     f"{'row':<24}{'ms each':>10}{'per second':>14}{'loop events':>12}"
     f"{'sent/s':>10}{'delivered/s':>12}{'peak MB':>9}{'CPU s':>8}"
 )
-"""``loop events``: what one unit costs, in events of the empty heap loop."""
 
 
 def line(row: Row, before: Row | None = None) -> str:
-    """One measurement; ``before`` is the same row of a saved file."""
+    """Formats one benchmark row, with its change in cost if a saved row ``before`` is given."""
     per_s = f"{row.per_s:,.0f}" if row.per_s >= 100 else f"{row.per_s:.3g}"
     ms_each = f"{row.ms_each:,.0f}" if row.ms_each >= 100 else f"{row.ms_each:.3g}"
     events = f"{row.heap_events_each:,.0f}" if row.heap_events_each >= 10 else (
@@ -29,13 +28,12 @@ def line(row: Row, before: Row | None = None) -> str:
 
 
 def change(row: Row, before: Row) -> float:
-    """How much more one unit costs than it did, in events of the empty loop of each machine."""
+    """Returns the relative change in cost per unit, normalised for machine speed."""
     return row.heap_events_each / max(before.heap_events_each, 1e-9) - 1
 
 
 def differences(rows: tuple[Row, ...], before: Mapping[str, Row]) -> Iterator[str]:
-    """What else is worth knowing of two readings: runs that aren't the same, rows without
-    a counterpart."""
+    """Yields a warning for each row that is missing from ``before`` or has another digest there."""
     for row in rows:
         old = before.get(row.name)
         if old is None:

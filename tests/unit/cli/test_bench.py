@@ -1,4 +1,4 @@
-"""The benchmark: what rows count, that a wrong run has no speed, and what is compared."""
+"""Tests of ``chainsim bench``: units of work, failed runs and comparison with saved results."""
 
 from __future__ import annotations
 
@@ -10,14 +10,15 @@ from click.testing import CliRunner
 
 from chainsim.cli.bench import command
 from chainsim.explore.mutation.mutants import Planted, planted
-from chainsim.selftest.bench import goals, ledger, network, others, replicas, runner, table
+from chainsim.selftest.bench import ledger, network, others, replicas, runner, table
 from chainsim.selftest.bench.catalogue import ENTRIES
 from chainsim.selftest.bench.ledger import Alone
 from chainsim.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
 from nodes.ledger.state import State
+from tests.acceptance.speed import TARGETS
 
 
-def test_seeds_are_counted_by_cpu_time() -> None:
+def test_explore_row_derives_its_rates_from_cpu_time() -> None:
     found = row("explore", others.exploring(2), 1_000_000)
     assert (found.count, found.unit) == (2, "seeds")
     assert found.per_s == pytest.approx(2 / found.cpu_s, rel=0.02)
@@ -26,17 +27,17 @@ def test_seeds_are_counted_by_cpu_time() -> None:
     assert int(found.detail["median_deliveries"]) > 400
 
 
-def test_twins_are_counted_by_schedules() -> None:
+def test_twins_row_counts_schedules() -> None:
     found = row("twins", others.twins(3), 1_000_000)
     assert (found.count, found.unit) == (3, "schedules")
 
 
-def test_a_run_that_breaks_a_property_has_no_speed() -> None:
+def test_benchmark_fails_when_a_run_violates_a_property() -> None:
     with planted(Planted("tests.mutants", 3)), pytest.raises(BenchmarkFailed, match="seed"):
         others.exploring(8)
 
 
-def test_the_ledger_alone_is_measured_with_and_without_hashing(
+def test_ledger_benchmark_changes_the_state_root_only_with_hashing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     assert others.TRANSFERS == ledger.BLOCKS * ledger.PER_BLOCK
@@ -50,7 +51,7 @@ def test_the_ledger_alone_is_measured_with_and_without_hashing(
     assert State.rehashed.__name__ == "rehashed", "and is put back"
 
 
-def test_a_decision_of_n_validators_takes_its_known_number_of_messages() -> None:
+def test_decision_benchmark_counts_all_pbft_messages() -> None:
     work = network.decisions(7, 3)
     n, count = 7, work.count
     assert count == 3
@@ -59,20 +60,20 @@ def test_a_decision_of_n_validators_takes_its_known_number_of_messages() -> None
     assert 0 < work.delivered <= work.sent
 
 
-def test_replicas_alone_exchange_nothing_but_their_votes() -> None:
+def test_replica_benchmark_delivers_only_requests_proposals_and_votes() -> None:
     work = replicas.alone(7, 3)
     proposals, prepares, commits = 6, 6 * 6, 7 * 6
     assert work.count == 3
     assert work.delivered == 3 * (1 + proposals + prepares + commits), "and the requests"
 
 
-def test_transactions_come_to_the_same_whoever_executes() -> None:
+def test_transaction_benchmark_has_equal_digests_with_and_without_memoising() -> None:
     each, once = (network.transactions(400, memoise=memoise) for memoise in (False, True))
     assert each.count == once.count == 400
     assert each.detail["digest"] == once.detail["digest"]
 
 
-def test_levels_and_the_dashboard_run_the_same_run() -> None:
+def test_trace_level_and_dashboard_do_not_change_the_benchmark_digest() -> None:
     works = [
         network.decisions(7, 3, level="off"),
         network.decisions(7, 3, level="messages"),
@@ -82,7 +83,7 @@ def test_levels_and_the_dashboard_run_the_same_run() -> None:
     assert int(works[2].detail["frames"]) > 0
 
 
-def test_the_empty_loop_has_a_speed() -> None:
+def test_reference_loop_reports_a_plausible_event_rate() -> None:
     assert empty_heap_loop(10_000) > 10_000
 
 
@@ -95,21 +96,21 @@ def _saved(**changes: object) -> Row:
     return msgspec.structs.replace(plain, **changes)
 
 
-def test_what_is_compared_is_the_cost_in_events_of_the_empty_loop() -> None:
+def test_comparison_normalises_cost_for_machine_speed() -> None:
     slower_machine = _saved(ms_each=2000.0, heap_events_per_s=500_000)
     assert table.change(slower_machine, _saved()) == 0
     assert table.line(_saved(heap_events_each=1500.0), _saved()).endswith("+50%")
     assert table.line(_saved(heap_events_each=500.0), _saved()).endswith("-50%")
 
 
-def test_another_run_under_the_same_name_is_told() -> None:
+def test_comparison_warns_of_changed_digests_and_missing_rows() -> None:
     rows = (_saved(detail={"digest": "b"}), _saved(name="new"))
-    told = list(table.differences(rows, {"decide-4": _saved()}))
-    assert [text.split(":")[0] for text in told] == ["decide-4", "new"]
+    warnings = list(table.differences(rows, {"decide-4": _saved()}))
+    assert [text.split(":")[0] for text in warnings] == ["decide-4", "new"]
     assert not list(table.differences((_saved(),), {"decide-4": _saved()}))
 
 
-def test_each_row_is_measured_in_a_process_of_its_own_saved_and_compared(
+def test_bench_saves_a_row_and_compares_a_later_run_with_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "rows.json"
@@ -117,30 +118,15 @@ def test_each_row_is_measured_in_a_process_of_its_own_saved_and_compared(
     assert first.exit_code == 0, first.output
     (kept,) = runner.read(file).rows
     assert (kept.name, kept.count) == ("decide-4", 200)
-    assert first.output.splitlines()[2].endswith("goals reached")
+    assert len(first.output.splitlines()) == 2
     monkeypatch.setattr(runner, "measured", lambda _name: kept)
     again = CliRunner().invoke(command, ["decide-4", "--compare", str(file)])
     assert again.exit_code == 0, again.output
     assert again.output.splitlines()[1].endswith("%")
 
 
-def test_what_falls_short_of_its_goal_is_told_with_how_much() -> None:
-    rows = [
-        _saved(ms_each=2.2),
-        _saved(name="decide-16", ms_each=5.0, delivered_per_s=100_000),
-        _saved(name="explore", unit="seeds", per_s=35.0),
-        _saved(name="trace-off"),
-    ]
-    assert goals.report(rows) == [
-        "2 of 4 goals reached",
-        "  short: decide-4: 2.2 ms, at most 1.1 ms (2.0 times off)",
-        "  short: decide-16: 100,000/s, at least 150,000 messages delivered/s (1.5 times off)",
-    ]
-    assert goals.report([_saved(name="trace-off")]) == []
-
-
-def test_goals_are_of_rows_that_exist() -> None:
-    assert set(goals.GOALS) <= set(ENTRIES)
+def test_speed_targets_name_only_existing_benchmark_rows() -> None:
+    assert set(TARGETS) <= set(ENTRIES)
 
 
 @pytest.mark.parametrize(
@@ -151,18 +137,20 @@ def test_goals_are_of_rows_that_exist() -> None:
         (["decide-4", "--compare", __file__], "no measurements"),
     ],
 )
-def test_bad_usage_is_told(arguments: list[str], message: str) -> None:
+def test_bench_exits_2_for_an_unknown_row_or_invalid_comparison_file(
+    arguments: list[str], message: str
+) -> None:
     done = CliRunner().invoke(command, arguments)
     assert done.exit_code == 2
     assert message in " ".join(done.output.split()).replace(" │ ", "").replace("│ ", "")
 
 
-def test_a_row_that_fails_has_no_speed() -> None:
+def test_failed_benchmark_subprocess_raises_benchmark_failed() -> None:
     with pytest.raises(BenchmarkFailed, match="no-such-row"):
         runner.measured("no-such-row")
 
 
-def test_rows_are_listed_and_the_long_ones_marked() -> None:
+def test_bench_list_shows_all_rows_and_marks_long_ones() -> None:
     listed = CliRunner().invoke(command, ["--list"]).output.splitlines()
     assert [line.split()[0] for line in listed] == list(ENTRIES)
     assert [line.split()[0] for line in listed if line.endswith("(long)")] == [

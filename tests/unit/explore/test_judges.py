@@ -90,5 +90,5 @@ def test_a_run_is_judged_again_only_by_what_matters() -> None:
 
 
 def test_rules_that_differ_from_pbft_are_not_judged_by_its_own() -> None:
-    derived = "consensus.protocol=tests.unit.goals.hasty:Hasty"
+    derived = "consensus.protocol=tests.unit.goals.hash_dependent:HashDependent"
     assert judges(load("quick", (derived,))) == ()

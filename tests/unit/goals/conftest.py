@@ -1,4 +1,4 @@
-"""The command line's fixtures serve here too."""
+"""Re-exports the command-line fixtures."""
 
 from tests.unit.cli.conftest import chainsim, process
 

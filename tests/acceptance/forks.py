@@ -1,5 +1,4 @@
-"""Runs with more than f hostile validators: are the culprits convicted, and nobody else? (PBFT rule
-34; arXiv 2010.06785.)
+"""Tests forensics on attacks by more than f validators (PBFT rule 34; arXiv 2010.06785).
 
 Each seed draws a committee, the smallest coalition that can fork it (the overlap of two quorums),
 one of two attacks, and some faults of the network on top, so that not every attack succeeds and
@@ -25,7 +24,7 @@ from scenarios.schema import Scenario
 
 SIZES: Final = (4, 5, 6, 7)
 NOISE: Final = ("link", "isolate", "partition", "pause", "crash", "mangle")
-"""Kinds of faults that come on top; none of them makes anybody hostile."""
+"""Benign fault kinds that are added to an attack."""
 
 BASE: Final = """
 schema = 1
@@ -61,35 +60,35 @@ liveness = "ignore"
 
 
 class Judgement(msgspec.Struct, frozen=True, kw_only=True):
-    """What forensics made of one seed."""
+    """The forensics result of one seed."""
 
     seed: int
     forked: bool
     innocents: tuple[str, ...]
-    """Convicted, and honest: there must be none."""
+    """Honest validators that were convicted; must be empty."""
     enough: bool
-    """At least f+1 convicted; true without a fork, where nobody need be."""
+    """True if at least f+1 validators were convicted, or there was no fork."""
     refused: int
-    """Proofs that the judge doesn't accept: there must be none."""
+    """Number of proofs that fail verification; must be 0."""
 
 
-def overthrow(seed: int) -> Scenario:
-    """The scenario of a seed; complete, so that it runs alike from a file."""
+def attack_scenario(seed: int) -> Scenario:
+    """Draws a self-contained scenario in which a minimal coalition tries to fork the chain."""
     stream = Stream(seed, "goals/overthrow")
     n = stream.pick(SIZES)
     base = msgspec.structs.replace(resized(load_text(BASE), n), seed=seed)
     ids = [validator.id for validator in base.validators]
     attack = _conspiracy if stream.chance(600_000) else _amnesia
-    liars, faults = attack(stream, ids, 2 * quorum_size(n) - n)
+    byzantine, faults = attack(stream, ids, 2 * quorum_size(n) - n)
     draw = Draw(stream, cast_of(base), FaultModel(kinds=NOISE))
-    draw.budget, draw.hostile = 0, liars
+    draw.budget, draw.hostile = 0, byzantine
     for _ in range(stream.below(3)):
         faults += draw_faults(draw, stream.pick(NOISE))
     return msgspec.structs.replace(base, faults=tuple(faults))
 
 
 def _conspiracy(stream: Stream, ids: list[str], size: int) -> tuple[list[str], list[Fault]]:
-    """A primary tells two groups two things, and its accomplices vote for both."""
+    """Draws an attack in which the primary equivocates and accomplices vote for both batches."""
     leads = stream.pick((0, 0, 0, 1))
     others = [id_ for id_ in ids if id_ != ids[leads]]
     helpers = sorted(stream.sample(others, size - 1))
@@ -103,26 +102,26 @@ def _conspiracy(stream: Stream, ids: list[str], size: int) -> tuple[list[str], l
         _fault("byzantine", **helping, behaviour="accomplice"),
     ]
     if leads:
-        # Who leads the first view is away for long enough to lose it.
+        # Isolate the first primary until it is replaced.
         faults.append(_fault("isolate", node=ids[0], at=400_000, for_=900_000))
     return [ids[leads], *helpers], faults
 
 
 def _amnesia(stream: Stream, ids: list[str], size: int) -> tuple[list[str], list[Fault]]:
-    """Disks that lie, a power cut, and a partition that turns: two views decide apart."""
+    """Draws an attack in which lost fsyncs, a crash and two partitions make two views disagree."""
     chosen = list(ids)
     stream.shuffle(chosen)
-    liars, honest = sorted(chosen[:size]), chosen[size:]
+    byzantine, honest = sorted(chosen[:size]), chosen[size:]
     cut = 1 + stream.below(len(honest) - 1)
     left, right = honest[:cut], honest[cut:]
     begins_us = stream.between(500, 900) * 1_000
     turns_us = begins_us + stream.between(300, 1_200) * 1_000
-    return liars, [
-        _fault("lost-fsync", nodes=tuple(liars), at=0),
-        _fault("partition", groups=(tuple(left + liars), tuple(right)), at=begins_us,
+    return byzantine, [
+        _fault("lost-fsync", nodes=tuple(byzantine), at=0),
+        _fault("partition", groups=(tuple(left + byzantine), tuple(right)), at=begins_us,
                until=turns_us),
-        _fault("crash", nodes=tuple(liars), at=turns_us, for_=100_000),
-        _fault("partition", groups=(tuple(left), tuple(right + liars)), at=turns_us,
+        _fault("crash", nodes=tuple(byzantine), at=turns_us, for_=100_000),
+        _fault("partition", groups=(tuple(left), tuple(right + byzantine)), at=turns_us,
                until=turns_us + 3_000_000),
     ]  # fmt: skip
 
@@ -132,8 +131,8 @@ def _fault(kind: str, **fields: Any) -> Fault:
 
 
 def judged(seed: int) -> Judgement:
-    """Runs a seed, investigates it, and has every proof checked like a stranger's."""
-    scenario = overthrow(seed)
+    """Runs the attack of a seed, investigates it and verifies every proof."""
+    scenario = attack_scenario(seed)
     found, _ = investigate_scenario(scenario)
     findings = found.findings
     refused = 0

@@ -1,8 +1,4 @@
-"""Measures for the goals, in any size: a sample or the full figures.
-
-A measurement is a plain dict that goes into a journal under its name (see ``readings``). What
-takes a process of its own (another interpreter, another PYTHONHASHSEED) is the real command.
-"""
+"""Measurements that ``chainsim goals`` rates. Each returns a dict for an acceptance journal."""
 
 from __future__ import annotations
 
@@ -13,7 +9,6 @@ import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from functools import partial
-from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
@@ -32,30 +27,30 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.runner import executor_for, sweep
 from chainsim.selftest.bench.runner import measured
 from chainsim.selftest.commit import ROOT
-from chainsim.selftest.goals.overthrow import judged
-from chainsim.selftest.goals.readings import Result
 from scenarios.loader import load, load_text
+from tests.acceptance.forks import judged
+from tests.mutants.by_hand import BY_HAND
 
+Result = dict[str, Any]
 Step = tuple[str, Callable[[], Result]]
-"""A measurement's name, and how it is made."""
+"""A measurement's name and the function that takes it."""
 
 BASE: Final = "explore-base"
 TWICE: Final = "swarm"
-"""The strategy whose seeds are run again."""
+"""Strategy whose seeds are repeated to test determinism."""
 BEST: Final = "swarm"
-"""The strategy that hunts planted bugs."""
-HUNT: Final = 2_000
-"""Seeds of a quick pass after one bug, and of a hunt whose find is shrunk."""
+"""Strategy used to search for mutants."""
+MAX_SEEDS: Final = 2_000
+"""Seed limit of the search for one mutant."""
 SHRINK_S: Final = 120.0
 """Shrinking is cut off here: twice what the goal allows."""
 BENCH_ROWS: Final = ("explore", "twins")
 """Rows of the benchmark that a goal asks for."""
 OTHER_HASH_SEED: Final = "12345"
-"""Under which seeds are run again."""
 
 
 def clean(strategy: str, first: int, last: int, jobs: int) -> Result:
-    """Seeds of correct code: how many, and every alarm."""
+    """Sweeps unmodified code and returns the run count, digest and alarms."""
     base = load(BASE)
     job = Job(base=base, strategy=strategy, model=model_of(base), further=tuple(ON_REQUEST))
     with executor_for(jobs) as executor:
@@ -73,7 +68,7 @@ def clean(strategy: str, first: int, last: int, jobs: int) -> Result:
 
 
 def bench(name: str) -> Result:
-    """A row of ``chainsim bench``, in a process of its own."""
+    """Measures one benchmark row in a subprocess."""
     row: Result = msgspec.to_builtins(measured(name))
     return row
 
@@ -86,8 +81,7 @@ def determinism(
     python: str = sys.executable,
     jobs: int = 1,
 ) -> Result:
-    """The digest of a chunk of seeds, by the real command in a process of its own. Of a sweep
-    that ``clean`` made of the same seeds it must be the digest too."""
+    """Sweeps a seed range in a subprocess; the digest must equal that of ``clean``."""
     with tempfile.TemporaryDirectory(prefix="chainsim-goals-") as folder:
         printed = _command("explore", BASE, "--seeds", f"{first}:{last}", "--jobs", str(jobs),
                            "--strategy", TWICE, "--no-shrink", "--json", "--out", folder,
@@ -97,7 +91,7 @@ def determinism(
 
 
 def _command(*arguments: str, python: str = sys.executable, hash_seed: str = "0") -> Any:
-    """The object that a command prints, in a process of its own."""
+    """Runs a chainsim command in a subprocess and returns its parsed JSON output."""
     done = subprocess.run(
         [python, "-m", "chainsim", *arguments],
         cwd=ROOT,
@@ -116,7 +110,7 @@ def _command(*arguments: str, python: str = sys.executable, hash_seed: str = "0"
 
 
 def version_of(python: str) -> str:
-    """``3.12``, of an interpreter."""
+    """Returns an interpreter's version, such as ``3.12``."""
     if python == sys.executable:
         return f"{sys.version_info.major}.{sys.version_info.minor}"
     asked = "import sys; print('%d.%d' % sys.version_info[:2])"
@@ -124,8 +118,8 @@ def version_of(python: str) -> str:
     return done.stdout.strip()
 
 
-def ways() -> dict[str, tuple[str, str]]:
-    """How seeds are run again, after a sweep of correct code: name -> (interpreter, hash seed)."""
+def environments() -> dict[str, tuple[str, str]]:
+    """Returns the environments in which seeds are repeated: name -> (interpreter, hash seed)."""
     found = {"other-hash-seed": (sys.executable, OTHER_HASH_SEED)}
     for python in map(str, sorted(ROOT.glob(".venv-*/bin/python"))):  # other versions
         found[f"python-{version_of(python)}"] = (python, "0")
@@ -133,7 +127,7 @@ def ways() -> dict[str, tuple[str, str]]:
 
 
 def forensics(first: int, last: int, jobs: int) -> Result:
-    """Seeds of more than f conspirators: forks, and what the judge makes of each."""
+    """Runs attacks by more than f validators and lists the seeds on which forensics is wrong."""
     with executor_for(jobs) as executor:
         futures = [executor.submit(judged, seed) for seed in range(first, last)]
         found = [future.result() for future in futures]
@@ -147,18 +141,17 @@ def forensics(first: int, last: int, jobs: int) -> Result:
 
 
 def shrinking(number: int, jobs: int) -> Result:
-    """The first find of a planted bug that breaks what the one by hand breaks, made smaller."""
-    by_hand: dict[int, str] = import_module(f"{MODULE}.by_hand").BY_HAND
+    """Finds and shrinks a failure of a mutant, and compares its size with a reference scenario."""
     mutant = load_mutants()[number]
-    base, hand = load(mutant.base), load_text(by_hand[number])
+    base, hand = load(mutant.base), load_text(BY_HAND[number])
     model, what = model_of(base), Planted(MODULE, number)
     with planted(what):
         wanted = {found.check for found in run_scenario(hand).found}
     found, check = None, ""
     first = 0
     with executor_for(jobs) as executor:
-        while first < HUNT and not check:
-            found = hunt(what, base, model, BEST, range(first, HUNT), executor, jobs)
+        while first < MAX_SEEDS and not check:
+            found = hunt(what, base, model, BEST, range(first, MAX_SEEDS), executor, jobs)
             if found.seed is None:
                 break
             first = found.seed + 1
@@ -173,13 +166,13 @@ def shrinking(number: int, jobs: int) -> Result:
         "size": small.sizes[1],
         "before": small.sizes[0],
         "by_hand": size_of(hand),
-        "of": len(by_hand),
+        "of": len(BY_HAND),
         "wall_s": small.wall_s,
     }
 
 
 def quick_pass(numbers: list[int], jobs: int) -> Result:
-    """One sweep of the best strategy after each of these bugs: the wall time of it all."""
+    """Measures the wall time of one sweep for each of the given mutants."""
     mutants = load_mutants()
     start_ns = wall_clock.now_ns()
     found = 0
@@ -188,7 +181,7 @@ def quick_pass(numbers: list[int], jobs: int) -> Result:
             base = load(mutants[number].base)
             what = Planted(MODULE, number)
             model = model_of(base)
-            result = hunt(what, base, model, BEST, range(HUNT), executor, jobs)
+            result = hunt(what, base, model, BEST, range(MAX_SEEDS), executor, jobs)
             found += result.seed is not None
     seconds = wall_clock.seconds_since(start_ns)
     plantable = sum(mutant.apply is not None for mutant in mutants.values())
@@ -206,12 +199,12 @@ EXHAUSTIVE: Final = {
     "view 0, one equivocator": (("--views", "1"), EQUIVOCATOR),
     "two views": (("--views", "2", "--timeouts", "1"), ""),
 }
-"""Options and faults of the bounds that a goal asks for: of four validators and one request."""
+"""Options and faults of each exhaustive search, all with four validators and one request."""
 FOUR: Final = 'schema = 1\nname = "four"\nduration = "60s"\nvalidators = 4\n'
 
 
 def exhaustive(name: str, limit: str = "12h") -> Result:
-    """A bounded exhaustive search by the real command, no longer than ``limit``."""
+    """Runs ``chainsim exhaust`` on the bound ``name`` for at most ``limit``."""
     options, faults = EXHAUSTIVE[name]
     with tempfile.TemporaryDirectory(prefix="chainsim-goals-") as folder:
         path = Path(folder) / "four.toml"
@@ -223,12 +216,12 @@ def exhaustive(name: str, limit: str = "12h") -> Result:
 
 
 def samples(size: int, jobs: int) -> Iterator[Step]:
-    """A little of each measurement: ``size`` seeds of what has seeds."""
+    """Yields a small version of each measurement, with ``size`` seeds per sweep."""
     for strategy in STRATEGIES:
         yield f"sweep/{strategy}/0", partial(clean, strategy, 0, size, jobs)
     for name in BENCH_ROWS:
         yield f"bench/{name}", partial(bench, name)
-    for name, (python, hash_seed) in ways().items():
+    for name, (python, hash_seed) in environments().items():
         yield (
             f"determinism/{name}/0",
             partial(determinism, 0, size, hash_seed=hash_seed, python=python, jobs=jobs),

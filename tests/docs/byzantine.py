@@ -1,4 +1,4 @@
-"""Tables about hostile validators: what each attacks, and what stops it."""
+"""Table rows about Byzantine behaviours and the defences against them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ KINDS: dict[str, type[Behaviour | Twins]] = {**BEHAVIOURS, "twins": Twins}
 
 
 def attacks() -> Iterator[tuple[str, str, str, str]]:
-    """A row for each behaviour and each way in which it is tried."""
+    """Yields a row for each behaviour and each weakened protocol that it is tested against."""
     for name in sorted(KINDS):
         rules = ", ".join(map(str, KINDS[name].STOPPED_BY))
         for broken, breaks in _tried(name):
@@ -31,20 +31,20 @@ def _tried(name: str) -> Iterator[tuple[str, str]]:
 
 
 def _sentence(text: str) -> str:
-    """The first one, without its end, over one line."""
+    """Returns the first sentence of ``text`` on one line, without the full stop."""
     words = " ".join(text.split())
     first = words.partition(". ")[0].rstrip(".")
     return first[:1].upper() + first[1:]
 
 
 def proven() -> Iterator[tuple[str, str]]:
-    """What is proven against whom in the tests; against nobody else."""
+    """Yields each behaviour that leaves evidence, with the kind of evidence."""
     for name, (_, _, kind) in sorted(PROVEN.items()):
         yield f"`{name}`", f"`{kind}`"
 
 
-def hostile_scenarios() -> Iterator[tuple[str, str, str, str]]:
-    """Shipped scenarios with hostile validators, and what they expect."""
+def scenarios() -> Iterator[tuple[str, str, str, str]]:
+    """Yields each shipped scenario with Byzantine validators, with its expected outcome."""
     for scenario in library():
         used = sorted({f.behaviour for f in scenario.faults if isinstance(f, ByzantineFault)})
         if used:
@@ -53,5 +53,5 @@ def hostile_scenarios() -> Iterator[tuple[str, str, str, str]]:
 
 def _expected(scenario: Scenario) -> tuple[str, str]:
     culprits = scenario.expect.culprits
-    named = "not asked" if culprits is None else ", ".join(culprits) or "nobody"
+    named = "not checked" if culprits is None else ", ".join(culprits) or "none"
     return f"safety {scenario.expect.safety}", named

@@ -1,4 +1,4 @@
-"""A replica that isn't deterministic: how long it takes hangs on the hash seed of its process."""
+"""A nondeterministic replica, for testing determinism checks."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from consensus.events import Event
 from consensus.pbft.replica import Replica
 
 
-class Hasty(Replica):
-    """Right in everything but that a string's ``hash`` decides what an event costs."""
+class HashDependent(Replica):
+    """A PBFT replica whose simulated CPU cost depends on PYTHONHASHSEED."""
 
     def handle(self, event: Event) -> list[Effect]:
         return [*super().handle(event), Compute(signatures=1 + hash("order") % 97)]

@@ -1,4 +1,4 @@
-"""A node that isn't deterministic shows when its seed is run again."""
+"""Replaying under another PYTHONHASHSEED detects a nondeterministic node."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from tests.mutants.by_hand import written
 from tests.unit.cli.conftest import environment
 
-HASTY = "tests.unit.goals.hasty:Hasty"
+FLAKY = "tests.unit.goals.hash_dependent:HashDependent"
 
 
 def chainsim(folder: Path, hash_seed: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -40,12 +40,12 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_a_replica_that_hangs_on_the_hash_seed_is_caught(folder: Path) -> None:
-    assert digest(folder, "1", HASTY) == digest(folder, "1", HASTY) != digest(folder, "2", HASTY)
+def test_replay_diverges_if_a_replica_depends_on_the_hash_seed(folder: Path) -> None:
+    assert digest(folder, "1", FLAKY) == digest(folder, "1", FLAKY) != digest(folder, "2", FLAKY)
     again = chainsim(folder, "3", "replay", "@last", "--verify")
     assert again.returncode == 5, "the replay diverges"
 
 
-def test_the_real_one_does_not(folder: Path) -> None:
+def test_pbft_digest_is_independent_of_the_hash_seed(folder: Path) -> None:
     assert digest(folder, "1", "pbft") == digest(folder, "2", "pbft")
     assert chainsim(folder, "3", "replay", "@last", "--verify").returncode == 0
