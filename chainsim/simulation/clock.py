@@ -43,11 +43,16 @@ class Clock:
         self.rate_ppm: Final = max(SLOWEST_PPM, PPM + drift_ppm)
         """Local time that passes in a second, in microseconds."""
 
-    def read(self, now_us: int) -> int:
+    def peek(self, now_us: int) -> int:
         """The local reading at virtual time ``now_us``; before the epoch it is negative."""
         reading_us = now_us + self._ahead_us
         for pace in self._paces:
             reading_us += (now_us - pace.since_us) * (pace.rate_ppm - PPM) // PPM
+        return reading_us
+
+    def read(self, now_us: int) -> int:
+        """Like ``peek``, but a wrong reading counts as an effect of the clock's faults."""
+        reading_us = self.peek(now_us)
         if reading_us != now_us:
             for touched in self._because:
                 touched.add(READINGS)

@@ -261,9 +261,11 @@ class Host(Place):
             self._finish(now_us, effects)
 
     def arrive_told(self, now_us: int, event_id: int, message: Message) -> None:
-        """Like ``arrive``, and whoever wants to know what arrives is told first."""
-        if self.node is not None:
-            record = Arrived(now_us, self.id, message)
+        """Like ``arrive``, with an ``Arrived`` record if the message is processed now."""
+        if self.busy_until_us <= now_us:
+            clock_us = now_us if self.clock is None else self.clock.peek(now_us)
+            disk = self.disk
+            record = Arrived(now_us, self.id, message, clock_us, disk.appended, disk.synced)
             for tell in self._world.recorder.arriving:
                 tell(record)
         self.arrive(now_us, event_id, message)
@@ -423,7 +425,8 @@ class Host(Place):
         while self.ingress.waiting and self.busy_until_us <= now_us:
             action, event_id, payload = self.ingress.pop()
             if action is Receive:
-                self.arrive(now_us, event_id, payload)
+                arrive = self.arrive_told if self._world.recorder.arriving else self.arrive
+                arrive(now_us, event_id, payload)
             else:
                 self.take_own(now_us, action, event_id, payload)
 

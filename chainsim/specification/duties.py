@@ -1,159 +1,150 @@
-"""Steps that a validator must take once it has been asked often enough (rules 12, 14, 16, 17, 19
-and 21).
+"""Liveness rules: actions that a validator must take after repeated requests (rules 12, 14, 16, 17,
+19 and 21).
 
-A step that isn't taken can't be refused. But some are owed: who is told the same again and again,
-for longer than any queue or disk takes, and still does nothing, follows no rule that allows that.
+A *reminder* is an intact message of an honest node that a validator processed and that requires an
+action, its *duty*. The duty is missed after ``REMINDERS`` reminders without the action. A reminder
+counts only if, since the last one that counted,
+
+- half a status interval has passed on the validator's own clock (the rate limit of rule 32), and
+- the writes pending then have become durable, so that an answer would have been sent (rule 23).
+
+Virtual time plays no part, so pauses, queues and slow machines cannot cause a miss. Each ``owes_``
+function takes one reminder and describes the missed duty, or returns "".
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable
 from typing import Final
 
-from chainsim.specification.facts import COMMIT, Facts, Validator, ViewChange, Vote
+from chainsim.specification.facts import (
+    NEW_VIEW,
+    VIEW_CHANGE,
+    Duty,
+    Facts,
+    Moment,
+    Validator,
+    ViewChange,
+)
 
-Duty = tuple[str, int, int]
-"""(what is owed, epoch, view)."""
+EXECUTE: Final = "execute"
+FORWARD: Final = "forward"
+JOIN: Final = "join"
+OPEN: Final = "open"
 
-TIMES: Final = 6
-"""So often it must have heard what calls for a step."""
-SPAN_US: Final = 5_000_000
-"""And for so long, of virtual time."""
-INTERVALS: Final = 2
-"""Or for so many status intervals, if that is longer: nobody is told the same twice in one."""
-
-
-def span_us(facts: Facts) -> int:
-    """For how long it must have been reminded."""
-    return max(SPAN_US, INTERVALS * facts.status_us)
-
-
-def overdue(facts: Facts, node: Validator, duty: Hashable, now_us: int) -> bool:
-    """Whether ``node`` was reminded of this often and long enough; this is one more time."""
-    since_us, times = node.owes.get(duty, (now_us, 0))
-    node.owes[duty] = (since_us, times + 1)
-    return times + 1 >= TIMES and now_us - since_us >= span_us(facts)
+REMINDERS: Final = 6
+"""Reminders after which a duty is missed. They span two status intervals and one more reminder: the
+rules let a validator wait for a second STATUS, and forward a request only once per interval."""
 
 
-def owes_execution(
-    facts: Facts,
-    node: Validator,
-    sequence: int,
-    view: int,
-    digest: bytes,
-    votes: tuple[Vote, ...],
-    now_us: int,
+def discharge(node: Validator, action: str, peer: str | None = None) -> None:
+    """Reset the reminders of ``action`` that came from ``peer``, or from every node."""
+    for duty in [duty for duty in node.owes if duty.action == action and peer in (None, duty.peer)]:
+        del node.owes[duty]
+
+
+def _remind(facts: Facts, node: Validator, duty: Duty, now: Moment) -> int:
+    """Count one reminder of ``duty`` unless it comes too early; return the count so far."""
+    if node.stopped or facts.overrun:
+        node.owes.clear()
+        return 0
+    count, last = node.owes.get(duty, (0, now))
+    spaced = now.clock_us - last.clock_us >= facts.status_us // 2
+    if not count or (spaced and now.durable >= last.written):
+        count += 1
+        node.owes[duty] = (count, now)
+    return count
+
+
+def owes_execution(facts: Facts, node: Validator, sequence: int, now: Moment) -> str:
+    """Rule 12: a certified batch that is next in order must be executed, in any view, once the
+    validator has entered the batch's epoch (rule 27)."""
+    if node.executed != sequence - 1 or (facts.era_at(sequence).epoch, 0) not in node.entered:
+        return ""
+    if _remind(facts, node, Duty(EXECUTE, "", (sequence,)), now) < REMINDERS:
+        return ""
+    return f"rule 12: did not execute {sequence} after {REMINDERS} valid certificates"
+
+
+def owes_view_change(facts: Facts, node: Validator, asker: str, view: int, now: Moment) -> str:
+    """Rule 17: a validator that waits for ``view`` must resend its VIEW-CHANGE to a peer whose
+    STATUS reports it missing."""
+    if node.place != (*node.left, False) or node.left[1] != view:
+        return ""
+    if _remind(facts, node, Duty(VIEW_CHANGE, asker, node.left), now) < REMINDERS:
+        return ""
+    return f"rule 17: did not resend its VIEW-CHANGE for {view}, which {asker} keeps asking for"
+
+
+def owes_new_view(
+    facts: Facts, node: Validator, asker: str, view: int, executed: int, now: Moment
 ) -> str:
-    """Rule 12: a valid commit certificate for the next batch is executed, whatever the view."""
-    if node.stopped or node.executed is None or sequence != node.executed + 1:
-        return ""
-    if facts.scheduled is not None and sequence > facts.scheduled:
-        return ""
-    era = facts.era_at(sequence)
-    vote = (COMMIT, era.epoch, view, sequence, digest)
-    signers = facts.certifiers(node, votes, vote, era)
-    # A hostile signer's vote may be counted here and be invalid to the validator.
-    if len(signers.intersection(facts.validators)) < era.quorum:
-        return ""
-    if not overdue(facts, node, ("execute", sequence), now_us):
-        return ""
-    return f"rule 12: it was shown {TIMES} valid certificates for {sequence}, and doesn't execute"
-
-
-def owes_view_change(
-    facts: Facts, node: Validator, asker: str, view: int, lacks: bool, now_us: int
-) -> str:
-    """Rules 16 and 17: who waits in a view change with others sends them the VIEW-CHANGE that
-    they say they lack."""
+    """Rule 16: a validator in an active view must send the NEW-VIEW to a peer that is stuck at
+    ``executed``, waiting for ``view``. Members take turns, W of them for each STATUS (rule 17)."""
     place = node.place
-    if asker not in facts.validators or place is None or node.left != place[:2]:
+    if place is None or not place[2] or not 0 < view <= place[1]:
         return ""
-    duty = ("view-change", asker, view)
-    if place[2] or place[1] != view or not lacks:
-        node.owes.pop(duty, None)
+    era = facts.eras[place[0]]
+    turns = len(era.members) - era.weak_quorum
+    duty = Duty(NEW_VIEW, asker, (*place, view, executed))
+    if _remind(facts, node, duty, now) < REMINDERS + turns:
         return ""
-    if not overdue(facts, node, duty, now_us):
-        return ""
-    return f"rule 17: {asker} says again and again that it lacks its VIEW-CHANGE for {view}"
+    return f"rule 16: did not send the NEW-VIEW for {place[1]}, which {asker} keeps asking for"
 
 
-def owes_joining(facts: Facts, node: Validator, message: ViewChange, now_us: int) -> str:
-    """Rule 19: who hears again and again that W others want a higher view joins them."""
+def owes_joining(facts: Facts, node: Validator, message: ViewChange, now: Moment) -> str:
+    """Rule 19: a validator must join a view change once W others request a higher view."""
     place = node.place
     if place is None or message.epoch != place[0] or message.view <= place[1]:
         return ""
-    insist = _insist(facts, node, ("join", *place[:2]), message.sender, now_us)
-    if insist < facts.eras[place[0]].weak_quorum:
-        return ""
-    return f"rule 19: {insist} others want a higher view again and again, and it doesn't join"
-
-
-def owes_opening(facts: Facts, node: Validator, message: ViewChange, now_us: int) -> str:
-    """Rule 14: the primary of a view that Q validators want, itself one of them, opens it."""
-    place = _pending(facts, node)
-    if place != (message.epoch, message.view, False):
-        return ""
     era = facts.eras[message.epoch]
-    if era.primary(message.view) != node.name:
+    peers = _ignored_peers(facts, node, Duty(JOIN, message.sender, place), now)
+    if node.name not in era.names or len(peers) < era.weak_quorum:
         return ""
-    insist = _insist(facts, node, ("open", *place[:2]), message.sender, now_us)
-    if insist + 1 < era.quorum:
-        return ""
-    return f"rule 14: {insist} others want view {message.view} again and again, it doesn't open it"
+    return f"rule 19: did not join {len(peers)} others that keep requesting a higher view"
 
 
-def _pending(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
-    """Where it is. After a restart: where its last VIEW-CHANGE, which is durable (rule 16), left
-    it, if it has entered no view since and no epoch has begun."""
+def owes_opening(facts: Facts, node: Validator, message: ViewChange, now: Moment) -> str:
+    """Rule 14: a primary must send the NEW-VIEW once Q validators, including itself, request its
+    view and no higher one."""
+    epoch, view = message.epoch, message.view
+    if _place(facts, node) != (epoch, view, False):
+        return ""
+    era = facts.eras[epoch]
+    if era.primary(view) != node.name or (NEW_VIEW, epoch, view, 0) in node.signed_digests:
+        return ""
+    peers = _ignored_peers(facts, node, Duty(OPEN, message.sender, (epoch, view)), now)
+    waiting = sum(node.wanted.get(epoch, {}).get(peer) == view for peer in peers)
+    if waiting + 1 < era.quorum:
+        return ""
+    return f"rule 14: did not open view {view}, which {waiting} others keep requesting"
+
+
+def owes_forwarding(facts: Facts, node: Validator, client: str, now: Moment) -> str:
+    """Rule 21: a backup must answer a client's valid request or forward it to the primary."""
+    place = node.place
+    if place is None or not place[2]:
+        return ""
+    era = facts.eras[place[0]]
+    if node.name not in era.names or era.primary(place[1]) == node.name:
+        return ""
+    if _remind(facts, node, Duty(FORWARD, client, place), now) < REMINDERS:
+        return ""
+    return f"rule 21: neither answered nor forwarded {REMINDERS} requests of {client}"
+
+
+def _place(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
+    """The validator's (epoch, view, active). After a restart it follows from the last VIEW-CHANGE,
+    which is durable (rule 16), unless a later view or epoch has begun."""
     if node.place is None and node.left > max(node.entered):
         return (*node.left, False) if node.left[0] == facts.eras[-1].epoch else None
     return node.place
 
 
-def _insist(facts: Facts, node: Validator, duty: Duty, sender: str, now_us: int) -> int:
-    """From how many others the VIEW-CHANGEs that call for ``duty`` came often and long enough,
-    with this one of ``sender``. Only honest ones count: a hostile one's may be invalid."""
-    members = facts.eras[duty[1]].members
-    if node.stopped or node.name not in members:
-        return 0
-    if sender not in facts.validators or sender not in members or sender == node.name:
-        return 0
-    overdue(facts, node, (*duty, sender), now_us)
-    return sum(
-        isinstance(each, tuple)
-        and each[:3] == duty
-        and times >= TIMES
-        and now_us - since_us >= span_us(facts)
-        for each, (since_us, times) in node.owes.items()
-    )
-
-
-def owes_new_view(facts: Facts, node: Validator, asker: str, view: int, now_us: int) -> str:
-    """Rules 16 and 17: who is in a view brings the NEW-VIEW to who says it isn't."""
-    place = node.place
-    if asker not in facts.validators or place is None or not place[2] or place[1] == 0:
-        return ""
-    if view > place[1] or not overdue(facts, node, ("new-view", asker, place[:2]), now_us):
-        return ""
-    return f"rule 16: {asker} says again and again that it isn't in view {place[1]}"
-
-
-def owes_forwarding(facts: Facts, node: Validator, client: str, number: int, now_us: int) -> str:
-    """Rule 21: a backup passes on to the primary what clients ask again for."""
-    place = node.place
-    if place is None or not place[2] or node.executed is None or node.stopped:
-        return ""
-    era = facts.eras[place[0]]
-    if node.name not in era.members or era.primary(place[1]) == node.name:
-        return ""
-    ordered = facts.ordered.get((client, number))
-    if ordered is not None and ordered <= node.executed:
-        return ""
-    if not overdue(facts, node, ("forward", client, place[:2]), now_us):
-        return ""
-    late = [duty for duty, (since_us, times) in node.owes.items()
-            if isinstance(duty, tuple) and duty[0] == "forward" and times >= TIMES // 2
-            and now_us - since_us >= span_us(facts) // 2]  # fmt: skip
-    if len(late) < 2:
-        return ""  # one client alone may be none that the ledger serves
-    return f"rule 21: {client} and others ask again and again, and it passes nothing on"
+def _ignored_peers(facts: Facts, node: Validator, duty: Duty, now: Moment) -> list[str]:
+    """Count one reminder; return the peers that have each sent ``REMINDERS`` for this action."""
+    _remind(facts, node, duty, now)
+    return [
+        other.peer
+        for other, (count, _) in node.owes.items()
+        if (other.action, other.scope) == (duty.action, duty.scope) and count >= REMINDERS
+    ]

@@ -8,7 +8,7 @@ wrong here too.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
 Statement = tuple[str, int, int, int, bytes]
@@ -75,6 +75,22 @@ class NewView(NamedTuple):
     """O: (proposer, view, sequence, digest)."""
 
 
+class Duty(NamedTuple):
+    """An action that ``peer`` requested from a validator, in the view or height ``scope``."""
+
+    action: str
+    peer: str
+    scope: tuple[int, ...]
+
+
+class Moment(NamedTuple):
+    """A validator's clock reading and its counts of started and durable disk writes."""
+
+    clock_us: int
+    written: int = 0
+    durable: int = 0
+
+
 class Era:
     """One epoch: its members in proposer order, and the sequence numbers that it decides."""
 
@@ -133,8 +149,8 @@ class Validator:
         self.booted = False
         self.stopped = False
         """It follows without acting, or takes over a state: nothing is owed."""
-        self.owes: dict[Hashable, tuple[int, int]] = {}
-        """What it was asked for -> (since when, how often)."""
+        self.owes: dict[Duty, tuple[int, Moment]] = {}
+        """Open duties, each with its number of reminders and the moment of the last one."""
         self.resuming = False
         """It started again, and has said nothing since but votes for what its disk holds, and for
         states, which are of no view: it may still be on its way into the view whose NEW-VIEW lies
@@ -142,10 +158,6 @@ class Validator:
         self.prescribed: dict[tuple[int, int], list[dict[int, frozenset[bytes]]]] = {}
         """(epoch, view) -> what O may say at which sequence, for each valid NEW-VIEW that reached
         it: an honest primary makes one (rule 14)."""
-
-    def has_passed(self, epoch: int, view: int) -> bool:
-        """Whether it waits for that view no more: it has entered it, or left for a later one."""
-        return self.left > (epoch, view) or max(self.entered) >= (epoch, view)
 
     def restarted(self) -> None:
         """Up again: what it still knows shows in what it does, and what it never said it may
@@ -200,8 +212,6 @@ class Facts:
         """Sequence -> the digest that honest validators sign there."""
         self.effective: Final[dict[tuple[str, int], tuple[int, int]]] = {}
         """(client, number) -> (sequence, index) where the request took effect."""
-        self.ordered: Final[dict[tuple[str, int], int]] = {}
-        """(client, number) -> the sequence at which it was executed first, whatever came of it."""
         self.sent: Final[defaultdict[tuple[str, Statement], set[bytes]]] = defaultdict(set)
         """(honest signer, COMMIT) -> the signatures under which it went out."""
         self.sound: Final[set[bytes]] = set()

@@ -21,6 +21,7 @@ from chainsim.specification.chain import (
     may_take_over,
     result_fault,
 )
+from chainsim.specification.duties import EXECUTE, discharge
 from chainsim.specification.facts import (
     CHECKPOINT,
     COMMIT,
@@ -152,9 +153,8 @@ class Specification:
         found = (block.header, block.state, block.replies)
         facts.results.setdefault((block.parent, block.batch), found)
         facts.states.setdefault(block.header, (block.state, block.replies))
-        node.owes.pop(("execute", block.sequence), None)
+        discharge(node, EXECUTE)
         for index, request in enumerate(block.requests):
-            facts.ordered.setdefault((request.client, request.number), block.sequence)
             if request.code not in UNUSED:
                 key = (request.client, request.number)
                 facts.effective.setdefault(key, (block.sequence, index))

@@ -214,9 +214,15 @@ class Sent(Record, frozen=True, tag="sent"):
 
 
 class Arrived(Record, frozen=True, tag="arrived"):
-    """A message reached the running process of the node. For subscribers alone."""
+    """The node starts to process a message, after any wait for its CPU. For subscribers only."""
 
     message: Message
+    clock_us: int = 0
+    """The reading of the node's clock."""
+    written: int = 0
+    """Disk writes that the node has started so far."""
+    durable: int = 0
+    """Disk writes that an fsync has covered so far."""
 
 
 class Withheld(Record, frozen=True, tag="withheld"):

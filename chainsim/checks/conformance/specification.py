@@ -10,26 +10,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Final, NamedTuple, cast
 
-from chainsim.checks.base import Check
-from chainsim.checks.conformance import block_translation
+from chainsim.checks.base import Check, CheckResult
 from chainsim.checks.conformance.arrival_order import ArrivalOrder
-from chainsim.checks.conformance.message_translation import (
+from chainsim.checks.conformance.reminders import SENT_TYPES, Reminders
+from chainsim.checks.conformance.translation import (
     Translation,
+    block_of,
     checkpoint_statement,
     statement,
+    successors,
     votes_of,
 )
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.specification import Facts, Specification
 from chainsim.specification.bounds import may_keep
-from chainsim.specification.duties import (
-    owes_execution,
-    owes_forwarding,
-    owes_joining,
-    owes_new_view,
-    owes_opening,
-    owes_view_change,
-)
 from chainsim.specification.facts import (
     CHECKPOINT,
     COMMIT,
@@ -63,7 +57,7 @@ _VOTES: Final = frozenset((PROPOSAL, PREPARE, COMMIT))
 _NAMES: Final[dict[type[Record], Iterable[str]]] = {
     Signed: GUARDED,
     # Types of messages whose sending means more than their ``Signed`` record says.
-    Sent: (COMMIT, "certified-batch", VIEW_CHANGE, NEW_VIEW, "request"),
+    Sent: (COMMIT, *SENT_TYPES),
 }
 AT_ONCE: Final = 500
 """Records that are read together. One by one, between the steps of the run, each takes longer."""
@@ -126,18 +120,10 @@ class FollowsSpecification(Check):
             Submitted: self._submitted,
             Confirmed: self._confirmed,
         }
-        self._hear: Final[dict[str, Callable[[Validator, Any, int], str]]] = {
-            CHECKPOINT: self._hears_checkpoint,
-            VIEW_CHANGE: self._hears_view_change,
-            NEW_VIEW: self._hears_new_view,
-            "state-proof": self._hears_states,
-            "certified-batch": self._hears_certificate,
-            "status": self._hears_status,
-            "request": self._hears_request,
-        }
-        """By type of message, besides votes: makes a fact of its arrival at a validator, and says
-        whether a step that it calls for is overdue."""
         self._translated: Final = Translation()
+        self._reminders: Final = Reminders(self._facts, context.genesis, self._translated)
+        self._rejected = False
+        """Whether a safety rule is broken; that finding is always the last one."""
 
     def listen(self, recorder: Recorder) -> None:
         for kind in self._read:
@@ -157,9 +143,23 @@ class FollowsSpecification(Check):
     def _judge(self, record: Record, sequence: int, fault: str) -> None:
         self._steps += 1
         if fault:
-            self._seats.clear()
-            self._clients.clear()
-            self.fail(record.at_us, record.node, sequence, fault, _rule(fault))
+            self._reject(record.at_us, record.node, sequence, fault)
+
+    def _reject(self, at_us: int, node: str, sequence: int, fault: str) -> None:
+        self._rejected = True
+        self._seats.clear()
+        self._clients.clear()
+        self.fail(at_us, node, sequence, fault, _rule(fault))
+
+    def result(self) -> CheckResult:
+        """The verdict: a safety failure for a forbidden step, even after a missed duty; a liveness
+        failure for a missed duty alone."""
+        if not self.findings:
+            return super().result()
+        last = self.findings[-1]
+        return CheckResult(
+            self.name, "safety" if self._rejected else "liveness", False, str(last), (last,)
+        )
 
     # -- the order of records -----------------------------------------------------------------
 
@@ -168,16 +168,15 @@ class FollowsSpecification(Check):
         if seat is not None:
             seat.order.withheld()
 
-    def _published(self, seat: _Seat, now_us: int) -> None:
+    def _published(self, seat: _Seat) -> None:
         """A record that may have been withheld is read: what arrived after it is due."""
         if seat.order.waiting:
-            self._read_late(seat.node, seat.order.published(), now_us)
+            self._read_late(seat.node, seat.order.published())
 
-    def _read_late(self, node: Validator, arrivals: Iterable[Arrived], now_us: int) -> None:
-        """What is read late reminds from now on, as what it is owed waits too."""
+    def _read_late(self, node: Validator, arrivals: Iterable[Arrived]) -> None:
         for arrival in arrivals:
             if self._seats:
-                self._hears(node, arrival, now_us)
+                self._hears(node, arrival)
 
     def _arrived(self, record: Arrived) -> None:
         seat = self._seats.get(record.node)
@@ -188,7 +187,7 @@ class FollowsSpecification(Check):
         elif seat.order.waiting:
             seat.order.waiting.append(record)
         else:
-            self._hears(seat.node, record, record.at_us)
+            self._hears(seat.node, record)
 
     # -- what validators reach ----------------------------------------------------------------
 
@@ -196,7 +195,7 @@ class FollowsSpecification(Check):
         seat = self._seats.get(record.node)
         if seat is not None:
             self._reaches(seat.node, record)
-            self._published(seat, record.at_us)
+            self._published(seat)
 
     def _reaches(self, node: Validator, record: Reached) -> None:
         rules, event, sequence = self._specification, record.event, record.sequence
@@ -226,13 +225,15 @@ class FollowsSpecification(Check):
         seat, block = self._seats.get(record.node), record.block
         if seat is None or block is None:
             return
-        translation = block_translation.block_of(record, block, self._facts, self._parties)
+        translation = block_of(record, block, self._facts, self._parties)
         fault = self._specification.executes(seat.node, translation, record.replayed)
+        if translation.requests:
+            self._reminders.executed(block)
         if translation.successors and not fault:
             epoch = self._facts.era_at(translation.sequence + 1).epoch
-            self._signatures.begins(epoch, block_translation.successors(block))
+            self._signatures.begins(epoch, successors(block))
         self._judge(record, translation.sequence, fault)
-        self._published(seat, record.at_us)
+        self._published(seat)
 
     def _installed(self, record: Installed) -> None:
         seat = self._seats.get(record.node)
@@ -240,7 +241,7 @@ class FollowsSpecification(Check):
             roots = (record.state_root, record.reply_root)
             state = (record.sequence, record.header_hash, roots)
             self._judge(record, record.sequence, self._specification.takes_over(seat.node, *state))
-            self._published(seat, record.at_us)
+            self._published(seat)
 
     def _changed(self, record: NodeChanged) -> None:
         seat = self._seats.get(record.node)
@@ -248,8 +249,8 @@ class FollowsSpecification(Check):
             return
         node = seat.node
         if record.state == "down":
-            self._read_late(node, seat.order.ended(), record.at_us)
-        node.owes.clear()  # it may have stood still
+            node.stopped = True  # the crash may have undone its answers
+            self._read_late(node, seat.order.ended())
         if record.state == "up":
             node.restarted()
             node.stopped = False
@@ -258,13 +259,13 @@ class FollowsSpecification(Check):
         seat = self._seats.get(record.node)
         if seat is not None:
             self._specification.timer(seat.node, record.key)
-            self._published(seat, record.at_us)
+            self._published(seat)
 
     def _accused(self, record: Accused) -> None:
         seat = self._seats.get(record.node)
         if seat is not None:
             self._judge(record, 0, self._specification.accuses(record.culprit))
-            self._published(seat, record.at_us)
+            self._published(seat)
 
     # -- clients ------------------------------------------------------------------------------
 
@@ -287,15 +288,12 @@ class FollowsSpecification(Check):
             self._judge(record, record.sequence, fault)
 
     def _sent(self, record: Sent) -> None:
-        """What leaves waits for nothing."""
+        self._reminders.sent(record)
         seat = self._seats.get(record.node)
         if seat is None:
             return
         node, message = seat.node, cast("Any", record.message)
         kind = message.TYPE
-        if node.owes:
-            for peer in record.to:
-                self._done(node, kind, peer, message)
         if message.sender != record.node:
             return
         if kind == COMMIT:
@@ -311,73 +309,24 @@ class FollowsSpecification(Check):
             order = self._translated.new_view(message)
             self._judge(record, 0, self._specification.sends_new_view(node, order))
 
-    def _done(self, node: Validator, kind: str, peer: str, message: Any) -> None:
-        """What was owed leaves."""
-        if kind == VIEW_CHANGE:
-            node.owes.pop((kind, peer, message.view), None)
-        elif kind == NEW_VIEW:
-            for duty in [d for d in node.owes if isinstance(d, tuple) and d[:2] == (kind, peer)]:
-                del node.owes[duty]
-        elif kind == "request":
-            for duty in [d for d in node.owes if isinstance(d, tuple) and d[0] == "forward"]:
-                del node.owes[duty]
-
-    def _hears(self, node: Validator, record: Arrived, now_us: int) -> None:
-        message: Any = record.message
+    def _hears(self, node: Validator, record: Arrived) -> None:
+        rules, message = self._specification, cast("Any", record.message)
         kind = message.TYPE
         if kind in _VOTES:
-            self._specification.hears(node, message.sender, statement(message))
-        elif kind in self._hear:
-            fault = self._hear[kind](node, message, now_us)
-            if fault:
-                self._judge(record, 0, fault)
-
-    def _hears_checkpoint(self, node: Validator, vote: Any, _now_us: int) -> str:
-        self._specification.hears(node, vote.sender, checkpoint_statement(vote))
-        return ""
-
-    def _hears_states(self, node: Validator, message: Any, now_us: int) -> str:
-        for certified in message.states:
-            for vote in certified.proof:
-                self._hears_checkpoint(node, vote, now_us)
-        return ""
-
-    def _hears_new_view(self, node: Validator, message: Any, _now_us: int) -> str:
-        self._specification.hears_new_view(node, self._translated.new_view(message))
-        return ""
-
-    def _hears_view_change(self, node: Validator, message: Any, now_us: int) -> str:
-        translation = self._translated.view_change(message)
-        self._specification.hears_view_change(node, translation)
-        reminded = (self._facts, node, translation, now_us)
-        return owes_joining(*reminded) or owes_opening(*reminded)
-
-    def _hears_certificate(self, node: Validator, message: Any, now_us: int) -> str:
-        shown = message.certificate
-        where = (message.sequence, shown.view, shown.digest)
-        return owes_execution(self._facts, node, *where, votes_of(shown), now_us)
-
-    def _hears_request(self, node: Validator, message: Any, now_us: int) -> str:
-        if message.digest not in self._facts.submitted:
-            return ""
-        return owes_forwarding(self._facts, node, message.sender, message.number, now_us)
-
-    def _hears_status(self, node: Validator, message: Any, now_us: int) -> str:
-        facts, place = self._facts, node.place
-        era = facts.era(message.epoch)
-        if era is None or place is None or place[0] != message.epoch or not message.signature:
-            return ""
-        if message.active or node.name not in era.members:
-            return ""
-        sender = facts.validators.get(message.sender)
-        if sender is not None and sender.has_passed(message.epoch, message.view):
-            return ""  # an old one, which anybody can replay
-        mask = int.from_bytes(message.view_changes, "little")
-        lacks = not mask >> era.members.index(node.name) & 1
-        asker, view = message.sender, message.view
-        return owes_view_change(facts, node, asker, view, lacks, now_us) or owes_new_view(
-            facts, node, asker, view, now_us
-        )
+            rules.hears(node, message.sender, statement(message))
+            return
+        if kind == CHECKPOINT:
+            rules.hears(node, message.sender, checkpoint_statement(message))
+        elif kind == "state-proof":
+            for certified in message.states:
+                for vote in certified.proof:
+                    rules.hears(node, vote.sender, checkpoint_statement(vote))
+        elif kind == NEW_VIEW:
+            rules.hears_new_view(node, self._translated.new_view(message))
+        elif kind == VIEW_CHANGE:
+            rules.hears_view_change(node, self._translated.view_change(message))
+        if not self.findings and (missed := self._reminders.processed(node, record)):
+            self.fail(record.at_us, record.node, 0, missed, _rule(missed))
 
     def at_end(self, end: RunEnd) -> None:
         self.catch_up()
@@ -386,8 +335,8 @@ class FollowsSpecification(Check):
                 continue
             for table, most in sorted(status.held.items()):
                 fault = may_keep(self._facts, table, most)
-                if fault and not self.findings:
-                    self.fail(end.at_us, name, status.executed, fault, _rule(fault))
+                if fault and not self._rejected:
+                    self._reject(end.at_us, name, status.executed, fault)
 
     def empty(self) -> str:
         return "" if self._steps else "no step was taken"

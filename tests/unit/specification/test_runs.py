@@ -15,8 +15,9 @@ from chainsim.runs.build import build
 from chainsim.testing import cluster
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
-from scenarios.loader import load
+from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
+from tests.mutants import by_hand
 
 FAST = 'consensus.signatures="fast"'
 
@@ -125,3 +126,39 @@ def test_a_trace_that_was_tampered_with_is_refused(
     found = verdict(load("quick", (FAST, 'workload[0].stop="2s"')))
     assert not found.ok
     assert "rule" in found.detail
+
+
+def with_faults(*faults: str) -> Scenario:
+    return load_text(by_hand.written("".join(f"[[faults]]\n{fault}\n" for fault in faults)))
+
+
+DEAD_PRIMARY = 'kind = "crash"\nnode = "v0"\nat = "1ms"'
+DROP = 'kind = "mangle"\nat = "1ms"\ndrop = true\n'
+
+
+@pytest.mark.parametrize(
+    ("number", "loss", "rule"),
+    [
+        (19, 'type = "request"\nto = ["v3"]\nfor = "5s"', "rule 19"),
+        (20, 'type = "view-change"\nfor = "3s"', "rule 17"),
+        (21, 'type = "reply"\nfor = "1ms"', "rule 21"),
+    ],
+)
+def test_a_mutant_that_misses_a_duty_fails_liveness(number: int, loss: str, rule: str) -> None:
+    scenario = with_faults(DEAD_PRIMARY, DROP + loss)
+    assert verdict(scenario).ok
+    with planted(Planted(MODULE, number)):
+        found = verdict(scenario)
+    assert (found.kind, [each.category for each in found.findings]) == ("liveness", [rule])
+
+
+def test_a_missed_duty_does_not_mask_a_later_forbidden_step() -> None:
+    with planted(Planted(MODULE, 21)):
+        simulation = build(with_faults(DEAD_PRIMARY), Recorder(), further=(SPECIFICATION,))
+        simulation.run()
+    check, recorder = simulation.suite.checks[-1], Recorder()
+    assert check.result().kind == "liveness"
+    check.listen(recorder)
+    recorder.record(Reached(10**9, "v1", "prepared", 0, 1, b"never proposed", ""))
+    check.catch_up()
+    assert (check.result().kind, check.result().findings[0].category) == ("safety", "rule 4")

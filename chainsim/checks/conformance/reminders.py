@@ -1,0 +1,123 @@
+"""Selects the messages that oblige a validator to act, for ``chainsim.specification.duties``."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from chainsim.checks.conformance.translation import Translation
+from chainsim.checks.results import body_in
+from chainsim.specification import duties
+from chainsim.specification.facts import NEW_VIEW, VIEW_CHANGE, Facts, Moment, Validator
+from chainsim.trace.records import Arrived, Sent
+from consensus.messages import CertifiedBatch, Message, Reply, Request, Status, ViewChange
+from nodes.block import Block
+from nodes.ledger.genesis import Genesis
+
+SENT_TYPES: Final = (VIEW_CHANGE, NEW_VIEW, "certified-batch", "status", "request", "reply")
+"""Message types that create or discharge a duty."""
+
+
+class Reminders:
+    """Tracks the duties of honest validators. A processed message is a reminder only if it equals
+    the message that its honest author sent, so corrupted and forged messages never count."""
+
+    def __init__(self, facts: Facts, genesis: Genesis | None, translation: Translation) -> None:
+        self._facts: Final = facts
+        self._translation: Final = translation
+        self._originals: Final[dict[tuple[object, ...], Message | None]] = {}
+        """Messages as sent, by ``_key``; None for a request number that was used twice."""
+        self._statuses: Final[dict[str, Status]] = {}
+        """Each validator's latest STATUS, except those that peers may drop as replays."""
+        self._clocks_us: Final = dict.fromkeys(facts.validators, 0)
+        """Each validator's highest clock reading: a step back prolongs its rate limits."""
+        self._keys: Final = {p.id: p.public_key for p in genesis.parties} if genesis else {}
+        """Parties' keys that every validator accepts: in the genesis, and never replaced."""
+
+    def executed(self, block: Block) -> None:
+        """Forget the parties' keys that ``block`` replaces."""
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.type in ("KEY_ROTATE", "KEY_RECOVER") and receipt.code == "OK":
+                self._keys.pop(getattr(body_in(request), "party", request.sender), None)
+
+    def sent(self, record: Sent) -> None:
+        """Remember an outgoing message, and discharge the duties that it fulfils."""
+        message, node = record.message, self._facts.validators.get(record.node)
+        if isinstance(message, Request):
+            if node is not None:
+                duties.discharge(node, duties.FORWARD)
+            elif self._originals.setdefault(_key(message), message) != message:
+                self._originals[_key(message)] = None
+        elif node is not None:
+            if node.owes:
+                action = duties.FORWARD if isinstance(message, Reply) else message.TYPE
+                for peer in record.to:
+                    duties.discharge(node, action, peer)
+            if isinstance(message, Status):
+                self._sent_status(node, message)
+            elif isinstance(message, (ViewChange, CertifiedBatch)) and message.sender == node.name:
+                self._originals[_key(message)] = message
+
+    def _sent_status(self, node: Validator, status: Status) -> None:
+        if not status.signature:  # it lacks the key with which it would vote (rule 29)
+            duties.discharge(node, duties.JOIN)
+            duties.discharge(node, duties.OPEN)
+        if not status.active:  # it may have crashed while entering its view (rule 23)
+            duties.discharge(node, duties.FORWARD)
+            duties.discharge(node, NEW_VIEW)
+        last = self._statuses.get(node.name, status)
+        if (
+            (status.epoch, status.view, status.active) >= (last.epoch, last.view, last.active)
+            and status.executed >= last.executed
+            and status.stable >= last.stable
+        ):
+            self._statuses[node.name] = status
+
+    def processed(self, node: Validator, record: Arrived) -> str:
+        """Count a message that ``node`` processed; describe the missed duty, or return ""."""
+        facts, message = self._facts, record.message
+        clock_us = self._clocks_us[node.name] = max(self._clocks_us[node.name], record.clock_us)
+        now = Moment(clock_us, record.written, record.durable)
+        if isinstance(message, Request):
+            valid = self._keys.get(message.sender) == message.public_key
+            if valid and message.digest in facts.submitted and self._is_intact(message):
+                return duties.owes_forwarding(facts, node, message.sender, now)
+        elif message.sender == node.name:
+            return ""
+        elif isinstance(message, Status):
+            return self._processed_status(node, message, now)
+        elif isinstance(message, CertifiedBatch) and self._is_intact(message):
+            return duties.owes_execution(facts, node, message.sequence, now)
+        elif isinstance(message, ViewChange) and self._is_intact(message):
+            reminder = (facts, node, self._translation.view_change(message), now)
+            return duties.owes_joining(*reminder) or duties.owes_opening(*reminder)
+        return ""
+
+    def _processed_status(self, node: Validator, status: Status, now: Moment) -> str:
+        facts, asker = self._facts, status.sender
+        if status.active or not status.signature or status != self._statuses.get(asker):
+            # Another STATUS in the asker's name may use up its rate limit (rule 32).
+            duties.discharge(node, VIEW_CHANGE, asker)
+            duties.discharge(node, NEW_VIEW, asker)
+            return ""
+        if node.place is None or node.place[0] != status.epoch:
+            return ""
+        members = facts.eras[status.epoch].members
+        if node.name not in members:
+            return ""
+        if node.place[2]:
+            return duties.owes_new_view(facts, node, asker, status.view, status.executed, now)
+        if int.from_bytes(status.view_changes, "little") >> members.index(node.name) & 1:
+            duties.discharge(node, VIEW_CHANGE, asker)
+            return ""
+        return duties.owes_view_change(facts, node, asker, status.view, now)
+
+    def _is_intact(self, message: Message) -> bool:
+        return self._originals.get(_key(message)) == message
+
+
+def _key(message: Any) -> tuple[object, ...]:
+    """Identifies a request by client and number, another message by sender, type and slot."""
+    if isinstance(message, Request):
+        return message.sender, message.number
+    slot = message.view if isinstance(message, ViewChange) else message.sequence
+    return message.sender, message.TYPE, message.epoch, slot
