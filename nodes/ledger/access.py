@@ -1,4 +1,4 @@
-"""Who may send which transaction: reads roles.csv and enforces it for every type.
+"""Access control: reads roles.csv and enforces it for every transaction type.
 
 A row names initiators, co-signers, the licence states in which the transaction is allowed, and
 whether it works while the ledger is paused; ``|`` separates alternatives. The licence column
@@ -24,7 +24,7 @@ from nodes.ledger.transactions import Body, CashBurn, KeyRotate
 
 ANY: Final = "any"
 AUTHORITIES: Final = ("mof", "sbp", "pvara")
-"""Any two of these pause the ledger."""
+"""Roles of which any two can pause the ledger."""
 
 
 class Row(msgspec.Struct, frozen=True):
@@ -34,7 +34,7 @@ class Row(msgspec.Struct, frozen=True):
     initiators: tuple[str, ...]
     co_signers: str
     licence_states: tuple[str, ...]
-    """Empty if no licence is needed (also for ``any``)."""
+    """Licence states that allow the transaction; empty if no licence is needed."""
     while_paused: bool
 
 
@@ -70,14 +70,14 @@ def row_for(type_name: str, role: str) -> Row | None:
 
 
 def check(act: Act, type_name: str, body: Body) -> None:
-    """Raise E_ROLE, E_PAUSED, E_LICENCE or E_KEY if roles.csv doesn't allow ``act``."""
+    """Raise E_ROLE, E_PAUSED, E_LICENCE, E_KEY or E_QUORUM if roles.csv forbids the transaction."""
     sender = act.sender
     row = row_for(type_name, sender.role)
     if row is None and validators.is_member(act, sender.id):
         row = row_for(type_name, "validator")
     if row is None:
         raise Refused(E_ROLE, f"{sender.role} may not send {type_name}")
-    if not row.while_paused and act.get(PAUSED) is not None and not _exceeds_pause(act, type_name):
+    if not row.while_paused and act.get(PAUSED) is not None and not _overrides_pause(act, type_name):
         raise Refused(E_PAUSED)
     if row.licence_states:
         holder = licence_holder(act, sender)
@@ -87,8 +87,8 @@ def check(act: Act, type_name: str, body: Body) -> None:
         CO_SIGNERS[row.co_signers](act, body)
 
 
-def _exceeds_pause(act: Act, type_name: str) -> bool:
-    """Whether policy lets this ordered transfer through during a pause."""
+def _overrides_pause(act: Act, type_name: str) -> bool:
+    """Whether this is a FORCED_TRANSFER and policy allows those during a pause."""
     policies = act.genesis.policies
     return type_name == "FORCED_TRANSFER" and "pause" in policies.forced_transfer_exceeds
 
@@ -130,7 +130,7 @@ def _account_owner(act: Act, body: Body) -> None:
 
 
 def _own_new_key(act: Act, body: Body) -> None:
-    # Execution lets a co-signature of the sender itself through only under the new key.
+    # The envelope check accepts the sender's own co-signature only under the new key.
     assert isinstance(body, KeyRotate)
     if act.sender not in act.cosigners:
         raise Refused(E_KEY, "the new key must co-sign")
@@ -145,4 +145,4 @@ CO_SIGNERS: Final[dict[str, Callable[[Act, Body], None]]] = {
     "own new key": _own_new_key,
     "a quorum of validators": validators.check_carried,
 }
-"""By the words of the ``co_signers`` column."""
+"""The co-signature check for each value of the ``co_signers`` column."""

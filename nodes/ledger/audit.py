@@ -76,7 +76,7 @@ def _freezes(entries: Entries) -> Iterator[str]:
 def _accounted_for(
     entries: Entries, partition: str, wanted: dict[Key, int], cause: str
 ) -> Iterator[str]:
-    """Each holding has in ``partition`` what is wanted there, by (account, asset)."""
+    """Report holdings whose ``partition`` differs from ``wanted[account, asset]``."""
     for key, balance in entries["balance"]:
         held, expected = getattr(balance, partition), wanted.pop(key[1:], 0)
         if held != expected:

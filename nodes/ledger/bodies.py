@@ -1,4 +1,4 @@
-"""What the bodies of transactions are made of: names, amounts, and the base that they share."""
+"""Field types and the base class of transaction bodies."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ import msgspec
 from nodes.ledger.records import MAX_AMOUNT
 
 Name: TypeAlias = Annotated[str, msgspec.Meta(max_length=64)]
-"""Refers to something that exists: a party, an account, an auction."""
+"""The id of an existing party, account, series or other object."""
 
 NewName: TypeAlias = Annotated[
     str, msgspec.Meta(max_length=64, pattern=r"^[A-Za-z0-9][A-Za-z0-9._/+-]*$")
 ]
-"""The id of something new."""
+"""The id of an object that the transaction creates."""
 
 Text: TypeAlias = Annotated[str, msgspec.Meta(max_length=256)]
 Key: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
@@ -23,7 +23,7 @@ Amount: TypeAlias = Annotated[int, msgspec.Meta(gt=0, le=MAX_AMOUNT)]
 """Minor units, above zero."""
 
 Price: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
-"""10^-4 per 100 of face, or of a percentage, or of PKR per USD."""
+"""A price per 100 of face, a percentage or an exchange rate, in units of 10^-4."""
 
 Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
 TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
@@ -37,4 +37,4 @@ class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_unknown_fields=True):
-    """Base of all bodies."""
+    """Base class of the type-specific part of a transaction."""

@@ -1,4 +1,4 @@
-"""The life of a security: terms, auctions, days and fixings, coupons, redemption, metal."""
+"""Transaction bodies for securities: terms, auctions, fixings, coupons, redemption and metal."""
 
 from __future__ import annotations
 
@@ -52,9 +52,9 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
     isin: Text = ""
     name: Text = ""
     rules: Rules = NO_RULES
-    """Compliance modules."""
+    """Restrictions on holders and transfers."""
     underlying: Name = ""
-    """Of a sukuk: the registered asset that backs it, and nothing else."""
+    """For a sukuk: the registered asset that backs it exclusively."""
     sealed: bool = False
     """Bids are sealed: auctions first take only their hashes."""
     metal: Name = ""
@@ -69,7 +69,7 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
     target: Amount
     """Face value, minor units."""
     closes_at_us: TimeUs | None = None
-    """Block time after which bids are late, besides AUCTION_CLOSE; None: no such time."""
+    """Block time after which bids are late; None: bids are accepted until AUCTION_CLOSE."""
 
 
 class Bid(Body, frozen=True, kw_only=True, tag="BID"):
@@ -77,7 +77,7 @@ class Bid(Body, frozen=True, kw_only=True, tag="BID"):
 
     auction: Name
     reference: Index
-    """The dealer's own number for it: (dealer, reference) names the bid."""
+    """The dealer's own bid number; (dealer, reference) identifies the bid."""
     amount: Amount
     cash_account: Name
     securities_account: Name
@@ -106,7 +106,7 @@ class BidReveal(Body, frozen=True, kw_only=True, tag="BID_REVEAL"):
     price_e4: Price | None = None
     rate_e4: Price | None = None
     salt: Annotated[bytes, msgspec.Meta(min_length=16, max_length=32)]
-    """At least 128 bits that nobody else knows."""
+    """At least 128 secret bits, so that the bid cannot be guessed from its hash."""
 
 
 class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
@@ -114,7 +114,7 @@ class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
 
     auction: Name
     cutoff_e4: Price
-    """A price, or where bids are rates, a rate."""
+    """The cut-off price, or the cut-off rate if bids are rates; in 10^-4."""
     amount: Annotated[int, msgspec.Meta(ge=0, le=MAX_AMOUNT)]
     """Face value accepted from competitive bids, minor units; 0 rejects all bids."""
 
@@ -174,7 +174,7 @@ class CouponPay(Body, frozen=True, kw_only=True, tag="COUPON_PAY"):
     series: Name
     number: Annotated[int, msgspec.Meta(gt=0, lt=1000)]
     limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None
-    """How many accounts this transaction pays, in order of their ids; None: all that are left."""
+    """Maximum number of accounts to pay, in id order; None: all remaining accounts."""
 
 
 class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
@@ -182,14 +182,14 @@ class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
 
     series: Name
     limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None
-    """How many accounts this transaction redeems; None: all that are left."""
+    """Maximum number of accounts to redeem; None: all remaining accounts."""
 
 
 class SecuritiesCancel(Body, frozen=True, kw_only=True, tag="SECURITIES_CANCEL"):
     """Destroys securities that the ministry holds itself; supply and programme fall."""
 
     account: Name
-    """Of the ministry."""
+    """The ministry's account that holds the securities."""
     amount: Money
 
 
@@ -199,7 +199,7 @@ class Bar(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     serial: Name
     fine_units: Amount
     encumbered: bool = False
-    """Somebody else has a claim on it: it backs nothing."""
+    """Whether a third party has a claim on the bar; if so, the bar backs no tokens."""
 
 
 class VaultAttest(Body, frozen=True, kw_only=True, tag="VAULT_ATTEST"):

@@ -1,4 +1,4 @@
-"""What moves: cash, transfers, delivery versus payment, and what authorities order of holdings."""
+"""Transaction bodies for cash, transfers, delivery versus payment, freezes and forced transfers."""
 
 from __future__ import annotations
 
@@ -52,10 +52,10 @@ class DvpPropose(Body, frozen=True, kw_only=True, tag="DVP_PROPOSE"):
     delivery: Leg
     payment: Leg
     deadline_us: TimeUs
-    """Block time. Alive up to and including it; released at the start of the first block past."""
+    """Last block time at which the trade can settle; the first later block expires it."""
     settlement_date: datetime.date | msgspec.UnsetType = msgspec.UNSET
-    """The business day on which it is due, and before which it doesn't settle; without one, the
-    day on which it is accepted. Coupons recorded before it stay with the seller."""
+    """The earliest business day on which the trade settles; by default the day of acceptance.
+    Coupons with an earlier record date stay with the seller."""
 
 
 class DvpAccept(Body, frozen=True, kw_only=True, tag="DVP_ACCEPT"):
@@ -76,16 +76,16 @@ class DvpCancel(Body, frozen=True, kw_only=True, tag="DVP_CANCEL"):
     id: Name
 
 
-class _Restraint(Body, frozen=True, kw_only=True, omit_defaults=True):
-    """What is frozen: an amount in an account, a whole account, or all that a party has."""
+class _FreezeTarget(Body, frozen=True, kw_only=True, omit_defaults=True):
+    """The target of a freeze: an amount in an account, a whole account, or a party."""
 
     account: Name = ""
     amount: Money | None = None
-    """Without it the whole account is meant, an empty one too, and what flows in later."""
+    """The amount to freeze; None: the whole account, including later inflows."""
     order: Text
-    """Of whoever orders it, referred to opaquely."""
+    """Opaque reference of the authority's order."""
     party: Name = ""
-    """In place of an account: all its accounts, those that it opens later too."""
+    """Alternative to ``account``: all present and future accounts of this party."""
 
     def __post_init__(self) -> None:
         if bool(self.account) == bool(self.party):
@@ -94,11 +94,11 @@ class _Restraint(Body, frozen=True, kw_only=True, omit_defaults=True):
             raise ValueError("Expected the account in which an amount is meant")
 
 
-class FreezeOrder(_Restraint, frozen=True, kw_only=True, tag="FREEZE"):
+class FreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="FREEZE"):
     """Freezes an amount, a whole account, or all accounts of a party, by order of an authority."""
 
 
-class UnfreezeOrder(_Restraint, frozen=True, kw_only=True, tag="UNFREEZE"):
+class UnfreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="UNFREEZE"):
     """Lifts a freeze that the sender ordered; a frozen amount can be freed in parts."""
 
 
@@ -110,4 +110,4 @@ class ForcedTransfer(Body, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
     amount: Money
     order: Text
     with_coupons: bool | msgspec.UnsetType = msgspec.UNSET
-    """Whether coupons go along that were recorded on as much and aren't paid yet."""
+    """Whether recorded but unpaid coupons on the amount also pass to the target."""

@@ -1,4 +1,4 @@
-"""Who is who: parties, keys, licences, claims, accounts, pauses, validators, evidence."""
+"""Transaction bodies for parties, keys, licences, claims, accounts, pauses and validators."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
 
     party: Name
     order: Text
-    """The decision, referred to opaquely."""
+    """Opaque reference of the authority's decision."""
 
 
 class PartyReadmit(Body, frozen=True, kw_only=True, tag="PARTY_READMIT"):
@@ -80,13 +80,13 @@ class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
     subject: Name
     topic: Name
     scope: Name = ""
-    """Of an approval: the series."""
+    """For an approval: the series to which it applies."""
     amount: Amount | None = None
-    """Of an approval: the largest transfer that it is good for."""
+    """For an approval: the largest transfer that it permits."""
     expires: datetime.date | None = None
-    """The last business date on which it counts; None: until it is revoked."""
+    """The last business date on which the claim is valid; None: until it is revoked."""
     buyer: Name | msgspec.UnsetType = msgspec.UNSET
-    """Of an approval: the only party that may receive it."""
+    """For an approval: the only permitted recipient of the transfer."""
 
 
 class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
@@ -118,7 +118,7 @@ class ValidatorUpdate(Body, frozen=True, kw_only=True, tag="VALIDATOR_UPDATE"):
     change: Literal["add", "remove", "rotate"]
     validator: Name
     public_key: Key | None = None
-    """Of a validator added or rotated: the key that its votes will verify under."""
+    """The new voting key, for ``add`` and ``rotate``."""
 
 
 class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):

@@ -1,4 +1,4 @@
-"""Business days: weekends and the genesis list of holidays, nothing computed at run time."""
+"""Business-day arithmetic over weekends and the holidays listed in genesis."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def business_days_before(day: date, count: int, closed: AbstractSet[date]) -> da
 
 
 def add_months(day: date, months: int) -> date:
-    """``day`` moved by whole months; a day that the month lacks becomes its last."""
+    """Shift ``day`` by whole months, clamping to the last day of a shorter month."""
     year, month = divmod(day.year * 12 + day.month - 1 + months, 12)
     _, last = monthrange(year, month + 1)
     return date(year, month + 1, min(day.day, last))

@@ -6,14 +6,14 @@ from typing import Final
 
 OK: Final = "OK"
 
-# The envelope: a receipt and nothing else, the request number stays unused.
+# Envelope errors: they leave a receipt, but the request number stays unused.
 E_SIG: Final = "E_SIG"
 E_NONCE: Final = "E_NONCE"
 E_CHAIN: Final = "E_CHAIN"
 E_EXPIRED: Final = "E_EXPIRED"
 E_SCHEMA: Final = "E_SCHEMA"
 
-# Access: who, when, with which licence.
+# Access errors: role, pause and licence.
 E_ROLE: Final = "E_ROLE"
 E_PAUSED: Final = "E_PAUSED"
 E_LICENCE: Final = "E_LICENCE"
@@ -59,11 +59,12 @@ E_UNVERIFIED: Final = "E_UNVERIFIED"
 E_WINDOW: Final = "E_WINDOW"
 
 ENVELOPE: Final = frozenset({E_SIG, E_NONCE, E_CHAIN, E_EXPIRED, E_SCHEMA})
-"""Codes that change nothing, the request window included."""
+"""Codes of invalid envelopes, which change neither the state nor the request window."""
 
 
 class Refused(Exception):
-    """A transaction fails with ``code``; raised by rules, caught by execution alone."""
+    """Raised by a handler to fail its transaction with ``code``. ``detail`` is hashed into the
+    receipt, so its wording must never change."""
 
     def __init__(self, code: str, detail: str = "") -> None:
         super().__init__(code, detail)

@@ -1,8 +1,8 @@
-"""What the rule of a transaction can read and change while it executes.
+"""The transaction context, through which handlers read and change the state.
 
-Reads go through two overlays, that of the transaction and that of the block, to the state. Writes
-go to the transaction's overlay, and reach the block's only if the transaction succeeds. A rule that
-finds an error raises ``codes.Refused``; then the overlay is dropped, with its postings.
+Reads pass through the transaction's overlay and the block's overlay to the state. Writes go to the
+transaction's overlay and reach the block's only on success. A handler that finds an error raises
+``codes.Refused``, which discards the overlay and its postings.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from nodes.ledger.records import (
     Series,
     Supply,
 )
-from nodes.ledger.state import DAY, STOPPED, Key, State, groups_of, stands, stopped_us
+from nodes.ledger.state import DAY, STOPPED, Key, State, groups_of, is_indexed, stopped_us
 
 Partition: TypeAlias = Literal["free", "reserved", "frozen"]
 
@@ -77,7 +77,7 @@ class BlockScope:
 
 
 class Act:
-    """One transaction (or an action of the ledger itself) during its execution."""
+    """The signers, uncommitted writes and postings of one transaction or system action."""
 
     __slots__ = ("_changes", "block", "cosigners", "data", "minted", "postings", "sender")
 
@@ -90,11 +90,11 @@ class Act:
         self.postings: Final[list[Posting]] = []
         self.minted: Final[dict[str, int]] = {}
         self.data: Final[list[tuple[str, str]]] = []
-        # The ledger's own acts have no sender, and run no rule that asks for one.
+        # System actions have no sender, and their handlers never read it.
         self.sender: Final = cast(Party, sender)
 
     def commit(self) -> None:
-        """Hand the changes to the block."""
+        """Merge the transaction's writes into the block's overlay."""
         self.block.changes.update(self._changes)
 
     # Reading and writing
@@ -118,19 +118,15 @@ class Act:
 
     @property
     def genesis(self) -> Genesis:
-        """Where policies, currencies and the calendar are."""
         return self.block.genesis
 
     def party(self, id_: str) -> Party | None:
-        """The party, if there is one."""
         return cast("Party | None", self.get(("party", id_)))
 
     def account(self, id_: str) -> Account | None:
-        """The account, if there is one."""
         return cast("Account | None", self.get(("account", id_)))
 
     def series(self, id_: str) -> Series | None:
-        """The series, if there is one."""
         return cast("Series | None", self.get(("series", id_)))
 
     def balance(self, account: str, asset: str) -> Balance:
@@ -138,7 +134,7 @@ class Act:
         return cast(Balance, self.get(("balance", account, asset)) or NO_BALANCE)
 
     def outstanding(self, asset: str) -> int:
-        """What was issued of an asset and isn't redeemed."""
+        """The issued amount of an asset less the redeemed amount."""
         supply: Supply = self.get(("supply", asset)) or Supply()
         return supply.issued - supply.redeemed
 
@@ -151,8 +147,7 @@ class Act:
 
     @property
     def stopped_us(self) -> int:
-        """How long pauses have extended deadlines so far; 0 if policy lets deadlines run during a
-        pause. A deadline is a block time plus the pauses since it was set."""
+        """Total time by which pauses have extended deadlines; 0 if policy lets deadlines run."""
         return stopped_us(self.get(STOPPED), self.block.time_us)
 
     def has_passed(self, deadline_us: int, before_us: int | msgspec.UnsetType) -> bool:
@@ -161,23 +156,23 @@ class Act:
         return self.block.time_us - self.stopped_us > deadline_us - (before_us or 0)
 
     def group(self, *name: str, after: str = "") -> Iterator[str]:
-        """The members of a list (see ``state.groups_of``) after ``after``, in order."""
+        """The sorted members of an index (see ``state.groups_of``) that follow ``after``."""
         changed: dict[str, bool] = {}
         for changes in (self.block.changes, self._changes):
             for key, value in changes.items():
-                for list_, member in groups_of(key, value):
-                    if list_ == name:
-                        changed[member] = stands(value)
-        there = (m for m in self.block.state.group(name, after) if m not in changed)
-        return merge(there, sorted(m for m, stays in changed.items() if stays and m > after))
+                for index, member in groups_of(key, value):
+                    if index == name:
+                        changed[member] = is_indexed(value)
+        unchanged = (m for m in self.block.state.group(name, after) if m not in changed)
+        return merge(unchanged, sorted(m for m, stays in changed.items() if stays and m > after))
 
     # Money: every change of a balance goes through here and leaves a posting
 
     def post(
         self, account: str, asset: str, partition: Partition, delta: int, cents: int = 0
     ) -> None:
-        """Change one balance, and its part of the programme by ``cents``. The caller has checked
-        that the balance suffices."""
+        """Change one balance by ``delta`` and its share of the programme cap by ``cents``. The
+        caller has checked that the balance suffices."""
         key = ("balance", account, asset)
         old: Balance = self.get(key) or NO_BALANCE
         self.note_holding(account, asset)
@@ -227,8 +222,8 @@ class Act:
         self.post(target[0], asset, target[1], amount, cents)
 
     def share_of_lock(self, account: str, asset: str, amount: int) -> int:
-        """The US cents of the programme that ``amount`` of a holding takes, at its weighted
-        average. Rounded down; the last part of the holding takes the remainder."""
+        """The US cents of the programme cap that ``amount`` of a holding uses, pro rata. Rounded
+        down; the last part of the holding takes the remainder."""
         held = self.balance(account, asset)
         return held.locked_cents * amount // held.total if held.locked_cents else 0
 

@@ -1,8 +1,8 @@
-"""Blocks in, receipts and roots out: the state machine that validators replicate.
+"""The replicated state machine: executes blocks and returns receipts and roots.
 
-Every request leaves a receipt. An envelope failure changes nothing else; any other failure uses
-up the request number; a success changes the state by exactly the postings of its receipt. What
-a block gives depends on the state before it and the block alone.
+Every request leaves a receipt. An envelope failure changes nothing else; any other failure uses up
+the request number; a success changes balances by exactly the postings of its receipt. A block's
+outcome depends only on the block and the state before it.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from nodes.ledger.receipts import (
 from nodes.ledger.records import NO_BALANCE, Balance, Configuration
 from nodes.ledger.replies import ReplyTable
 from nodes.ledger.request_execution import execute
-from nodes.ledger.settlement import dvp as settlement
+from nodes.ledger.settlement import dvp
 from nodes.ledger.state import CONFIGURATION, State, opening_state
 from nodes.state_tree import Proof, StateTree
 
@@ -49,11 +49,11 @@ class Ledger:
         verifier: Verifier | None = None,
         protocol: Declaration | None = None,
     ) -> None:
-        """The state at height 0. Raises ``ValueError`` if ``genesis.problems()`` isn't empty.
+        """Start at height 0. Raises ``ValueError`` if ``genesis.problems()`` isn't empty.
 
-        ``memo``, shared by ledgers of this genesis, spares executing what one of them did.
-        ``verifier`` checks the signatures in EVIDENCE; without one it is refused. ``protocol`` says
-        what is evidence; left out: PBFT.
+        ``memo`` shares block results among ledgers of one genesis. ``verifier`` checks the
+        signatures in EVIDENCE, which is refused without one. ``protocol`` defines valid evidence
+        and defaults to PBFT.
         """
         self.genesis: Final = genesis
         self.height = 0
@@ -82,7 +82,7 @@ class Ledger:
         return execution.outcome
 
     def _execution(self, height: int, parent_time_us: int, batch: Batch) -> Execution:
-        """What ``batch`` gives here; changes nothing yet."""
+        """Compute the result of ``batch`` without changing the ledger."""
         # Rule 8: a null block's time is its parent's; its digest doesn't cover a proposed one.
         time_us = max(parent_time_us, batch.time_us) if batch.requests else parent_time_us
         block = BlockScope(
@@ -114,14 +114,14 @@ class Ledger:
 
     @property
     def configuration(self) -> Configuration:
-        """The validators in force from the next block on, and what is scheduled after them."""
+        """The validator set for the next block, and any scheduled change."""
         configuration: Configuration = self._state.values[CONFIGURATION]
         return configuration
 
     def install(self, height: int, time_us: int, entries: StateTree, replies: StateTree) -> None:
-        """Be where executing the blocks up to ``height`` would have led (rule 22).
+        """Replace the state with a snapshot taken after block ``height`` (rule 22).
 
-        ``time_us`` is that block's time. Costs what differs from the state as it is.
+        ``time_us`` is that block's time. The cost is proportional to the entries that differ.
         """
         changes = dict(entry_of(*change) for change in self._state.tree.changes_to(entries))
         self._state.adopt(changes, entries)
@@ -131,7 +131,7 @@ class Ledger:
 
     @property
     def trees(self) -> tuple[StateTree, StateTree]:
-        """The authenticated state, and the reply table, as they are."""
+        """The current hash trees of the state and the reply table."""
         return self._state.tree, self._replies.tree
 
     def cached_reply(self, party: str, number: int) -> bytes | None:
@@ -139,7 +139,7 @@ class Ledger:
         return self._replies.cached(self._numbers_of(party), number)
 
     def has_passed(self, party: str, number: int) -> bool:
-        """Whether ``number`` lies below the window: what came of it is forgotten."""
+        """Whether ``number`` is below the party's request window, so its result is forgotten."""
         return self._replies.has_passed(self._numbers_of(party), number)
 
     def is_stale(self, party: str, number: int) -> bool:
@@ -163,7 +163,7 @@ class Ledger:
         return {"free": held.free, "reserved": held.reserved, "frozen": held.frozen}[partition]
 
     def holdings(self) -> Iterator[tuple[str, str, Balance]]:
-        """(account, asset, partitions) of all that anybody holds. Reads everything."""
+        """Yield (account, asset, balance) for every holding. Scans the whole state."""
         for key, value in self._state.values.items():
             if key[0] == "balance":
                 yield key[1], key[2], value
@@ -191,25 +191,25 @@ def _expire_dvps(block: BlockScope, due: list[str]) -> tuple[Receipt, ...]:
     receipts: list[Receipt] = []
     for id_ in due:
         act = Act(block, None)
-        if settlement.expire(act, id_):
+        if dvp.expire(act, id_):
             receipts.append(_system_receipt(act, len(receipts), DVP_EXPIRE))
     return tuple(receipts)
 
 
 def _change_committee(block: BlockScope, number: int) -> tuple[Receipt, ...]:
-    """At the end of a block: what is due comes into force, or else what is queued is scheduled."""
-    act = Act(block, None)  # what doesn't happen leaves nothing in it
-    for happens, type_name in (
+    """At the end of a block, activate a due committee or else schedule a queued removal."""
+    act = Act(block, None)  # an action that returns False writes nothing
+    for action, type_name in (
         (validators.end_epoch, EPOCH_END),
         (validators.remove_queued, VALIDATOR_REMOVAL),
     ):
-        if happens(act):
+        if action(act):
             return (_system_receipt(act, number, type_name),)
     return ()
 
 
 def _system_receipt(act: Act, number: int, type_name: str) -> Receipt:
-    """Commit what the ledger did by itself; ``number`` counts such acts within the block."""
+    """Commit a system action and return its receipt; ``number`` is its index in the block."""
     act.commit()
     return Receipt(
         height=act.block.height,

@@ -44,13 +44,13 @@ class Seat(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class OpeningBalance(msgspec.Struct, frozen=True, kw_only=True):
-    """What an account holds at height 0, in minor units of ``asset``."""
+    """An account's balance at height 0, in minor units of ``asset``."""
 
     account: str
     asset: str
     amount: int
     fx_rate_e4: int = 0
-    """Of a series under the programme: PKR per USD (10^-4) locked when it was issued."""
+    """For a series under the programme cap: PKR per USD (10^-4), locked at issue."""
 
 
 class TrustedIssuers(msgspec.Struct, frozen=True, kw_only=True):
@@ -69,46 +69,46 @@ CLAIM_TOPICS: Final = (
 
 
 class Policies(msgspec.Struct, frozen=True, kw_only=True):
-    """Choices where the public record is silent; part of the chain id."""
+    """Configurable market rules that public sources leave open; part of the chain id."""
 
     programme_cap_cents: int = 200_000_000_000
     """USD 2 billion outstanding, at the rates locked at issue."""
     request_window: int = 64
     """w of PBFT rule 30: request numbers that may be open at once per party."""
     fx_max_age_business_days: int = 1
-    """A mint of securities wants a rate fixed today or at most so many business days ago."""
+    """Maximum age of the exchange rate used to mint securities; 0 requires today's."""
     attestation_max_age_business_days: int = 1
-    """A mint of metal wants an attestation of today or at most so many business days ago."""
+    """Maximum age of the vault attestation used to mint metal; 0 requires today's."""
     custody_states: tuple[Licence, ...] = ("LICENSED",)
     """Licence states in which a VASP may take client assets in."""
     suspended_settlement: Literal["settle", "cancel"] = "settle"
-    """What a suspended VASP may do with an instruction that was fully reserved before."""
+    """Whether a suspended VASP may settle, or only cancel, a trade that is already reserved."""
     travel_rule_threshold: int | None = None
-    """Cash transfers of at least so many minor units between customers or houses of two VASPs
-    carry a travel-rule hash; None switches the rule off."""
+    """Smallest cash transfer between two VASPs or their clients, in minor units, that needs a
+    travel-rule hash; None disables the rule."""
     pro_rata_step: int = 5_000_000_000
     """Allotments at the cut-off price round to the nearest multiple: PKR 50 million."""
     ncb_share_e4: int = 5_000
     """Ceiling of a non-competitive bid in percent of the target, 10^-4: 0.5 %."""
     ncb_floor: int = 2_500_000_000
-    """The ceiling is at least this: PKR 25 million."""
+    """Lower bound of the non-competitive bid ceiling: PKR 25 million."""
     ncb_limit: int = 50_000_000_000
-    """The ceiling is at most this: PKR 500 million."""
+    """Upper bound of the non-competitive bid ceiling: PKR 500 million."""
     claim_topics: tuple[TrustedIssuers, ...] = CLAIM_TOPICS
-    """What may be claimed of a party, and by whom."""
+    """The claim topics and the issuers trusted for each."""
     forced_transfer_exceeds: tuple[Literal["limits", "pause"], ...] = ("limits",)
-    """What a ``FORCED_TRANSFER`` ignores: the rules of a series for its holders, a pause. A
-    verified target at a licensed firm is always needed."""
+    """Restrictions that FORCED_TRANSFER overrides: a series' holder limits, a pause. A verified
+    target at a licensed firm is always required."""
     deadlines_while_paused: Literal["run", "stop"] = "run"
-    """Whether a pause uses up the time of trades and auction windows."""
+    """Whether trade and auction deadlines keep running during a pause."""
 
 
-SINCE: Final = ("forced_transfer_exceeds", "deadlines_while_paused")
-"""Policies that were added later. At their defaults they don't change the chain id."""
+_HASHED_IF_SET: Final = ("forced_transfer_exceeds", "deadlines_while_paused")
+"""Policies left out of the chain id at their defaults, so that older chains keep their id."""
 
 
 class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
-    """Everything that a chain starts from."""
+    """The initial validators, parties, balances, calendar and policies of a chain."""
 
     chain: str
     """Name of the chain."""
@@ -125,7 +125,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     fx_fixes: tuple[FxFix, ...] = ()
     """Rates fixed before the chain began, oldest first."""
     holidays: tuple[date, ...] = ()
-    """Bank holidays, reviewed, in order; Saturdays and Sundays need not be listed."""
+    """Bank holidays in ascending order; Saturdays and Sundays need not be listed."""
     regulations_commenced: bool = False
     checkpoint_interval: int = 10
     """K of PBFT rule 9: the last slot of an epoch is a multiple of it (rule 27)."""
@@ -139,7 +139,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         default = Policies()
         same = {
             name: msgspec.UNSET  # isn't encoded
-            for name in SINCE
+            for name in _HASHED_IF_SET
             if getattr(self.policies, name) == getattr(default, name)
         }
         return digest_of("genesis", replace(self, policies=replace(self.policies, **same)))
@@ -155,8 +155,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return frozenset(self.holidays)
 
     def knows(self, day: date) -> bool:
-        """Whether the calendar lists the holidays of that year. A calendar without any holidays
-        knows all years."""
+        """Whether the calendar covers the year of ``day``. An empty calendar covers every year."""
         return not self.holidays or day.year in self._years
 
     @lazy
@@ -164,7 +163,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return frozenset(day.year for day in self.holidays)
 
     def problems(self) -> list[str]:
-        """Everything that is wrong with this genesis, each with its path; empty if nothing is."""
+        """All validation errors of this genesis, each prefixed with its field path."""
         return [
             *_check_names(self),
             *_check_dates_and_policies(self),

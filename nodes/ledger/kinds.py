@@ -1,7 +1,4 @@
-"""The type of value under each kind of key, to decode a state from its bytes.
-
-A kind that isn't here holds a string.
-"""
+"""Decodes state entries from their bytes, for state transfer."""
 
 from __future__ import annotations
 
@@ -46,7 +43,7 @@ KINDS: Final[dict[str, type]] = {
     "upcoming": market_records.Upcoming,
     "window": records.Window,
 }
-"""By the first part of the key."""
+"""The value type for each first element of a key; unlisted kinds hold strings."""
 
 _DECODERS: Final[dict[str, msgspec.msgpack.Decoder[Any]]] = {
     kind: msgspec.msgpack.Decoder(type_) for kind, type_ in KINDS.items()
@@ -57,7 +54,7 @@ _KEYS: Final = msgspec.msgpack.Decoder(tuple[str, ...])
 
 @lru_cache(maxsize=1 << 16)
 def entry_of(key: bytes, value: bytes | None) -> tuple[Key, Any]:
-    """The key and value that these bytes stand for; None stands for itself.
+    """Decode a state entry's key and value; a value of None (a deletion) stays None.
 
     Raises ``msgspec.DecodeError`` for bytes that no state holds.
     """

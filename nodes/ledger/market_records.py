@@ -1,7 +1,4 @@
-"""What is under way in the ledger's state: auctions, trades, coupons, and claims to them.
-
-Values are written as in ``records``.
-"""
+"""State values for auctions, trades, coupons and market claims. Units are as in ``records``."""
 
 from __future__ import annotations
 
@@ -14,42 +11,42 @@ from nodes.ledger.records import Order
 
 
 class Upcoming(msgspec.Struct, frozen=True, array_like=True):
-    """The first coupon of a series that isn't paid; changes after its record date leave a note."""
+    """The first unpaid coupon of a series."""
 
     number: int
     record_date: datetime.date
 
 
 class Recorded(msgspec.Struct, frozen=True, array_like=True):
-    """What an account held at a record date, noted when it first changed after that."""
+    """An account's holding at a record date, saved when the holding first changes afterwards."""
 
     quantity: int
 
 
 class IncomeNote(msgspec.Struct, frozen=True, array_like=True):
-    """What decides an account's coupon besides its holding; only where there is something."""
+    """Freezes and market claims that affect an account's coupon; stored only if there are any."""
 
     orders: tuple[Order, ...] = ()
-    """What kept part of the holding frozen at the record date."""
+    """The orders that froze part of the holding at the record date."""
     claims: int = 0
-    """Market claims settled since, minor units: for the account, or (negative) against it."""
+    """Net market claims settled since the record date, in minor units; negative for a seller."""
 
 
 class MarketClaim(msgspec.Struct, frozen=True, array_like=True):
-    """A coupon, or part of one, that goes to who should have held at its record date."""
+    """A coupon amount due to a buyer whose securities arrived after the record date."""
 
     number: int
     amount: int
 
 
 class MarketClaims(msgspec.Struct, frozen=True, array_like=True):
-    """What the buyer of a trade that was pending over record dates gets when it settles."""
+    """The coupon amounts that pass to the buyer when a pending trade settles."""
 
     claims: tuple[MarketClaim, ...]
 
 
 class Coupon(msgspec.Struct, frozen=True, kw_only=True):
-    """A declared coupon and how far its payment has come (see ``coupons``)."""
+    """A declared coupon and the progress of its payment."""
 
     series: str
     number: int
@@ -85,30 +82,28 @@ class Instruction(msgspec.Struct, frozen=True, kw_only=True):
     deadline_us: int
     status: Literal["PROPOSED", "ACCEPTED", "SETTLED", "CANCELLED", "EXPIRED"] = "PROPOSED"
     settlement_date: datetime.date | msgspec.UnsetType = msgspec.UNSET
-    """When it is due; unset: since it was accepted."""
+    """The date on which the trade is due; unset: the day of acceptance."""
     stopped_us: int | msgspec.UnsetType = msgspec.UNSET
-    """How long pauses had stopped the clock before; see ``Act.stopped_us``."""
+    """Total paused time when the trade was proposed; see ``Act.stopped_us``."""
     redeemed: str | msgspec.UnsetType = msgspec.UNSET
-    """The series that was sold, if its redemption came first: its face value is delivered."""
+    """The series sold, if it was redeemed before settlement; cash is then delivered instead."""
 
     @property
     def series(self) -> str:
-        """What was sold."""
+        """The id of the series sold."""
         return self.redeemed or self.delivery.asset
 
     @property
     def parties(self) -> tuple[str, str]:
-        """Both sides."""
         return self.proposer, self.counterparty
 
     @property
     def legs(self) -> tuple[Lot, Lot]:
-        """Securities, then cash."""
         return self.delivery, self.payment
 
     @property
     def clock_us(self) -> int:
-        """The deadline on a clock that stands still while pauses stop it."""
+        """The deadline in block time less paused time."""
         return self.deadline_us - (self.stopped_us or 0)
 
 
@@ -122,18 +117,18 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     settlement_date: datetime.date
     closes_at_us: int | None = None
     by_rate: bool = False
-    """Bids are rental rates of a new sukuk: the lowest is best, and everybody pays par."""
+    """Whether bids are rental rates of a new sukuk: the lowest is best, and winners pay par."""
     status: Literal["OPEN", "CLOSED", "ALLOTTED", "SETTLED"] = "OPEN"
     bids: int = 0
-    """How many were taken; they are numbered from 1 as they came."""
+    """The number of bids entered; bids are numbered from 1 in arrival order."""
     cutoff_e4: int = 0
-    """Price, or with ``by_rate`` the rental rate."""
+    """The cut-off price, or with ``by_rate`` the cut-off rental rate."""
     amount: int = 0
-    """Accepted from competitive bids."""
+    """Face value accepted from competitive bids."""
     ncb_price_e4: int = 0
-    """What non-competitive bids pay: the price of the weighted-average yield."""
+    """The price for non-competitive bids: the uniform price, or that of the average yield."""
     stopped_us: int | msgspec.UnsetType = msgspec.UNSET
-    """How long pauses had stopped the clock before; see ``Act.stopped_us``."""
+    """Total paused time when the auction opened; see ``Act.stopped_us``."""
 
 
 class BidEntry(msgspec.Struct, frozen=True, kw_only=True):
@@ -143,7 +138,7 @@ class BidEntry(msgspec.Struct, frozen=True, kw_only=True):
     """Order of arrival."""
     dealer: str
     reference: int
-    """The dealer's own number."""
+    """The dealer's own bid number."""
     amount: int
     price_e4: int | None
     """None for a non-competitive bid, and where bids are rates."""
@@ -152,6 +147,6 @@ class BidEntry(msgspec.Struct, frozen=True, kw_only=True):
     cash_account: str
     securities_account: str
     investor: str
-    """Owner of both accounts: the dealer itself, or of a non-competitive bid its client."""
+    """The owner of both accounts: the dealer, or its client for a non-competitive bid."""
     allotted: int = 0
     status: Literal["TAKEN", "ALLOTTED", "SETTLED", "LAPSED"] = "TAKEN"

@@ -22,8 +22,7 @@ from nodes.ledger.state import Key
 from nodes.state_tree import StateTree
 
 LIMIT: Final = 256
-"""Results that are kept; the oldest is dropped first. A validator that boots needs those since its
-last stable state, which are fewer."""
+"""Maximum number of cached results; enough for a reboot from the last stable checkpoint."""
 
 Place = tuple[int, int, Digest, Digest]
 """The state before a block: height, the parent's time, state root and reply root."""
@@ -41,7 +40,7 @@ class Execution(msgspec.Struct, frozen=True):
 
 
 class Memo:
-    """Asked before a ledger executes a block, and told the result afterwards. It only reads."""
+    """A read-only cache of block results, consulted before a ledger executes a block."""
 
     def __init__(self, known: dict[tuple[Place, Digest], tuple[Batch, Execution]]) -> None:
         self._known: Final = known
@@ -56,11 +55,11 @@ class Memo:
         return execution if known is batch or known == batch else None
 
     def keep(self, place: Place, batch: Batch, execution: Execution) -> None:
-        """Drops the result: this ledger isn't trusted."""
+        """Ignore the result: untrusted ledgers must not write to the cache."""
 
 
 class ExecutionMemo(Memo):
-    """The memo of the honest ledgers of one chain in one process: it also writes."""
+    """The writable cache of block results that the honest ledgers of one process share."""
 
     def __init__(self, limit: int = LIMIT) -> None:
         super().__init__({})

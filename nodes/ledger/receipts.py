@@ -89,10 +89,10 @@ class BlockOutcome(msgspec.Struct, frozen=True):
     """Receipts of the ledger's own actions. At the start of the block expired DvPs are released; at
     its end the next committee may come into force."""
     results: tuple[bytes | None, ...]
-    """The reply to each request's sender. A repeated request gets its first reply again. None if
-    the request isn't really its sender's: the client must not get the result of a forgery."""
+    """The reply for each request; a duplicate gets its original reply. None for a request with the
+    wrong key or chain id, so that a client never receives the result of a forgery."""
     transactions_root: Digest
     receipts_root: Digest
-    """Over ``receipts``, then ``system_receipts``."""
+    """Merkle root over ``receipts`` followed by ``system_receipts``."""
     state_root: Digest
     reply_root: Digest

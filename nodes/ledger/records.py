@@ -1,4 +1,4 @@
-"""The values that the ledger's state holds: parties, accounts, series and their like.
+"""State values for parties, accounts, series, balances and the validator set.
 
 All are frozen; a change is a new value under the same key. Money is in minor units of its
 asset: paisa for PKR and for the face value of PKR series, cents for USD. Prices, percentages
@@ -15,39 +15,38 @@ import msgspec
 from consensus.types import Member, ScheduledChange
 
 Role = Literal["mof", "sbp", "pvara", "secp", "vasp", "dealer", "vault", "investor", "validator"]
-"""Ledger role, as in roles.csv; ``validator`` is who runs a node and is nothing else here.
-
-Whether a party has a vote says the configuration, not its role: the State Bank is ``sbp``."""
+"""A party's role in roles.csv. ``validator`` is a party that only runs a node; voting rights come
+from ``Configuration``, not from the role."""
 
 Licence = Literal["NONE", "NOC_GRANTED", "APPLIED", "LICENSED", "SUSPENDED", "REVOKED", "LAPSED"]
 """State of a VASP's licence (see ``licensing``)."""
 
 InstrumentName = Literal["pib", "mtb", "sukuk", "commodity"]
-"""As in ``instruments.INSTRUMENTS``."""
+"""The keys of ``instruments.registry.INSTRUMENTS``."""
 
 MAX_AMOUNT: Final = 10**17
-"""Largest amount in one transaction, in minor units: what doesn't fit is E_SCHEMA."""
+"""Largest amount in one transaction, in minor units; more fails with E_SCHEMA."""
 
 MAX_SUPPLY: Final = 4 * 10**18
 """Largest supply of one asset, in minor units: every balance fits a signed 64-bit integer."""
 
 OPEN_ENDED: Final = datetime.date(2200, 12, 31)
-"""Maturity of what never matures: a commodity."""
+"""Placeholder maturity date for commodities, which never mature."""
 
 MAX_RATE_E4: Final = 10**9
 """Largest exchange rate, PKR per USD in 10^-4."""
 
 
 class Party(msgspec.Struct, frozen=True, kw_only=True):
-    """Somebody who may send transactions: its role, key and standing."""
+    """A registered sender of transactions, with its role, key and licence."""
 
     id: str
     role: Role
     public_key: bytes
     licence: Licence = "NONE"
-    """Binds VASPs, and investors through a VASP custodian; of others it is not looked at."""
+    """A VASP's licence state, which also restricts its clients; ignored for other roles."""
     custodian: str = ""
-    """Of an investor: the VASP or dealer that registered it."""
+    """For an investor: the VASP or dealer that keeps its accounts."""
     lei: str = ""
     name: str = ""
     country: str = "PK"
@@ -67,20 +66,20 @@ class Account(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Rules(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Compliance modules of a series (after ERC-3643); what is empty or zero asks for nothing."""
+    """Compliance rules of a series (after ERC-3643); an empty or zero field imposes no limit."""
 
     countries: tuple[str, ...] = ()
-    """Where holders must be from, two capital letters each."""
+    """Permitted countries of holders, as two-letter codes."""
     topics: tuple[str, ...] = ()
     """Claims that holders must have, e.g. "accredited"."""
     max_balance: int = 0
-    """The most that one identity may hold over all its accounts, minor units."""
+    """Maximum holding of one party across all its accounts, in minor units."""
     supply_limit: int = 0
-    """The most that may be outstanding, minor units."""
+    """Maximum outstanding amount, in minor units."""
     window_days: int = 0
-    """Length of the window, from a holder's first transfer in it; 1 is that day alone."""
+    """Length of the transfer-limit window, from a holder's first transfer; 1 is that day only."""
     window_limit: int = 0
-    """The most that a holder may send within one window, minor units."""
+    """Maximum amount that a holder may send within one window, in minor units."""
     approval: bool = False
     """Each transfer needs, and consumes, an approval claim of its sender."""
 
@@ -98,7 +97,7 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     denomination: int
     """Face value of one unit, minor units: PKR 100,000 is 10_000_000 paisa."""
     issuer_account: str
-    """Where proceeds go and coupons come from; its owner is the ministry."""
+    """The ministry's account that receives proceeds and pays coupons."""
     currency: str = "PKR"
     coupon_e4: int = 0
     """Annual coupon in percent, 10^-4: 7.00 % is 70_000. Zero for bills."""
@@ -106,33 +105,33 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     name: str = ""
     rules: Rules = NO_RULES
     underlying: str = ""
-    """Of a sukuk: the registered asset that backs it."""
+    """For a sukuk: the registered asset that backs it."""
     sealed: bool = False
-    """Auctions take commitments first and bids when the window is over."""
+    """Whether bids are submitted as hashes and revealed after the bidding window."""
     metal: str = ""
-    """Of a commodity: what PRICE_FIX prices, e.g. "gold"."""
+    """For a commodity: the metal that PRICE_FIX prices, such as "gold"."""
 
 
 class FederalAsset(msgspec.Struct, frozen=True, kw_only=True):
-    """A federal asset that may back a sukuk (see ``federal_assets``)."""
+    """A federal asset that may back one sukuk."""
 
     id: str
     title: str
-    """Reference of its title document, opaque here."""
+    """Opaque reference of the asset's title document."""
     value: int
-    """Paisa."""
+    """The asset's valuation in paisa."""
 
 
 class Claim(msgspec.Struct, frozen=True, kw_only=True):
-    """What an issuer says of a party under one topic (see ``claims``)."""
+    """A trusted issuer's statement about a party, such as a verified identity."""
 
     issuer: str
     expires: datetime.date | None = None
-    """The last business date on which it counts."""
+    """The last business date on which the claim is valid."""
     amount: int = 0
-    """Of an approval: the largest transfer that it is good for."""
+    """For an approval: the largest transfer that it permits."""
     buyer: str | msgspec.UnsetType = msgspec.UNSET
-    """Of an approval: the only party that may receive it."""
+    """For an approval: the only permitted recipient of the transfer."""
 
 
 class Claims(msgspec.Struct, frozen=True, array_like=True):
@@ -142,7 +141,7 @@ class Claims(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Window(msgspec.Struct, frozen=True, array_like=True):
-    """What a holder has sent of a series since a business date."""
+    """The amount of a series that a holder has sent in the current transfer-limit window."""
 
     start: datetime.date
     sent: int
@@ -155,11 +154,10 @@ class Balance(msgspec.Struct, frozen=True, array_like=True, gc=False):
     reserved: int = 0
     frozen: int = 0
     locked_cents: int = 0
-    """What this holding takes of the programme: US cents at the rates of its issues."""
+    """The holding's share of the programme cap, in US cents at issue-day rates."""
 
     @property
     def total(self) -> int:
-        """Over all partitions."""
         return self.free + self.reserved + self.frozen
 
 
@@ -167,7 +165,7 @@ NO_BALANCE: Final = Balance()
 
 
 class Supply(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """What was ever issued (minted) and redeemed (burned) of an asset."""
+    """The cumulative issued (minted) and redeemed (burned) amounts of an asset."""
 
     issued: int = 0
     redeemed: int = 0
@@ -195,14 +193,14 @@ class PriceFix(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Attestation(msgspec.Struct, frozen=True, kw_only=True):
-    """What a vault keeps for a commodity series (see ``commodity``)."""
+    """A vault's latest inventory of the bars that back a commodity series."""
 
     vault: str
     date: datetime.date
     bars: tuple[str, ...]
-    """Serials, encumbered ones included."""
+    """Serial numbers of all bars, including encumbered ones."""
     fine_units: int
-    """Unencumbered fine weight in 0.001 ounce, less what was handed out since."""
+    """Unencumbered fine weight in 0.001 ounce, less later redemptions."""
 
 
 class Day(msgspec.Struct, frozen=True):
@@ -212,24 +210,22 @@ class Day(msgspec.Struct, frozen=True):
 
 
 class Flag(msgspec.Struct, frozen=True):
-    """Paused, or regulations commenced: set by the named parties."""
+    """A marker such as "paused" or "redeemed", with the parties that set it."""
 
     by: tuple[str, ...]
 
 
 class Stopped(msgspec.Struct, frozen=True, array_like=True):
-    """How long pauses have stopped the clock of deadlines, where policy lets them."""
+    """The time for which pauses have stopped deadlines, if policy stops them."""
 
     total_us: int = 0
-    """Of all pauses that are over."""
+    """Total duration of completed pauses."""
     since_us: int | None = None
-    """Block time at which the present one began."""
+    """Block time at which the current pause began; None outside a pause."""
 
 
 class Order(msgspec.Struct, frozen=True, array_like=True):
-    """What one order, referred to opaquely, keeps frozen; ``by`` is the authority that gave it.
-
-    Of an account or a party as a whole the amount is 0: all there is, and all that comes."""
+    """A freeze order: authority, reference and amount (0 for a whole account or party)."""
 
     by: str
     order: str
@@ -237,14 +233,13 @@ class Order(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Freeze(msgspec.Struct, frozen=True, array_like=True):
-    """All orders that keep something of one asset frozen in one account, or that freeze an
-    account or a party as a whole, oldest first."""
+    """The freeze orders on one holding, account or party, oldest first."""
 
     orders: tuple[Order, ...]
 
 
 class Configuration(msgspec.Struct, frozen=True, kw_only=True):
-    """The validators in force, and the change that is ordered (PBFT rule 27)."""
+    """The current validator set and any scheduled change (PBFT rule 27)."""
 
     epoch: int
     members: tuple[Member, ...]
@@ -252,7 +247,7 @@ class Configuration(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Removals(msgspec.Struct, frozen=True, array_like=True):
-    """Validators whose licence was revoked and that still have a seat, in order of revocation."""
+    """Validators awaiting removal after a licence revocation, in order of revocation."""
 
     validators: tuple[str, ...]
 
@@ -261,9 +256,9 @@ class Flagged(msgspec.Struct, frozen=True, kw_only=True):
     """Proven misbehaviour of a validator, under ("flagged", validator, kind)."""
 
     by: str
-    """Who sent the evidence."""
+    """The party that submitted the evidence."""
     epoch: int
-    """In which it was done."""
+    """The epoch in which the validator misbehaved."""
     height: int
-    """Of the block that holds the evidence."""
+    """The height of the block that contains the evidence."""
     removal_proposed: bool

@@ -18,16 +18,14 @@ from nodes.ledger.codes import E_NONCE
 from nodes.state_tree import StateTree
 
 MAX_NUMBER: Final = 2**62
-"""Numbers from 1 up to here are valid."""
+"""The highest valid request number; the lowest is 1."""
 PASSED: Final = encode((E_NONCE, 0, 0, "below the window: what came of it is forgotten"))
 """The reply for a number below the window."""
 
 
 class Window:
-    """One party's used numbers: bit i of ``bitmap`` stands for ``highest - i``.
-
-    ``results`` is in order of number, as most requests come.
-    """
+    """One party's used request numbers and their results, sorted by number. Bit i of ``bitmap``
+    stands for ``highest - i``."""
 
     __slots__ = ("bitmap", "highest", "results")
 
@@ -37,7 +35,6 @@ class Window:
         self.results: Final = results
 
     def copy(self) -> Window:
-        """An independent copy."""
         return Window(self.highest, self.bitmap, self.results.copy())
 
     def is_stale(self, number: int, width: int) -> bool:
@@ -46,8 +43,7 @@ class Window:
         return age >= 0 and (age >= width or bool(self.bitmap >> age & 1))
 
     def use(self, number: int, width: int, result: bytes) -> None:
-        """Record ``number``, which isn't stale, with its result. Older numbers may leave the
-        window."""
+        """Record the result of a fresh request number, sliding the window if necessary."""
         results = self.results
         if number > self.highest:
             if number - self.highest >= width:
@@ -80,7 +76,7 @@ _WINDOWS: Final = msgspec.msgpack.Decoder(tuple[int, str, list[tuple[int, bytes]
 
 
 class ReplyTable:
-    """Windows of all parties, and the tree over them."""
+    """The request windows of all parties, and their hash tree."""
 
     __slots__ = ("_width", "_windows", "tree")
 
@@ -116,16 +112,16 @@ class ReplyTable:
         return ReplyScope(self._windows, self._width)
 
     def rehashed(self, changed: Iterable[tuple[str, Window]]) -> StateTree:
-        """The tree after a block's windows."""
+        """The hash tree with the ``changed`` windows applied; the table itself is unchanged."""
         return self.tree.update([(party.encode(), window.encode()) for party, window in changed])
 
     def adopt(self, changed: Iterable[tuple[str, Window]], tree: StateTree) -> None:
-        """Take over a block's windows with their tree (``rehashed``). They aren't changed later."""
+        """Commit a block's windows, which must not change again, and their ``rehashed`` tree."""
         self._windows.update(changed)
         self.tree = tree
 
     def install(self, tree: StateTree) -> None:
-        """Take over another table, which is this tree's."""
+        """Replace the table with the contents of ``tree``."""
         for party, window in self.tree.changes_to(tree):
             if window is None:
                 del self._windows[party.decode()]
@@ -169,5 +165,5 @@ class ReplyScope:
         window.use(number, self._width, result)
 
     def changes(self) -> tuple[tuple[str, Window], ...]:
-        """The arguments for ``ReplyTable.adopt``."""
+        """The (party, window) pairs that this block changed."""
         return tuple(self._changed.items())

@@ -1,4 +1,4 @@
-"""Executes one request: its envelope, who may send it, and what its type does."""
+"""Executes one request: checks its envelope and access rights, then calls its handler."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
 from nodes.ledger.servicing import coupons, days, redemption
 from nodes.ledger.settlement import cash, transfer
-from nodes.ledger.settlement import dvp as settlement
+from nodes.ledger.settlement import dvp
 from nodes.ledger.transactions import KeyRotate, Transaction, decode
 
 HANDLERS: Final[dict[str, Callable[[Act, Any], None]]] = {
@@ -53,13 +53,13 @@ HANDLERS: Final[dict[str, Callable[[Act, Any], None]]] = {
     "AUCTION_CLOSE": auction.close,
     "AUCTION_ALLOT": auction_outcome.allot,
     "AUCTION_SETTLE": auction_outcome.settle,
-    "CASH_MINT": cash.mint_cash,
-    "CASH_BURN": cash.burn_cash,
-    "TRANSFER": transfer.transfer,
-    "DVP_PROPOSE": settlement.propose,
-    "DVP_ACCEPT": settlement.accept,
-    "DVP_SETTLE": settlement.settle,
-    "DVP_CANCEL": settlement.cancel,
+    "CASH_MINT": payments.mint_cash,
+    "CASH_BURN": payments.burn_cash,
+    "TRANSFER": payments.transfer,
+    "DVP_PROPOSE": dvp.propose,
+    "DVP_ACCEPT": dvp.accept,
+    "DVP_SETTLE": dvp.settle,
+    "DVP_CANCEL": dvp.cancel,
     "FREEZE": restraint.freeze,
     "UNFREEZE": restraint.unfreeze,
     "PAUSE": restraint.pause,
@@ -72,10 +72,10 @@ HANDLERS: Final[dict[str, Callable[[Act, Any], None]]] = {
     "CLAIM_REVOKE": claims.revoke,
     "FORCED_TRANSFER": restraint.forced_transfer,
     "VALIDATOR_UPDATE": validators.update,
-    "ASSET_REGISTER": federal_assets.register,
+    "ASSET_REGISTER": series.register_asset,
     "BID_COMMIT": sealed_bids.commit,
     "BID_REVEAL": sealed_bids.reveal,
-    "EVIDENCE": evidence.take,
+    "EVIDENCE": evidence.submit,
     "PRICE_FIX": days.fix_price,
     "VAULT_ATTEST": commodity.attest,
     "COMMODITY_MINT": commodity.mint,
@@ -85,14 +85,14 @@ HANDLERS: Final[dict[str, Callable[[Act, Any], None]]] = {
     "PARTY_READMIT": parties.readmit,
     "SECURITIES_CANCEL": redemption.cancel,
 }
-"""What executes each type; access rules have been checked before."""
+"""The handler of each transaction type, called after the access check."""
 
 MALFORMED: Final = "?"
 """Type in the receipt of an operation that can't be decoded."""
 
 
 class Result(msgspec.Struct, frozen=True, array_like=True):
-    """What a client is told about its request."""
+    """The outcome of a request as sent to its client."""
 
     code: str
     height: int
@@ -104,7 +104,7 @@ _RESULT_DECODER: Final = msgspec.msgpack.Decoder(Result)
 
 
 def decode_result(result: bytes) -> Result:
-    """The inverse of a reply's encoding. Raises ``msgspec.DecodeError`` on anything else."""
+    """Decode the result in a reply. Raises ``msgspec.DecodeError`` if it is malformed."""
     return _RESULT_DECODER.decode(result)
 
 
@@ -156,7 +156,8 @@ def open_envelope(
     request: Request,
     transaction: Transaction | None,
 ) -> Act:
-    """Refuse E_CHAIN, E_SIG, E_NONCE, E_SCHEMA or E_EXPIRED, in this order, or let it in.
+    """Return the request's transaction context, or refuse with E_CHAIN, E_SIG, E_NONCE, E_SCHEMA or
+    E_EXPIRED, checked in that order.
 
     Signatures were verified under the keys in the envelope before ordering (rule 3); here
     those keys must be the registered ones.

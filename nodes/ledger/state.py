@@ -1,8 +1,8 @@
 """The state: one flat map from keys to frozen values, authenticated by a hash trie.
 
-A key is a tuple of strings whose first names the kind: ``("balance", account, asset)``. A block
-is executed on overlays (see ``act``); ``adopt`` takes over all its changes at once, so the state
-never holds half a block. None, and a balance of nothing, are not stored.
+A key is a tuple of strings that starts with its kind: ``("balance", account, asset)``. A block
+executes on overlays (see ``context``) and ``adopt`` commits all its changes at once, so the state
+never contains half a block. None and zero balances are not stored.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ _LAST: Final = "\U0010ffff"
 
 @lru_cache(maxsize=1 << 17)
 def key_bytes(key: Key) -> bytes:
-    """Canonical bytes of a key, for the tree (remembered: keys recur)."""
+    """The canonical encoding of a key for the hash tree."""
     return encode(key)
 
 
@@ -59,16 +59,16 @@ LIVE: Final = ("PROPOSED", "ACCEPTED")
 
 
 def is_nothing(value: Any) -> bool:
-    """Whether setting a key to this removes it: None, and a balance of nothing."""
+    """Whether writing ``value`` deletes its key: true for None and a zero balance."""
     return value is None or value == NO_BALANCE
 
 
 def groups_of(key: Key, value: Any) -> tuple[tuple[Key, str], ...]:
-    """The lists that an entry can stand in, each with the name under which it does; mostly none.
+    """The (index, member) pairs of the secondary indexes in which an entry can appear.
 
-    Lists: accounts that hold an asset, accounts whose holding at a coupon's record date was
-    noted, accounts of an owner, live instructions over a series and those that an account gives
-    something in, series with coupons to come. They follow from the entries and are not entries.
+    The indexes list holders by asset, record-date holdings by coupon, accounts by owner, live
+    trades by series and by source account, and series with unpaid coupons. They are derived from
+    the entries and are not hashed.
     """
     kind = key[0]
     if kind == "balance":
@@ -88,15 +88,15 @@ def groups_of(key: Key, value: Any) -> tuple[tuple[Key, str], ...]:
     return ()
 
 
-def stands(value: Any) -> bool:
-    """Whether an entry with this value stands in its list."""
+def is_indexed(value: Any) -> bool:
+    """Whether an entry belongs in its indexes; false for deletions and finished trades."""
     if type(value) is Instruction:
         return value.status in LIVE
     return not is_nothing(value)
 
 
 class State:
-    """Values by key and their tree; and, derived from the values, deadlines of DvPs and lists."""
+    """The ledger's entries and their hash tree, with derived indexes and DvP deadlines."""
 
     __slots__ = ("_deadlines", "_groups", "tree", "values")
 
@@ -108,7 +108,7 @@ class State:
 
     @classmethod
     def of(cls, entries: Iterable[tuple[Key, Any]]) -> State:
-        """The state that holds just these entries: all that a snapshot needs to carry."""
+        """Build a state from its entries, deriving the tree and the indexes."""
         state = cls()
         state.apply(dict(entries))
         return state
@@ -123,7 +123,7 @@ class State:
         return state
 
     def rehashed(self, changes: Mapping[Key, Any]) -> StateTree:
-        """The tree after a block's changes; hashed once, and above what changed only."""
+        """The hash tree with ``changes`` applied; the state itself is unchanged."""
         updates: list[tuple[bytes, bytes | None]] = []
         for key, value in changes.items():
             if not is_nothing(value):
@@ -133,33 +133,33 @@ class State:
         return self.tree.update(updates)
 
     def adopt(self, changes: Mapping[Key, Any], tree: StateTree) -> None:
-        """Take over a block's changes with their tree (``rehashed``)."""
+        """Commit a block's changes together with their ``rehashed`` tree."""
         values = self.values
         for key, value in changes.items():
-            nothing = is_nothing(value)
+            deleted = is_nothing(value)
             if key[0] in _GROUPED and (
-                nothing or key not in values or type(value) is Instruction
-            ):  # else it changes, and stands where it stood
+                deleted or key not in values or type(value) is Instruction
+            ):  # other updates leave the indexes unchanged
                 self._regroup(key, value)
-            if nothing:
+            if deleted:
                 values.pop(key, None)
             else:
                 values[key] = value
         self.tree = tree
 
     def apply(self, changes: Mapping[Key, Any]) -> None:
-        """``rehashed`` and ``adopt`` in one."""
+        """Hash and commit ``changes``."""
         self.adopt(changes, self.rehashed(changes))
 
     def _regroup(self, key: Key, value: Any) -> None:
-        """Keep the lists true to an entry that comes, changes or goes.
+        """Update the indexes and deadlines for an added, changed or deleted entry.
 
-        Executing never removes an instruction or changes its terms. A fetched state may, if this
-        one was wrong.
+        Execution never deletes a trade or moves its deadline, but installing a snapshot over a
+        corrupt state can.
         """
         before = self.values.get(key)
-        left = groups_of(key, before) if stands(before) else ()
-        joined = groups_of(key, value) if stands(value) else ()
+        left = groups_of(key, before) if is_indexed(before) else ()
+        joined = groups_of(key, value) if is_indexed(value) else ()
         if left != joined:
             for name, member in left:
                 self._groups[name].remove(member)
@@ -175,7 +175,7 @@ class State:
                 insort(self._deadlines, later)
 
     def group(self, name: Key, after: str = "") -> Iterator[str]:
-        """Who stands in a list (see ``groups_of``) after ``after``, in order."""
+        """The sorted members of an index (see ``groups_of``) that follow ``after``."""
         group = self._groups.get(name)
         return iter(()) if group is None else group.irange(after, inclusive=(False, True))
 
@@ -184,7 +184,7 @@ class State:
         return [id_ for _, id_ in self._deadlines[: self._passed(now_us)]]
 
     def forget_due(self, now_us: int) -> None:
-        """What ``due`` listed has been dealt with."""
+        """Drop the deadlines before block time ``now_us``, once their trades have expired."""
         del self._deadlines[: self._passed(now_us)]
 
     def _passed(self, now_us: int) -> int:
@@ -208,12 +208,12 @@ class State:
 
 
 def _deadline(value: Any) -> tuple[int, str] | None:
-    """When an instruction expires, and which it is; None for other entries."""
+    """The (deadline, id) of a DvP instruction; None for other entries."""
     return (value.clock_us, value.id) if type(value) is Instruction else None
 
 
 def stopped_us(stopped: Stopped | None, now_us: int) -> int:
-    """How long the clock of deadlines has stood still by block time ``now_us``."""
+    """Total time for which pauses have stopped deadlines, up to block time ``now_us``."""
     if stopped is None:
         return 0
     present_us = 0 if stopped.since_us is None else now_us - stopped.since_us
@@ -222,7 +222,7 @@ def stopped_us(stopped: Stopped | None, now_us: int) -> int:
 
 @lru_cache(maxsize=8)
 def opening_state(genesis: Genesis) -> State:
-    """The state at height 0; to be copied (remembered: a run has many ledgers of one chain).
+    """The state at height 0. It is cached, so callers must copy it.
 
     Raises ``ValueError`` if ``genesis.problems()`` isn't empty.
     """
@@ -265,7 +265,7 @@ def _opening_values(genesis: Genesis) -> dict[Key, Any]:
     for member in members:
         values["validator-key", member.public_key.hex()] = member.id
     locked_cents = 0
-    # One string for all keys that name it: looking one up, others are on the way in memory.
+    # Intern the names: keys that share string objects use less memory and compare faster.
     names = {name: name for name in (*genesis.currencies, *(s.id for s in genesis.series))}
     names.update((account.id, account.id) for account in genesis.accounts)
     for opening in genesis.balances:

@@ -1,11 +1,11 @@
-"""What can be ordered: one frozen body per transaction type, and the envelope around it.
+"""Transaction types: one frozen body for each, and their wire encoding.
 
-``Request.operation`` is ``Transaction(...).encode()``. The rest of the envelope (chain id,
-sender, request number, signatures) is the ``Request`` itself. ``BODIES`` names every type that
-this ledger executes; what is none of them is E_SCHEMA.
+``Request.operation`` is ``Transaction(...).encode()``. The ``Request`` carries the rest of the
+envelope: chain id, sender, request number and signatures. A type that isn't in ``BODIES`` fails
+with E_SCHEMA.
 
-Amounts are ints in minor units. Where the asset isn't given by the context it comes with the
-amount, as ``Money``. Fields in 10^-4 end in ``_e4``.
+Amounts are ints in minor units, or ``Money`` if the asset isn't implied. Fields in 10^-4 end in
+``_e4``.
 """
 
 # Bodies and their parts are imported from here, whichever file defines them.
@@ -127,17 +127,17 @@ AnyBody: TypeAlias = (
 BODIES: Final[dict[str, type[Body]]] = {
     body.__struct_config__.tag: body for body in get_args(AnyBody)
 }
-"""By the names that scenarios and receipts use."""
+"""The body class for each type name used in scenarios and receipts."""
 
 TYPES: Final[dict[type[Body], str]] = {body: name for name, body in BODIES.items()}
 
 
 class Transaction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What an operation's bytes hold: when it stops being valid, and what it asks for."""
+    """The decoded operation of a request: a body and an optional expiry height."""
 
     body: AnyBody
     expiry_height: Annotated[int, msgspec.Meta(ge=0, lt=2**62)] = 0
-    """The last height at which it may execute; 0 for no expiry."""
+    """The last height at which the transaction may execute; 0 for no expiry."""
 
     @property
     def type(self) -> str:
@@ -154,10 +154,7 @@ _DECODER: Final = msgspec.msgpack.Decoder(Transaction)
 
 @lru_cache(maxsize=1 << 12)
 def decode(operation: bytes) -> Transaction | None:
-    """The transaction that ``operation`` holds, or None if it holds none (E_SCHEMA).
-
-    Remembered: the validators of one process all decode the same bytes.
-    """
+    """Decode a request's operation; None if it is malformed (E_SCHEMA)."""
     try:
         return _DECODER.decode(operation)
     except (msgspec.DecodeError, ValueError, OverflowError, RecursionError):

@@ -1,4 +1,4 @@
-"""Parties, licences, claims, orders of authorities and validator governance."""
+"""Access control, parties, licences, claims, holder restrictions and the programme cap."""
 
 from consensus.module_aliases import forward_attributes
 

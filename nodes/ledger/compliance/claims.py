@@ -97,7 +97,7 @@ def is_verified(act: Act, party: Party) -> bool:
 
 
 def has_claim(act: Act, party: str, topic: str) -> bool:
-    """Whether an unexpired claim of a topic is made of a party."""
+    """Whether the party has an unexpired claim on the topic."""
     return any(not _lapsed(act, claim) for claim in _claims(act, _key(party, topic, "")))
 
 
@@ -137,6 +137,6 @@ def _lapsed(act: Act, claim: Claim) -> bool:
 
 
 def _expired(act: Act, last_day: date) -> bool:
-    """Whether the business date is past ``last_day``; before the first day nothing is."""
+    """Whether the business date is past ``last_day``; False before the first DAY_OPEN."""
     today: Day | None = act.get(DAY)
     return today is not None and today.date > last_day

@@ -67,19 +67,17 @@ def check_denomination(act: Act, asset: str, amount: int) -> None:
 
 
 def check_not_frozen(act: Act, account: Account) -> None:
-    """Raise E_FROZEN if the account or its owner is frozen as a whole, so that nothing may leave
-    it."""
+    """Raise E_FROZEN if the whole account, or its owner, is frozen."""
     for place in (("account", account.id), ("party", account.owner)):
         if act.get(("frozen", *place)) is not None:
             raise Refused(E_FROZEN, f"the {place[0]} {place[1]} is frozen")
 
 
 def check_covered(act: Act, account: str, asset: str, amount: int, shortfall: str) -> None:
-    """Raise E_FROZEN if ``amount`` would be covered without a freeze, else the code
-    ``shortfall``."""
-    giver = act.account(account)
-    if giver is not None:
-        check_not_frozen(act, giver)
+    """Require ``amount`` to be free: raise E_FROZEN if a freeze prevents it, else ``shortfall``."""
+    source = act.account(account)
+    if source is not None:
+        check_not_frozen(act, source)
     held = act.balance(account, asset)
     if held.free < amount:
         code = E_FROZEN if held.free + held.frozen >= amount else shortfall

@@ -22,8 +22,8 @@ from nodes.ledger.records import Configuration, Flagged
 from nodes.ledger.transactions import Evidence
 
 
-def take(act: Act, body: Evidence) -> None:
-    """EVIDENCE: accepted once for each validator and kind of misbehaviour."""
+def submit(act: Act, body: Evidence) -> None:
+    """EVIDENCE: verify the proof and flag the validator, once per kind of misbehaviour."""
     found = _decoded(body.misbehaviour, act.block.protocol)
     committee = _committee(act, found.first.epoch)
     if committee is None:

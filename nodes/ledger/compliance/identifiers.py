@@ -1,4 +1,4 @@
-"""Check digits of the identifiers that the ledger takes: LEI of parties, ISIN of securities."""
+"""Check-digit validation of LEIs (parties) and ISINs (securities)."""
 
 from __future__ import annotations
 
@@ -29,5 +29,5 @@ def _is_code(text: str, length: int) -> bool:
 
 
 def _digits(code: str) -> str:
-    """Letters as two digits, A = 10 to Z = 35."""
+    """Replace each letter with two digits, A = 10 to Z = 35."""
     return "".join(str(int(character, 36)) for character in code)

@@ -43,15 +43,15 @@ EDGES: Final[dict[Licence, tuple[Licence, ...]]] = {
 
 
 def commence_regulations(act: Act, body: RegulationsCommence) -> None:
-    """REGULATIONS_COMMENCE: once."""
+    """REGULATIONS_COMMENCE: put the regulations in force; E_DUP if they already are."""
     if act.get(REGULATIONS) is not None:
         raise Refused(E_DUP, "regulations are in force already")
     act.put(REGULATIONS, Flag(by=(act.sender.id, *(party.id for party in act.cosigners))))
 
 
 def set_licence(act: Act, body: LicenceSet) -> None:
-    """LICENCE_SET: only to a following state. Applying takes regulations, goAML and
-    incorporation."""
+    """LICENCE_SET: move a licence along ``EDGES``. APPLIED requires regulations in force, goAML
+    registration and incorporation."""
     party = act.party(body.party)
     if party is None or party.role != "vasp":
         raise Refused(E_EDGE, f"{body.party} is not a VASP")
@@ -72,12 +72,12 @@ def set_licence(act: Act, body: LicenceSet) -> None:
 
 
 def attest_goaml(act: Act, body: GoamlAttest) -> None:
-    """GOAML_ATTEST: the firm must hold an NOC."""
+    """GOAML_ATTEST: record the goAML registration of a firm with a no-objection certificate."""
     act.put(("party", body.party), replace(_noc_holder(act, body.party), goaml=True))
 
 
 def incorporate(act: Act, body: SecpIncorporate) -> None:
-    """SECP_INCORPORATE: the firm must hold an NOC."""
+    """SECP_INCORPORATE: record the incorporation of a firm with a no-objection certificate."""
     act.put(("party", body.party), replace(_noc_holder(act, body.party), incorporated=True))
 
 

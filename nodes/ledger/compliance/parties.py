@@ -1,4 +1,4 @@
-"""Parties, their keys, standing and accounts.
+"""Registration and barring of parties, key changes, and opening of accounts.
 
 PARTY_REGISTER, PARTY_BAR, PARTY_READMIT, KEY_ROTATE, KEY_RECOVER, ACCOUNT_OPEN.
 """
@@ -34,13 +34,13 @@ from nodes.ledger.transactions import (
 )
 
 CUSTODIANS: Final = ("vasp", "dealer")
-"""Roles that register and keep investors."""
+"""Roles that register investors and keep their accounts."""
 SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
 """Roles that are never barred: the market runs through their accounts."""
 
 
 def register(act: Act, body: PartyRegister) -> None:
-    """PARTY_REGISTER: a custodian registers investors, PVARA and SBP everybody else."""
+    """PARTY_REGISTER: custodians register investors; PVARA and SBP register all other roles."""
     is_custodian = act.sender.role in CUSTODIANS
     if is_custodian != (body.role == "investor"):
         raise Refused(E_ROLE, f"{act.sender.role} may not register a party of role {body.role}")
@@ -69,12 +69,12 @@ def register(act: Act, body: PartyRegister) -> None:
 
 
 def rotate_key(act: Act, body: KeyRotate) -> None:
-    """KEY_ROTATE: signed by the old key and, as a co-signature, by the new one."""
+    """KEY_ROTATE: replace the sender's key. The old key signs and the new key co-signs."""
     _change_key(act, act.sender, body.new_public_key)
 
 
 def recover_key(act: Act, body: KeyRecover) -> None:
-    """KEY_RECOVER: by the custodian and PVARA, or for any party by two authorities.
+    """KEY_RECOVER: replace a lost key. The custodian and PVARA sign, or two authorities.
 
     Accounts, orders, claims and LEI are stored under the party's id, so they stay with it. Requests
     that the old key signed and that aren't ordered yet get E_SIG.
@@ -103,13 +103,12 @@ def _change_key(act: Act, party: Party, public_key: bytes) -> None:
 
 
 def numbers_of(scope: BlockScope | Act, party: str) -> str:
-    """The name under which the reply table keeps the party's request numbers; mostly its own id."""
+    """The party's key in the reply table: its id, unless KEY_RECOVER restarted its numbering."""
     return scope.get(("numbers", party)) or party
 
 
 def bar(act: Act, body: PartyBar) -> None:
-    """PARTY_BAR: the party no longer counts as verified, whatever its claims
-    (``claims.is_verified``)."""
+    """PARTY_BAR: treat the party as unverified, regardless of its claims."""
     party = _known(act, body.party)
     if party.role in SUPERVISORS:
         raise Refused(E_ROLE, f"{party.id} supervises the market")
@@ -121,7 +120,7 @@ def bar(act: Act, body: PartyBar) -> None:
 
 
 def readmit(act: Act, body: PartyReadmit) -> None:
-    """PARTY_READMIT: the party's claims count again."""
+    """PARTY_READMIT: lift a bar, so that the party's claims count again."""
     if not body.order:
         raise Refused(E_NO_ORDER, "an order reference is needed")
     if act.get(("barred", body.party)) is None:
@@ -137,22 +136,21 @@ def _known(act: Act, id_: str) -> Party:
 
 
 def open_account(act: Act, body: AccountOpen) -> None:
-    """ACCOUNT_OPEN: for the sender, for its client, or for a party that becomes its client by
-    co-signing."""
+    """ACCOUNT_OPEN: open an account for the sender, its client, or a co-signing new client."""
     owner = act.party(body.owner)
     if owner is None or not is_verified(act, owner):
         raise Refused(E_UNVERIFIED, f"{body.owner} is not a verified party")
     own = owner.id == act.sender.id
     if not own and owner.custodian != act.sender.id:
-        _take_over(act, owner)
+        _change_custodian(act, owner)
     if act.account(body.id) is not None:
         raise Refused(E_DUP, f"account {body.id} exists")
     custodian = "" if own else act.sender.id
     act.put(("account", body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
 
 
-def _take_over(act: Act, client: Party) -> None:
-    """An investor moves to another custodian; its accounts at the old one remain its own."""
+def _change_custodian(act: Act, client: Party) -> None:
+    """Make the sender the investor's custodian. The investor keeps its existing accounts."""
     if client.role != "investor" or act.sender.role not in CUSTODIANS:
         raise Refused(E_CUSTODY, f"{act.sender.id} is not the custodian of {client.id}")
     if client not in act.cosigners:

@@ -28,7 +28,7 @@ def freeze(act: Act, body: FreezeOrder) -> None:
     if not body.order:
         raise Refused(E_NO_ORDER, "an order reference is needed")
     if body.amount is None:
-        _freeze_whole(act, body)
+        _freeze_blanket(act, body)
         return
     asset, amount = body.amount.asset, body.amount.amount
     free = act.balance(body.account, asset).free
@@ -39,11 +39,11 @@ def freeze(act: Act, body: FreezeOrder) -> None:
     act.move(asset, amount, (body.account, "free"), (body.account, "frozen"))
 
 
-def _freeze_whole(act: Act, body: FreezeOrder) -> None:
+def _freeze_blanket(act: Act, body: FreezeOrder) -> None:
     """Freeze an account or a party as a whole."""
     if (act.account(body.account) if body.account else act.party(body.party)) is None:
         raise Refused(E_UNVERIFIED, f"no account or party {body.account or body.party}")
-    key = _whole(body)
+    key = _blanket_key(body)
     orders = _orders(act, key)
     order = Order(act.sender.id, body.order, 0)
     if order in orders:
@@ -76,7 +76,7 @@ def unfreeze(act: Act, body: UnfreezeOrder) -> None:
 
 def _lift(act: Act, body: UnfreezeOrder) -> None:
     """Lift one order on an account or a party; other orders stay."""
-    key = _whole(body)
+    key = _blanket_key(body)
     orders = _orders(act, key)
     left = tuple(order for order in orders if order != Order(act.sender.id, body.order, 0))
     if left == orders:
@@ -84,7 +84,7 @@ def _lift(act: Act, body: UnfreezeOrder) -> None:
     act.put(key, Freeze(left) if left else None)
 
 
-def _whole(body: FreezeOrder | UnfreezeOrder) -> Key:
+def _blanket_key(body: FreezeOrder | UnfreezeOrder) -> Key:
     return ("frozen", "account", body.account) if body.account else ("frozen", "party", body.party)
 
 
@@ -145,7 +145,7 @@ def _orders(act: Act, key: Key) -> tuple[Order, ...]:
 
 
 def order_more(act: Act, account: str, asset: str, change: Order) -> None:
-    """Change the amount of a holding that one order freezes."""
+    """Add ``change.amount``, which may be negative, to the amount that one order freezes."""
     act.note_holding(account, asset)
     orders = {(o.by, o.order): o.amount for o in orders_on(act, account, asset)}
     name = (change.by, change.order)

@@ -3,7 +3,7 @@
 Only one change is scheduled at a time. It takes effect after the last slot that the old committee
 may have in progress. The ledger only decides who the members are; consensus handles the switch.
 
-A firm whose licence is revoked also loses its seat. Its removal is queued, and needs no votes,
+A firm whose licence is revoked leaves the committee. Its removal is queued and needs no votes,
 because PVARA has decided it. The ledger schedules it at the end of the first block in which no
 other change is in progress and at least four members remain. If a quorum orders another change in
 the same block, that goes first.
@@ -33,7 +33,7 @@ from nodes.ledger.state import CONFIGURATION, REMOVALS
 from nodes.ledger.transactions import Body, ValidatorUpdate
 
 FEWEST: Final = 4
-"""A smaller committee tolerates no hostile member (PBFT rule 28)."""
+"""A smaller committee tolerates no Byzantine member (PBFT rule 28)."""
 
 
 def configuration(act: Act) -> Configuration:
@@ -51,10 +51,10 @@ def check_carried(act: Act, body: Body) -> None:
     """Raise E_ROLE or E_QUORUM unless a validator proposed the change and a quorum signed it."""
     if not is_member(act, act.sender.id):
         raise Refused(E_ROLE, f"{act.sender.id} is no validator")
-    carried = {act.sender.id, *(p.id for p in act.cosigners if is_member(act, p.id))}
+    signers = {act.sender.id, *(p.id for p in act.cosigners if is_member(act, p.id))}
     wanted = quorum_size(len(configuration(act).members))
-    if len(carried) < wanted:
-        raise Refused(E_QUORUM, f"{len(carried)} validators signed, {wanted} are needed")
+    if len(signers) < wanted:
+        raise Refused(E_QUORUM, f"{len(signers)} validators signed, {wanted} are needed")
 
 
 def update(act: Act, body: ValidatorUpdate) -> None:
@@ -77,8 +77,7 @@ def _schedule(act: Act, current: Configuration, members: tuple[Member, ...]) -> 
 
 
 def queue_removal(act: Act, id_: str) -> bool:
-    """Queue the removal of a firm's validator. False if it neither has a seat nor is about to get
-    one."""
+    """Queue a validator's removal. False if it is in neither the current nor the next committee."""
     current = configuration(act)
     coming = () if current.scheduled is None else current.scheduled.members
     if all(member.id != id_ for member in (*current.members, *coming)):
@@ -142,8 +141,8 @@ def _fresh_key(act: Act, body: ValidatorUpdate) -> bytes:
 
 
 def end_epoch(act: Act) -> bool:
-    """Put the scheduled committee in force if this block is the last of its epoch. Drop queued
-    removals of validators that have lost their seat by now."""
+    """If this block ends the epoch, activate the scheduled committee and return True. Queued
+    removals of validators that are no longer members are dropped."""
     current = configuration(act)
     scheduled = current.scheduled
     if scheduled is None or scheduled.effective != act.block.height:
@@ -157,7 +156,7 @@ def end_epoch(act: Act) -> bool:
         act.note(member.id, member.public_key.hex())
     queue: Removals | None = act.get(REMOVALS)
     if queue is not None:
-        seated = {member.id for member in new.members}
-        left = tuple(id_ for id_ in queue.validators if id_ in seated)
+        member_ids = {member.id for member in new.members}
+        left = tuple(id_ for id_ in queue.validators if id_ in member_ids)
         act.put(REMOVALS, Removals(left) if left else None)
     return True

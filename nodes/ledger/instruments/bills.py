@@ -18,7 +18,7 @@ DAYS_IN_YEAR: Final = 365
 DENOMINATION: Final = 500_000
 """PKR 5,000 in paisa."""
 WEEK: Final = 7
-MOST_WEEKS: Final = 52
+MAX_WEEKS: Final = 52
 BACKING: Final = ""
 AUCTION: Final[AuctionRules | None] = AuctionRules()
 
@@ -29,15 +29,15 @@ def coupon_dates(series: Series) -> tuple[date, ...]:
 
 
 def coupon_e4(series: Series, number: int) -> Fraction:
-    """A bill has no coupon to ask for."""
+    """Raise ``ValueError``: bills have no coupons."""
     raise ValueError(f"{series.id} has no coupon {number}")
 
 
 def problems(series: Series) -> Iterator[str]:
-    """What is wrong with these terms."""
+    """Yield the errors in a bill's terms."""
     weeks, rest = divmod((series.maturity_date - series.issue_date).days, WEEK)
-    if rest or not 1 <= weeks <= MOST_WEEKS:
-        yield f"maturity_date: a bill runs whole weeks, from 1 to {MOST_WEEKS}"
+    if rest or not 1 <= weeks <= MAX_WEEKS:
+        yield f"maturity_date: a bill runs whole weeks, from 1 to {MAX_WEEKS}"
     if series.denomination != DENOMINATION:
         yield f"denomination: of a bill it is {DENOMINATION}"
     if series.coupon_e4:
@@ -45,7 +45,7 @@ def problems(series: Series) -> Iterator[str]:
 
 
 def accrued_e4(series: Series, settlement: date) -> Fraction:
-    """Always zero."""
+    """Accrued interest, which is zero for a bill."""
     return Fraction(0)
 
 

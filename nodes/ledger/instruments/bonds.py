@@ -32,7 +32,7 @@ MONTHS: Final = 12 // FREQUENCY
 DENOMINATION: Final = 10_000_000
 """PKR 100,000 in paisa."""
 LONGEST_YEARS: Final = 50
-"""A bond or sukuk runs whole years, as many as the market takes; more than this is a slip."""
+"""Maximum tenor of a bond or sukuk; a longer one is treated as an input error."""
 MAX_COUPON_E4: Final = 1_000_000
 BACKING: Final = ""
 AUCTION: Final[AuctionRules | None] = AuctionRules()
@@ -50,10 +50,10 @@ def coupon_dates(series: Series) -> tuple[date, ...]:
 
 
 def runs_whole_years(series: Series) -> bool:
-    """Whether a series matures on an anniversary of its issue, after a sensible time.
+    """Whether a series matures on an anniversary of its issue, within ``LONGEST_YEARS``.
 
-    Issued on 29 February, it is due on the 28th where the year has no 29th, or the other way round.
-    Its first half-year pays as much as the others.
+    29 February matches 28 February of a common year, in either direction. The first half-year then
+    pays as much as the others.
     """
     issue, maturity = series.issue_date, series.maturity_date
     years = maturity.year - issue.year
@@ -62,12 +62,12 @@ def runs_whole_years(series: Series) -> bool:
 
 
 def coupon_e4(series: Series, number: int) -> Fraction:
-    """Half the annual coupon, every time."""
+    """The payment per 100 of face, in 10^-4: half the annual coupon."""
     return Fraction(series.coupon_e4, FREQUENCY)
 
 
 def problems(series: Series) -> Iterator[str]:
-    """What is wrong with these terms."""
+    """Yield the errors in a bond's terms."""
     if not runs_whole_years(series):
         yield f"maturity_date: a PIB runs whole years, from 1 to {LONGEST_YEARS}"
     if series.denomination != DENOMINATION:
@@ -77,7 +77,7 @@ def problems(series: Series) -> Iterator[str]:
 
 
 class Position:
-    """Where a settlement date lies in a half-yearly schedule; days are actual.
+    """The position of a settlement date in a semi-annual coupon schedule, in actual days.
 
     Raises ``ValueError`` for a date on which the series can't settle.
     """
@@ -123,10 +123,7 @@ def _dirty(series: Series, position: Position, yield_pct: Decimal) -> Decimal:
 
 @lru_cache(maxsize=1 << 12)
 def yield_of(series: Series, settlement: date, price: Decimal) -> Decimal:
-    """Yield in percent, compounded semi-annually, at a clean price per 100; 50 digits.
-
-    Remembered: the validators of one process all ask for the same.
-    """
+    """Yield in percent, compounded semi-annually, at a clean price per 100; 50 digits."""
     position = Position(series, settlement)
     dirty = CONTEXT.add(price, decimal_of(accrued_e4(series, settlement) / UNIT_E4))
     return solve_yield(lambda guess: _dirty(series, position, guess), dirty)

@@ -1,7 +1,4 @@
-"""Metal as an instrument: unit 0.001 fine ounce, no coupon, no maturity, no yield.
-
-What is done with it is in ``commodity``.
-"""
+"""Terms of tokenised metal: units of 0.001 fine ounce, without coupon, maturity or yield."""
 
 from __future__ import annotations
 
@@ -22,17 +19,17 @@ AUCTION: Final[AuctionRules | None] = None
 
 
 def coupon_dates(series: Series) -> tuple[date, ...]:
-    """Metal pays nothing."""
+    """No dates: metal pays no coupons."""
     return ()
 
 
 def coupon_e4(series: Series, number: int) -> Fraction:
-    """Metal has no coupon to ask for."""
+    """Raise ``ValueError``: metal has no coupons."""
     raise ValueError(f"{series.id} has no coupon {number}")
 
 
 def problems(series: Series) -> Iterator[str]:
-    """What is wrong with these terms."""
+    """Yield the errors in a commodity's terms."""
     if series.maturity_date != OPEN_ENDED:
         yield f"maturity_date: metal has none (leave it out, or write {OPEN_ENDED})"
     if series.denomination != DENOMINATION:
@@ -44,17 +41,17 @@ def problems(series: Series) -> Iterator[str]:
 
 
 def accrued_e4(series: Series, settlement: date) -> Fraction:
-    """Always zero."""
+    """Accrued interest, which is zero for metal."""
     return Fraction(0)
 
 
 def clean_price(series: Series, settlement: date, yield_pct: Decimal) -> Decimal:
-    """Metal has no yield."""
+    """Raise ``ValueError``: metal has no yield."""
     raise ValueError(f"{series.id} has no yield")
 
 
 def yield_of(series: Series, settlement: date, price: Decimal) -> Decimal:
-    """Metal has no yield."""
+    """Raise ``ValueError``: metal has no yield."""
     raise ValueError(f"{series.id} has no yield")
 
 

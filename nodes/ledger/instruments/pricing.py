@@ -1,9 +1,9 @@
-"""Exact money, and yields for display.
+"""Exact arithmetic for payments, prices and yields.
 
 The ledger takes prices, never yields. What it pays is an exact rational, rounded once, half
 up, to whole minor units. Yields are derived from prices in ``decimal`` with 50 digits, by
 bracketing; the one place where a yield leads back to a price is the non-competitive bid, and
-that price is rounded to 10^-4 by everybody alike. No float anywhere.
+that price is rounded to 10^-4 identically by all validators. Floats are never used.
 
 Units: a price is per 100 of face in 10^-4; a coupon is annual, in percent, in 10^-4; a yield
 is in percent, as ``Decimal``.
@@ -26,21 +26,21 @@ PER_100_E4: Final = 100 * UNIT_E4
 
 HUNDRED: Final = Decimal(100)
 TOLERANCE: Final = Decimal(1).scaleb(-40)
-"""A bracket narrower than this (in percent) is a yield."""
+"""The yield solver stops when its bracket is this narrow, in percentage points."""
 MAX_STEPS: Final = 400
 LOWEST_YIELD: Final = Decimal(-99)
 HIGHEST_YIELD: Final = Decimal(100_000)
 
 
 class Ceiling(NamedTuple):
-    """The most that one non-competitive bid may ask for."""
+    """The formula for the maximum size of a non-competitive bid."""
 
     share_e4: int
-    """Of the auction's target, in percent."""
+    """The ceiling as a percentage of the auction's target, in 10^-4."""
     floor: int
-    """It is at least this …"""
+    """Lower bound of the ceiling, in minor units."""
     limit: int
-    """… and at most this."""
+    """Upper bound of the ceiling, in minor units."""
 
     def of(self, target: int) -> int:
         """The ceiling in an auction with this target."""
@@ -48,18 +48,18 @@ class Ceiling(NamedTuple):
 
 
 class AuctionRules(NamedTuple):
-    """How a kind of instrument is auctioned."""
+    """The auction format of an instrument."""
 
     uniform_price: bool = False
     """Whether all pay the cut-off price; otherwise each bid pays its own."""
     sets_coupon: bool = False
-    """Whether the first auction sets the coupon: bids are rates, and everybody pays par."""
+    """Whether the first auction sets the coupon: bids are rates, and all winners pay par."""
     non_competitive: Ceiling | None = None
-    """None: the ceiling of the policies."""
+    """The instrument's own bid ceiling; None: the one in the genesis policies."""
 
 
 def round_half_up(value: Fraction) -> int:
-    """The nearest integer; of two equally near the one further from zero."""
+    """Round to the nearest integer, with ties away from zero."""
     doubled = 2 * abs(value.numerator) + value.denominator
     nearest = doubled // (2 * value.denominator)
     return nearest if value >= 0 else -nearest
@@ -76,7 +76,7 @@ def locked_value_cents(face_paisa: int, rate_e4: int) -> int:
 
 
 def decimal_of(value: Fraction) -> Decimal:
-    """``value`` in 50 digits."""
+    """Convert a fraction to a decimal with 50 significant digits."""
     return CONTEXT.divide(Decimal(value.numerator), Decimal(value.denominator))
 
 
@@ -126,7 +126,7 @@ def solve_yield(price_at: Callable[[Decimal], Decimal], target: Decimal) -> Deci
 
 
 def _narrow(price_at: Callable[[Decimal], Decimal], target: Decimal) -> tuple[Decimal, Decimal]:
-    """A bracket one percentage point wide: far ends make false position crawl."""
+    """Bisect the yield to a one-point bracket; regula falsi converges slowly on a wide one."""
     low, high = LOWEST_YIELD, HIGHEST_YIELD
     if not price_at(low) >= target >= price_at(high):
         raise ValueError(f"no yield gives a price of {target}")

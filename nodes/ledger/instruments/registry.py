@@ -1,4 +1,4 @@
-"""The table of instruments: the terms that a series of each kind may have, and its prices."""
+"""The instrument interface, the registry of instruments, and validation of series terms."""
 
 from __future__ import annotations
 
@@ -18,22 +18,22 @@ class Instrument(Protocol):
     """The interface of an instrument's module."""
 
     DENOMINATION: int
-    """In minor units."""
+    """The smallest tradable quantity, in minor units."""
     BACKING: str
-    """The field of ``Series`` that names what covers all that is outstanding; "": nothing does."""
+    """The ``Series`` field that names the backing asset; empty for an unbacked instrument."""
     AUCTION: AuctionRules | None
-    """None: it isn't auctioned."""
+    """The auction format; None if the instrument isn't auctioned."""
 
     def coupon_dates(self, series: Series) -> tuple[date, ...]:
         """Unadjusted coupon dates after issue, ascending."""
         ...
 
     def coupon_e4(self, series: Series, number: int) -> Fraction:
-        """What coupon ``number`` (from 1) pays per 100 of face, 10^-4, unrounded."""
+        """The payment of coupon ``number`` (from 1) per 100 of face, in 10^-4, unrounded."""
         ...
 
     def problems(self, series: Series) -> Iterator[str]:
-        """What is wrong with terms whose dates are in order."""
+        """Yield instrument-specific errors in terms whose dates are already validated."""
         ...
 
     def accrued_e4(self, series: Series, settlement: date) -> Fraction:
@@ -51,10 +51,10 @@ class Instrument(Protocol):
 
 EARLIEST_YEAR: Final = 1900
 LATEST_YEAR: Final = 2200
-"""Terms outside these years are a mistake; inside them date arithmetic can't overflow."""
+"""Series dates are limited to this range of years, so that date arithmetic cannot overflow."""
 
 CURRENCY: Final = "PKR"
-"""Of all securities: the programme values them in USD at the rate for it."""
+"""The currency of all securities; the programme cap converts it to USD."""
 
 INSTRUMENTS: Final[dict[str, Instrument]] = {
     "pib": bonds,
@@ -62,7 +62,7 @@ INSTRUMENTS: Final[dict[str, Instrument]] = {
     "sukuk": sukuk,
     "commodity": metals,
 }
-"""By ``Series.instrument``."""
+"""The module that implements each value of ``Series.instrument``."""
 
 
 def instrument_of(series: Series) -> Instrument:
@@ -71,7 +71,7 @@ def instrument_of(series: Series) -> Instrument:
 
 
 def auction_rules(series: Series) -> AuctionRules:
-    """How this series is auctioned, if it is."""
+    """The auction format of a series, which must be of an auctioned instrument."""
     rules = instrument_of(series).AUCTION
     assert rules is not None, f"{series.id} isn't auctioned"
     return rules
@@ -82,7 +82,7 @@ def _backed_by(field: str) -> Iterator[str]:
 
 
 def rule_problems(series: Series) -> list[str]:
-    """What is wrong with the compliance modules of ``series``."""
+    """The errors in the compliance rules of ``series``."""
     rules = series.rules
     found = [
         f"rules.{name}: must not be negative"
@@ -95,7 +95,7 @@ def rule_problems(series: Series) -> list[str]:
 
 
 def term_problems(series: Series) -> list[str]:
-    """Everything that is wrong with the terms of ``series``; empty if nothing is."""
+    """All errors in the terms of ``series``."""
     for field, day in (("issue_date", series.issue_date), ("maturity_date", series.maturity_date)):
         if not EARLIEST_YEAR <= day.year <= LATEST_YEAR:
             return [f"{field}: the year must be from {EARLIEST_YEAR} to {LATEST_YEAR}"]

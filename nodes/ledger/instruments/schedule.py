@@ -1,4 +1,4 @@
-"""When a series pays: coupon dates, payment days and record dates.
+"""The payment schedule of a series: coupon dates, payment days and record dates.
 
 The schedule runs backwards from maturity, unadjusted. A coupon is paid on its date or, if that is
 no business day, on the following one, with the amount unchanged. It belongs to the holders at the
@@ -20,7 +20,7 @@ from nodes.ledger.records import Series
 
 
 class CouponDate(msgspec.Struct, frozen=True):
-    """One coupon: its number from 1, its unadjusted date, and the two business days."""
+    """One coupon's number (from 1) and its unadjusted, payment and record dates."""
 
     number: int
     unadjusted: date
@@ -29,13 +29,13 @@ class CouponDate(msgspec.Struct, frozen=True):
 
 
 def payment_day(day: date, closed: frozenset[date]) -> date:
-    """``day``, or the following business day."""
+    """``day`` if it is a business day, otherwise the next business day."""
     return day if is_business_day(day, closed) else next_business_day(day, closed)
 
 
 @lru_cache(maxsize=1 << 10)
 def schedule(series: Series, closed: frozenset[date]) -> tuple[CouponDate, ...]:
-    """All coupons of a series, the first one first; empty for bills."""
+    """All coupons of a series in date order; empty for bills."""
     found = []
     for number, day in enumerate(instrument_of(series).coupon_dates(series), 1):
         pays = payment_day(day, closed)

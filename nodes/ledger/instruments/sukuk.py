@@ -53,7 +53,7 @@ coupon_dates = bonds.coupon_dates
 
 
 def problems(series: Series) -> Iterator[str]:
-    """What is wrong with these terms. A rental rate of 0 is one that an auction will set."""
+    """Yield the errors in a sukuk's terms. A rental rate of 0 means that an auction sets it."""
     if not runs_whole_years(series):
         yield f"maturity_date: a sukuk runs whole years, from 1 to {LONGEST_YEARS}"
     if series.denomination != DENOMINATION:
@@ -65,7 +65,7 @@ def problems(series: Series) -> Iterator[str]:
 
 
 def coupon_e4(series: Series, number: int) -> Fraction:
-    """The rental of period ``number``, by its days."""
+    """The rental of period ``number`` per 100 of face, in 10^-4 (ACT/365)."""
     dates = (series.issue_date, *coupon_dates(series))
     return _rental_e4(series, (dates[number] - dates[number - 1]).days)
 

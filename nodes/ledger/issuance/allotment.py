@@ -1,4 +1,4 @@
-"""How an auction is allotted: pure arithmetic on bids.
+"""Auction allotment: pure arithmetic on bids.
 
 Bids above the cut-off price are filled. (If bids are rates, the negative rate takes the place of
 the price.) At the cut-off, if the rest isn't enough for all:
@@ -25,12 +25,12 @@ PRO_RATA_STEP: Final = 5_000_000_000
 
 
 class Offer(msgspec.Struct, frozen=True):
-    """What matters of a competitive bid for allotment."""
+    """The fields of a competitive bid that determine its allotment."""
 
     number: int
-    """Unique in the auction."""
+    """The bid's position in arrival order, unique within the auction."""
     reference: int
-    """The dealer's own number."""
+    """The dealer's own bid number."""
     amount: int
     """Face value, minor units."""
     price_e4: int
@@ -43,10 +43,7 @@ def rank(bid: Offer) -> tuple[int, int, int]:
 
 
 def clearing(bids: Iterable[Offer], target: int) -> tuple[int, int]:
-    """(cut-off price, amount) that sells as much of ``target`` as the bids allow.
-
-    What a central bank would announce in AUCTION_CLOSE; (0, 0) without bids.
-    """
+    """The (cut-off price, amount) that sells as much of ``target`` as bid; (0, 0) without bids."""
     total = price = 0
     for bid in sorted(bids, key=rank):
         if total >= target:

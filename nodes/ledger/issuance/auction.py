@@ -86,15 +86,14 @@ def open_auction(act: Act, body: AuctionOpen) -> None:
 
 
 def take_bid(act: Act, body: Bid) -> None:
-    """BID: with a price or rate it is a competitive bid of the dealer, without one it is for an
-    investor."""
+    """BID: enter a dealer's competitive bid or, without price or rate, a bid for its client."""
     auction = for_bids(act, body.auction, sealed=False)
     check_window(act, auction)
     enter_bid(act, auction, body)
 
 
 def for_bids(act: Act, id_: str, *, sealed: bool) -> Auction:
-    """The auction ``id_``; E_STATE unless it exists and takes bids of this kind."""
+    """The auction ``id_``; E_STATE unless it exists and its series matches ``sealed``."""
     auction = find(act, id_)
     if auction is None:
         raise Refused(E_STATE, f"no auction {id_}")
@@ -167,7 +166,7 @@ def _check_non_competitive(act: Act, auction: Auction, investor: str, amount: in
     ceiling = _ceiling(act, auction)
     if amount > ceiling:
         raise Refused(E_NCB_CAP, f"at most {ceiling}")
-    # A second bid of one investor is taken, and voids all of that investor's.
+    # An investor's second bid is accepted, but voids all of that investor's bids.
     key = ("non-competitive", auction.id, investor)
     act.put(key, str(int(act.get(key) or "0") + 1))
 
@@ -196,7 +195,7 @@ def _check_price(act: Act, auction: Auction, body: Bid | BidReveal) -> None:
 
 
 def close(act: Act, body: AuctionClose) -> None:
-    """AUCTION_CLOSE: SBP's cut-off and the amount accepted of competitive bids."""
+    """AUCTION_CLOSE: record the central bank's cut-off and the accepted competitive amount."""
     auction = in_state(act, body.auction, "OPEN")
     check_denomination(act, auction.series, body.amount)
     if body.amount > auction.target:

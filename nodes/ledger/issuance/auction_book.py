@@ -1,4 +1,4 @@
-"""Access to an auction's records, shared by its steps."""
+"""Look-ups of auctions and bids, shared by the auction handlers."""
 
 from __future__ import annotations
 
@@ -51,8 +51,7 @@ def series_of(act: Act, auction: Auction) -> Series:
 
 
 def worth(bid: BidEntry) -> int:
-    """The value by which a competitive bid is ranked, highest first: its price or its negative
-    rate."""
+    """A competitive bid's ranking value, highest first: its price, or its negated rate."""
     if bid.rate_e4 is not None:
         return -bid.rate_e4
     assert bid.price_e4 is not None
@@ -65,7 +64,7 @@ def offers(bids: list[BidEntry]) -> list[Offer]:
 
 
 def cutoff_worth(auction: Auction, cutoff_e4: int) -> int:
-    """A cut-off on the same scale as ``worth``."""
+    """A cut-off as a ranking value: the price, or the negated rate."""
     return -cutoff_e4 if auction.by_rate else cutoff_e4
 
 
@@ -76,6 +75,6 @@ def yield_of_bid(series: Series, auction: Auction, price_e4: int) -> Decimal:
 
 
 def note(act: Act, **results: object) -> None:
-    """Named results for the receipt."""
+    """Add named results to the transaction's receipt."""
     for name, value in results.items():
         act.note(name, value)

@@ -39,7 +39,7 @@ from nodes.ledger.issuance.auction_book import (
     yield_of_bid,
 )
 from nodes.ledger.issuance.federal_assets import check_backing
-from nodes.ledger.issuance.programme import take
+from nodes.ledger.issuance.programme import reserve
 from nodes.ledger.market_records import Auction, BidEntry
 from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import current_fx
@@ -48,7 +48,7 @@ from nodes.ledger.transactions import AuctionAllot, AuctionSettle
 
 
 def allot(act: Act, body: AuctionAllot) -> None:
-    """AUCTION_ALLOT: must equal the allotment that follows from the close."""
+    """AUCTION_ALLOT: record the allotment if it equals the one recomputed from bids and cut-off."""
     auction = in_state(act, body.auction, "CLOSED")
     bids = bids_of(act, auction)
     shares, ncb_price_e4 = _allotments(act, auction, bids)
@@ -71,7 +71,7 @@ def allot(act: Act, body: AuctionAllot) -> None:
 
 
 def _set_rental(act: Act, auction: Auction) -> None:
-    """The cut-off rate becomes what a new sukuk pays. E_STATE if another auction set it."""
+    """Set a new sukuk's rental to the cut-off rate. E_STATE if another auction already set it."""
     series = series_of(act, auction)
     if series.coupon_e4:
         raise Refused(E_STATE, f"the rental rate of {series.id} is set")
@@ -134,7 +134,7 @@ def _price(auction: Auction, series: Series, bid: BidEntry) -> int:
 
 
 def settle(act: Act, body: AuctionSettle) -> None:
-    """AUCTION_SETTLE: from the settlement date on, at its price and accrued interest."""
+    """AUCTION_SETTLE: mint each allotment against its price plus accrued interest, or lapse it."""
     auction = in_state(act, body.auction, "ALLOTTED")
     if act.today() < auction.settlement_date:
         raise Refused(E_DATE, f"settles on {auction.settlement_date}")
@@ -148,7 +148,7 @@ def settle(act: Act, body: AuctionSettle) -> None:
     for bid in _settlement_order(bids_of(act, auction)):
         clean_e4 = _price(auction, series, bid)
         cost = round_half_up(share_of_face(bid.allotted, clean_e4 + accrued_e4))
-        lapsed = _lapses(act, series, bid, cost)
+        lapsed = _lapse_code(act, series, bid, cost)
         if not lapsed:
             act.move(
                 series.currency, cost, (bid.cash_account, "free"), (series.issuer_account, "free")
@@ -164,12 +164,12 @@ def settle(act: Act, body: AuctionSettle) -> None:
         act.put(bid_key(auction, bid.number), replace(bid, status=status))
         act.note(f"bid.{bid.number}", lapsed or cost)
     note(act, fx_e4=fix.rate_e4)
-    take(act, cents)
+    reserve(act, cents)
     note(act, settled=minted, paid=paid)
     act.put(("auction", auction.id), replace(auction, status="SETTLED"))
 
 
-def _lapses(act: Act, series: Series, bid: BidEntry, cost: int) -> str:
+def _lapse_code(act: Act, series: Series, bid: BidEntry, cost: int) -> str:
     """The code that keeps an allotment from settling; empty if it can settle."""
     try:
         check_covered(act, bid.cash_account, series.currency, cost, E_FUNDS)

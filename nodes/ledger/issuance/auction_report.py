@@ -25,7 +25,7 @@ MINOR_PER_MILLION: Final = 100_000_000
 AMOUNT_STEP: Final = Decimal("0.001")
 RATE_STEP: Final = Decimal("0.0001")
 CSV_COLUMNS: Final = 12
-"""The first so many fields of ``Row`` are the log's columns, under its names."""
+"""The number of leading ``Row`` fields that are columns of the State Bank's bid log."""
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
@@ -48,11 +48,11 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     allotted: int
     """Face value, minor units."""
     paid: int
-    """By the bidder, minor units, rounded once; 0 if nothing was settled."""
+    """Cash paid by the bidder, in minor units; 0 if nothing settled."""
     outcome: str
     """BID, REJECTED, ALLOTTED, SETTLED or LAPSED."""
     reason: str = ""
-    """Why it lapsed: the code, E_FUNDS if the cash was missing."""
+    """The result code of a lapsed bid, such as E_FUNDS."""
 
 
 class NonCompetitive(msgspec.Struct, frozen=True, kw_only=True):
@@ -67,7 +67,7 @@ class NonCompetitive(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
-    """What became of one auction; amounts of face value and money in minor units."""
+    """The results of one auction; face values and cash are in minor units."""
 
     id: str
     series: str
@@ -76,17 +76,17 @@ class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
     """OPEN, CLOSED, ALLOTTED or SETTLED."""
     target: int
     accepted: int
-    """Of competitive bids, as the close says."""
+    """Face value accepted from competitive bids by AUCTION_CLOSE."""
     unsold: int
-    """Accepted, but left over by pro rata."""
+    """Accepted face value that pro-rata rounding left unallotted."""
     cutoff_e4: int
     settled: int
     paid: int
     non_competitive: int
-    """How many bids without a price were taken."""
+    """The number of non-competitive bids."""
     rows: tuple[Row, ...]
     without_price: tuple[NonCompetitive, ...] = ()
-    """In the order in which they came."""
+    """The non-competitive bids, in arrival order."""
 
 
 class _Bid(msgspec.Struct):
@@ -110,8 +110,8 @@ class _Auction:
         self.status = "OPEN"
         self.bids: dict[int, _Bid] = {}
 
-    def take(self, receipt: Receipt) -> None:
-        """One more successful receipt of this auction."""
+    def add(self, receipt: Receipt) -> None:
+        """Update the auction from one successful receipt."""
         data = dict(receipt.data)
         if receipt.type in _BIDS:
             price = data["price_e4"]
@@ -139,7 +139,7 @@ class _Auction:
                 bid.reason = "" if result.isdigit() else result
 
     def report(self) -> AuctionReport:
-        """The auction as it stands."""
+        """Build the report from the receipts added so far."""
         facts = self.facts
         series, settlement = _series_of(facts), date.fromisoformat(facts["settlement_date"])
         without_price = tuple(
@@ -178,11 +178,11 @@ _STATUS: Final = {
     "AUCTION_SETTLE": "SETTLED",
 }
 TELLING: Final = frozenset(("AUCTION_OPEN", *_BIDS, *_STATUS))
-"""Types of receipts that tell of an auction."""
+"""Receipt types from which auction reports are built."""
 
 
 def auction_reports(receipts: Iterable[Receipt]) -> list[AuctionReport]:
-    """Every auction that ``receipts`` (of a chain's blocks, in order) tell of."""
+    """Build a report for each auction in a chain's ordered receipts."""
     auctions: dict[str, _Auction] = {}
     for receipt in receipts:
         if receipt.code != OK:
@@ -191,12 +191,12 @@ def auction_reports(receipts: Iterable[Receipt]) -> list[AuctionReport]:
             facts = dict(receipt.data)
             auctions[facts["auction"]] = _Auction(facts)
         elif receipt.type in _BIDS or receipt.type in _STATUS:
-            auctions[dict(receipt.data)["auction"]].take(receipt)
+            auctions[dict(receipt.data)["auction"]].add(receipt)
     return [auction.report() for auction in auctions.values()]
 
 
 def _series_of(facts: dict[str, str]) -> Series:
-    """As much of the series as pricing needs."""
+    """Rebuild from receipt data the series terms that pricing needs."""
     return Series(
         id=facts["series"],
         instrument=cast(InstrumentName, facts["instrument"]),
@@ -248,7 +248,7 @@ def _rows(bids: Iterable[_Bid], series: Series, settlement: date) -> Iterable[Ro
 
 
 def _ranked(bids: Iterable[_Bid]) -> list[tuple[_Bid, int]]:
-    """Competitive bids with their price, the best first; who bids a rate pays par."""
+    """Competitive bids with their prices, best first; a rate bid is priced at par."""
     found = []
     for bid in bids:
         if bid.rate_e4 is not None:

@@ -29,14 +29,14 @@ from nodes.ledger.compliance.conditions import (
 )
 from nodes.ledger.context import Act
 from nodes.ledger.instruments.metals import value_cents
-from nodes.ledger.issuance.programme import release, take
+from nodes.ledger.issuance.programme import release, reserve
 from nodes.ledger.records import Attestation, Series
 from nodes.ledger.servicing.days import current_fx, current_price
 from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest
 
 
 def attest(act: Act, body: VaultAttest) -> None:
-    """VAULT_ATTEST: the whole inventory for one series, which must cover what is outstanding."""
+    """VAULT_ATTEST: replace a series' bar inventory, which must cover the outstanding tokens."""
     series = _commodity(act, body.series)
     before: Attestation | None = act.get(("attestation", series.id))
     if before is not None and before.vault != act.sender.id:
@@ -65,7 +65,7 @@ def attest(act: Act, body: VaultAttest) -> None:
 
 
 def mint(act: Act, body: CommodityMint) -> None:
-    """COMMODITY_MINT: against attested metal, within series limit and programme."""
+    """COMMODITY_MINT: mint against attested metal, within the supply limit and programme cap."""
     series = _commodity(act, body.series)
     account = verified_account(act, body.account)
     check_inflow(act, account)
@@ -79,12 +79,12 @@ def mint(act: Act, body: CommodityMint) -> None:
     act.mint(account.id, series.id, body.amount, cents)
     act.note("price_e4", price.price_e4)
     act.note("fx_e4", fix.rate_e4)
-    take(act, cents)
+    reserve(act, cents)
 
 
 def redeem(act: Act, body: CommodityRedeem) -> None:
-    """COMMODITY_REDEEM: the owner takes out metal, and the vault co-signs that it handed it
-    over."""
+    """COMMODITY_REDEEM: burn the sender's tokens; the vault co-signs that it delivered the metal.
+    """
     series = _commodity(act, body.series)
     account = act.account(body.account)
     if account is None or account.owner != act.sender.id:
@@ -108,8 +108,7 @@ def _commodity(act: Act, id_: str) -> Series:
 
 
 def _fresh_attestation(act: Act, series: Series) -> Attestation:
-    """The latest attestation; E_STALE_ATTEST if there is none or it is older than the policy
-    allows."""
+    """The latest vault attestation; E_STALE_ATTEST if it is missing or too old."""
     days = act.genesis.policies.attestation_max_age_business_days
     oldest = business_days_before(act.today(), days, act.genesis.closed)
     attestation: Attestation | None = act.get(("attestation", series.id))

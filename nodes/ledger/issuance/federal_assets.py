@@ -9,8 +9,8 @@ from nodes.ledger.records import FederalAsset, Series
 from nodes.ledger.transactions import AssetRegister
 
 
-def register(act: Act, body: AssetRegister) -> None:
-    """ASSET_REGISTER: under a new id, with a title document that no other asset has."""
+def register_asset(act: Act, body: AssetRegister) -> None:
+    """ASSET_REGISTER: register a federal asset with a unique id and title document."""
     if act.get(("asset", body.id)) is not None:
         raise Refused(E_DUP, f"asset {body.id} is registered")
     other: str | None = act.get(("title", body.title))
@@ -24,7 +24,7 @@ def register(act: Act, body: AssetRegister) -> None:
 
 
 def encumber(act: Act, series: Series) -> None:
-    """Assign a new series its asset. Raises E_BACKING if that already backs another one."""
+    """Bind a new series to its backing asset; E_BACKING if the asset is unknown or in use."""
     if not series.underlying:
         return
     asset: FederalAsset | None = act.get(("asset", series.underlying))

@@ -1,9 +1,8 @@
-"""The programme cap in USD. Each issue is valued at the exchange rate of its day.
+"""The programme cap: a USD limit on all outstanding securities, valued at their issue-day rates.
 
-Every holding carries the US cents that it takes from the programme (``Balance.locked_cents``). An
-issue adds the value of its amount, rounded up to whole cents. What moves takes its share along, and
-what is redeemed releases the weighted average of its holding. So rounding never lets the cap be
-exceeded.
+Each holding carries its share of the cap (``Balance.locked_cents``). An issue adds its value,
+rounded up to whole cents. Transfers move that share and redemptions release it, both pro rata.
+Rounding therefore never lets the cap be exceeded.
 """
 
 from __future__ import annotations
@@ -14,8 +13,8 @@ from nodes.ledger.records import Programme
 from nodes.ledger.state import PROGRAMME
 
 
-def take(act: Act, cents: int) -> None:
-    """Take US cents from the programme. Raises E_CAP if that exceeds the cap."""
+def reserve(act: Act, cents: int) -> None:
+    """Count ``cents`` (USD) against the programme cap; E_CAP if that exceeds it."""
     used: Programme = act.get(PROGRAMME) or Programme()
     locked_cents = used.locked_cents + cents
     cap_cents = act.genesis.policies.programme_cap_cents
@@ -26,7 +25,7 @@ def take(act: Act, cents: int) -> None:
 
 
 def release(act: Act, cents: int) -> None:
-    """Return the US cents of burned holdings."""
+    """Free the share of the programme cap, in US cents, that burned holdings used."""
     if not cents:
         return
     used: Programme = act.get(PROGRAMME) or Programme()

@@ -1,8 +1,7 @@
 """Sealed bids: BID_COMMIT and BID_REVEAL, for series that require them.
 
-Until the auction's ``closes_at``, dealers send only the hashes of their bids, so nobody sees the
-bids while the auction is open. From then until AUCTION_CLOSE they reveal them. A bid that isn't
-revealed is void.
+Until the auction's ``closes_at``, dealers send only hashes, so validators cannot read the bids.
+From then until AUCTION_CLOSE, dealers reveal them. A bid that isn't revealed is void.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ def commitment_to(dealer: str, body: BidReveal) -> bytes:
 
 
 def commit(act: Act, body: BidCommit) -> None:
-    """BID_COMMIT: while bids are taken."""
+    """BID_COMMIT: store the hash of a sealed bid while the bidding window is open."""
     auction = for_bids(act, body.auction, sealed=True)
     check_window(act, auction)
     key = _key(act, auction, body.reference)
@@ -39,7 +38,7 @@ def commit(act: Act, body: BidCommit) -> None:
 
 
 def reveal(act: Act, body: BidReveal) -> None:
-    """BID_REVEAL: between ``closes_at`` and the close; the bid then counts like any other."""
+    """BID_REVEAL: enter a bid that matches its hash, between ``closes_at`` and AUCTION_CLOSE."""
     auction = for_bids(act, body.auction, sealed=True)
     assert auction.closes_at_us is not None, "a sealed auction has a time"
     if auction.status != "OPEN":

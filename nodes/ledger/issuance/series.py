@@ -1,4 +1,4 @@
-"""SERIES_DEFINE: defines a security; the ministry sends the terms, and the State Bank co-signs."""
+"""SERIES_DEFINE and ASSET_REGISTER: new securities, and the federal assets that back sukuk."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from nodes.ledger.transactions import SeriesDefine
 
 
 def define_series(act: Act, body: SeriesDefine) -> None:
-    """A new series under an id that no asset has, and an ISIN that no other series has."""
+    """SERIES_DEFINE: validate and store a series with a unique id and ISIN."""
     if act.series(body.id) is not None or body.id in act.genesis.currencies:
         raise Refused(E_DUP, f"{body.id} exists")
     if body.currency not in act.genesis.currencies:
@@ -41,7 +41,7 @@ def define_series(act: Act, body: SeriesDefine) -> None:
 
 
 def from_body(body: SeriesDefine) -> Series:
-    """The series that a definition makes: its fields are the body's."""
+    """Build a ``Series`` from the fields of a SERIES_DEFINE body."""
     return Series(**{name: getattr(body, name) for name in body.__struct_fields__})
 
 

@@ -1,9 +1,8 @@
 """Coupons and rentals: COUPON_DECLARE, COUPON_PAY.
 
-``entitlement`` decides who gets how much. The State Bank declares a coupon on its payment date or
-later, with the total. Payment then debits the issuer by exactly what the accounts get, all at once
-or page by page in order of their ids. The coupon remembers the last account that was paid, so
-nobody is paid twice.
+``settlement.entitlement`` computes each account's amount. The State Bank declares a coupon on or
+after its payment date. Payment debits the issuer by exactly the sum credited, at once or in pages
+ordered by account id. The coupon stores the last account paid, so no account is paid twice.
 """
 
 from __future__ import annotations
@@ -79,7 +78,7 @@ def pay(act: Act, body: CouponPay) -> None:
 
 
 def coupon_key(series: str, number: int) -> tuple[str, ...]:
-    """Where a declared coupon is kept."""
+    """The state key of a declared coupon."""
     return ("coupon", series, str(number))
 
 
@@ -118,7 +117,7 @@ def credit(
 
 
 def _finish(act: Act, income: Income, coupon: Coupon) -> Coupon:
-    """Everybody is paid: the next coupon can be declared."""
+    """Mark a fully paid coupon as complete and advance the series to its next coupon."""
     series = income.series
     assert coupon.paid == coupon.total, "holdings at a record date don't change any more"
     for account in list(act.group("recorded", series.id, str(coupon.number))):

@@ -12,13 +12,13 @@ from nodes.ledger.calendar import (
 from nodes.ledger.codes import E_CALENDAR, E_DATE, E_DUP, E_FX_STALE, E_LATE, Refused
 from nodes.ledger.context import Act
 from nodes.ledger.records import Day, FxFix, PriceFix
-from nodes.ledger.servicing.entitlement import close
+from nodes.ledger.servicing.entitlement import close_day
 from nodes.ledger.state import DAY, LATEST_FX
 from nodes.ledger.transactions import DayOpen, FxFixing, PriceFixing
 
 
 def open_day(act: Act, body: DayOpen) -> None:
-    """DAY_OPEN: the first business day of genesis, then one after the other."""
+    """DAY_OPEN: advance the business date to the next business day."""
     current: Day | None = act.get(DAY)
     genesis = act.genesis
     wanted = (
@@ -31,12 +31,12 @@ def open_day(act: Act, body: DayOpen) -> None:
         raise Refused(E_CALENDAR, f"the calendar lists no holidays of {wanted.year}: {remedy}")
     if body.date != wanted:
         raise Refused(E_DATE, f"the next business day is {wanted}")
-    close(act, previous_business_day(wanted, genesis.closed))
+    close_day(act, previous_business_day(wanted, genesis.closed))
     act.put(DAY, Day(wanted))
 
 
 def fix_fx(act: Act, body: FxFixing) -> None:
-    """FX_FIX: today's rate, once."""
+    """FX_FIX: set today's exchange rate; E_DUP if it is already set."""
     key = ("fx", _date_of_fixing(act, body.date))
     if act.get(key) is not None:
         raise Refused(E_DUP, f"the rate of {body.date} is fixed")
@@ -46,7 +46,7 @@ def fix_fx(act: Act, body: FxFixing) -> None:
 
 
 def fix_price(act: Act, body: PriceFixing) -> None:
-    """PRICE_FIX: today's price of a metal, once."""
+    """PRICE_FIX: set today's price of a metal; E_DUP if it is already set."""
     key = ("price", body.metal, _date_of_fixing(act, body.date))
     if act.get(key) is not None:
         raise Refused(E_DUP, f"the price of {body.metal} on {body.date} is fixed")
@@ -56,7 +56,7 @@ def fix_price(act: Act, body: PriceFixing) -> None:
 
 
 def _date_of_fixing(act: Act, day: date) -> str:
-    """Today, in the form used in keys. Raises E_LATE or E_DATE for another day."""
+    """``day`` in ISO format; E_LATE or E_DATE unless it is the current business date."""
     today = act.today()
     if day < today:
         raise Refused(E_LATE, f"today is {today}")
@@ -75,7 +75,7 @@ def current_fx(act: Act) -> FxFix:
 
 
 def current_price(act: Act, metal: str) -> PriceFix:
-    """The latest price of a metal. It may be as old as an exchange rate, otherwise E_FX_STALE."""
+    """The latest price of a metal; E_FX_STALE if it is missing or older than the FX age limit."""
     fix: PriceFix | None = act.get(("price", metal))
     oldest = _oldest(act)
     if fix is None or fix.date < oldest:

@@ -1,25 +1,21 @@
-"""Who is entitled to an income: the one place that decides it, for coupons and rentals alike.
+"""Entitlement to coupons and rentals, including market claims.
 
-Three dates count of whatever changes hands: the one on which it was due to settle, the record
-date, and the one on which it settled. Entitled is who held at the close of the record date, the
-business day before the payment; the issuer owes itself nothing. What was due by then and settles
-later is a market claim: the buyer gets the coupon as if it had settled in time.
+A coupon belongs to the holders at the close of its record date, the business day before payment.
+The issuer's own holdings earn nothing. A delivery that was due by the record date but settles later
+creates a market claim: the buyer receives the coupon as if it had settled on time.
 
-- A trade is due when it is accepted, or on the settlement date that its terms name. What a
-  seller's coupon falls by without the quantity is fixed at the close of the record date
-  (``close``) and passed on when the trade settles (``pass_on``); a trade that ends otherwise
-  leaves it with the seller.
-- An issue is due on its auction's settlement date, up to which the buyer pays accrued interest.
-  The issuer owes it the coupons recorded since (``owe_since``).
-- What an order takes leaves its coupon where it was, unless the order says otherwise
-  (``take_along``).
+- A trade is due on acceptance or on its stated settlement date. Its claim is fixed at the close of
+  the record date (``close_day``) and passes to the buyer on settlement (``pass_on``). If the trade
+  never settles, the seller keeps the coupon.
+- An issue is due on its auction's settlement date, up to which the buyer pays accrued interest. The
+  issuer owes the buyer the coupons recorded since (``owe_since``).
+- A forced transfer moves recorded coupons only if the order says so (``take_along``).
 
-While neither side has been paid, a claim changes what the issuer owes to each; afterwards cash
-moves between them. What was frozen at the record date earns frozen cash, under the orders of then.
+Until either side is paid, a claim adjusts their entitlements; afterwards it moves cash between
+them. Securities frozen at the record date earn cash that is frozen under the orders of that date.
 
-Nothing is copied at a record date but the claims of trades that are pending: an account's holding
-is noted when it first changes after it (``Act.post``), and an account that hasn't changed holds
-now what it held then.
+Holdings are not copied at the record date. Each is saved when it first changes afterwards
+(``Act.post``); for all others the current balance is the record-date balance.
 """
 
 from __future__ import annotations
@@ -55,7 +51,7 @@ NO_NOTE: Final = IncomeNote()
 
 
 class Income:
-    """One coupon of a series, and what the issuer owes to whom of it."""
+    """The accounts' entitlements to one coupon of a series."""
 
     __slots__ = ("_act", "_issuer", "_key", "_rate_e4", "series")
 
@@ -67,7 +63,7 @@ class Income:
         self.series: Final = series
 
     def entitled(self, after: str = "") -> Iterator[tuple[str, int]]:
-        """(account, what it is owed) after account ``after``, in order; nobody owed nothing."""
+        """Yield (account, amount) for non-zero entitlements, in id order after ``after``."""
         recorded = self._act.group("recorded", *self._key, after=after)
         holders = self._act.group("holders", self.series.id, after=after)
         for account, _ in groupby(merge(recorded, holders)):
@@ -76,22 +72,22 @@ class Income:
                 yield account, amount
 
     def owed(self, account: str) -> int:
-        """In minor units, market claims included. The issuer owes itself nothing."""
+        """An account's entitlement in minor units, with market claims; 0 for the issuer."""
         if _owner(self._act, account) == self._issuer:
             return 0
         return self.earned_by(self._held(account)) + self._note(account).claims
 
     def earned_by(self, quantity: int) -> int:
-        """What a holding earns: rounded once, half up, to minor units."""
+        """The coupon on ``quantity`` of face value, rounded half up to minor units."""
         return round_half_up(share_of_face(quantity, self._rate_e4))
 
     def earned_on(self, account: str, quantity: int) -> int:
-        """What an account earns on so much of its holding, at most all."""
+        """The part of an account's coupon that comes from ``quantity`` of its holding."""
         held = self._held(account)
         return self.earned_by(held) - self.earned_by(max(0, held - quantity))
 
     def frozen(self, account: str) -> tuple[int, tuple[Order, ...]]:
-        """How much of what is owed is frozen, and the orders that held part of the holding."""
+        """The frozen part of an account's entitlement, and the orders that freeze it."""
         orders = self._note(account).orders
         if self._recorded(account) is None:
             freeze: Freeze | None = self._act.get(("freeze", account, self.series.id))
@@ -104,7 +100,7 @@ class Income:
         return min(frozen, self.owed(account) - self.promised(account)), orders
 
     def promised(self, seller: str) -> int:
-        """What pending trades will take from an account's coupon."""
+        """The part of a seller's coupon that pending trades claim."""
         claims: list[MarketClaim] = []
         for id_ in self._act.group("live", self.series.id):
             if self._act.get(("dvp", id_)).delivery.source == seller:
@@ -112,12 +108,12 @@ class Income:
         return sum(claim.amount for claim in claims if str(claim.number) == self._key[1])
 
     def forget(self, account: str) -> None:
-        """An account has been paid: what was noted for it has served."""
+        """Delete the record-date entries of an account that has been paid."""
         for kind in ("recorded", "income"):
             self._act.put((kind, *self._key, account), None)
 
     def is_paid(self, account: str) -> bool:
-        """Whether an account's turn is over, or everybody's."""
+        """Whether payment of this coupon is complete or has already passed ``account``."""
         upcoming: Upcoming | None = self._act.get(("upcoming", self.series.id))
         if upcoming is None or int(self._key[1]) < upcoming.number:
             return True
@@ -125,7 +121,7 @@ class Income:
         return coupon is not None and account <= coupon.last
 
     def change(self, changes: dict[str, int]) -> None:
-        """Change what accounts that haven't been paid are owed, and the declared total with it."""
+        """Add ``changes`` to unpaid accounts' entitlements and update the declared total."""
         act = self._act
         before = [self.owed(account) for account in changes]
         for account, amount in changes.items():
@@ -144,7 +140,7 @@ class Income:
         return recorded
 
     def _held(self, account: str) -> int:
-        """The quantity at the record date: as noted, or else unchanged since."""
+        """The account's holding at the record date."""
         recorded = self._recorded(account)
         if recorded is None:
             return self._act.balance(account, self.series.id).total
@@ -155,7 +151,7 @@ class Income:
 
 
 def is_issuers(act: Act, series: Series, account: str) -> bool:
-    """Whether the issuer of a series owns an account: it owes itself nothing."""
+    """Whether the account belongs to the issuer of the series."""
     return _owner(act, account) == _owner(act, series.issuer_account)
 
 
@@ -164,8 +160,8 @@ def _owner(act: Act, id_: str) -> str:
     return "" if account is None else account.owner
 
 
-def close(act: Act, day: date) -> None:
-    """A business day is over. Of coupons recorded on it, pending trades get their claims."""
+def close_day(act: Act, day: date) -> None:
+    """Create the market claims of pending trades for coupons whose record date is ``day``."""
     for id_ in list(act.group("paying")):
         series = act.series(id_)
         assert series is not None, "only a series has coupons"
@@ -175,7 +171,7 @@ def close(act: Act, day: date) -> None:
 
 
 def _claim_for_pending(act: Act, series: Series, coupon: CouponDate) -> None:
-    """Each trade that is due claims what its seller's coupon falls by, in order of their ids."""
+    """Give each due trade, in id order, a claim to the coupon on the quantity sold."""
     income = Income(act, series, coupon.number)
     left: dict[str, int] = {}
     for id_ in list(act.group("live", series.id)):
@@ -194,7 +190,7 @@ def _claim_for_pending(act: Act, series: Series, coupon: CouponDate) -> None:
 
 
 def drop_claims(act: Act, id_: str) -> MarketClaims | None:
-    """A trade has ended; returns what its buyer would get."""
+    """Remove and return the market claims of a trade that has ended."""
     claims: MarketClaims | None = act.get(("market-claims", id_))
     if claims is not None:
         act.put(("market-claims", id_), None)
@@ -202,7 +198,7 @@ def drop_claims(act: Act, id_: str) -> MarketClaims | None:
 
 
 def pass_on(act: Act, instruction: Instruction) -> None:
-    """A trade has settled: coupons recorded since it was accepted are its buyer's."""
+    """Pass a settled trade's market claims from the seller to the buyer."""
     pending = drop_claims(act, instruction.id)
     if pending is None:
         return
@@ -212,16 +208,16 @@ def pass_on(act: Act, instruction: Instruction) -> None:
     for claim in pending.claims:
         income = Income(act, series, claim.number)
         if income.is_paid(seller) or income.is_paid(buyer):
-            # The seller has the coupon where it was paid, or else the price, as of now.
-            has_it = act.balance(seller, series.currency).free >= claim.amount
-            _pay(act, series, claim, seller if has_it else instruction.payment.target, buyer)
+            # Pay from the account that received the coupon, or else from the sale proceeds.
+            seller_can_pay = act.balance(seller, series.currency).free >= claim.amount
+            _pay(act, series, claim, seller if seller_can_pay else instruction.payment.target, buyer)
         else:
             income.change({seller: -claim.amount, buyer: claim.amount})
             act.note(f"claim.{claim.number}", claim.amount)
 
 
 def owe_since(act: Act, series: Series, due: date, account: str, quantity: int) -> None:
-    """Securities were issued today that were due before: the coupons recorded since are owed."""
+    """Grant the buyer of a late-settled issue the coupons recorded since ``due``."""
     if is_issuers(act, series, account):
         return
     for coupon in schedule(series, act.genesis.closed):
@@ -237,10 +233,9 @@ def owe_since(act: Act, series: Series, due: date, account: str, quantity: int) 
 
 
 def take_along(act: Act, asset: str, quantity: int, source: str, target: str) -> None:
-    """Securities were taken by an order that also means the coupons recorded on as much.
+    """Move the recorded, unpaid coupons on ``quantity`` along with a forced transfer.
 
-    Of what is paid already there is cash to take. Refuses with E_STATE while a coupon is being
-    paid, page by page, and the target's turn is over.
+    Refuses with E_STATE if a paged payment has passed the target but not the source.
     """
     series, upcoming, day = act.series(asset), act.get(("upcoming", asset)), act.get(DAY)
     if series is None or upcoming is None or day is None:
@@ -259,7 +254,7 @@ def take_along(act: Act, asset: str, quantity: int, source: str, target: str) ->
 
 
 def _pay(act: Act, series: Series, claim: MarketClaim, payer: str, payee: str) -> None:
-    """Cash for a coupon that has been paid to somebody else."""
+    """Settle a market claim in cash, because the coupon has already been paid out."""
     check_covered(act, payer, series.currency, claim.amount, E_FUNDS)
     act.move(series.currency, claim.amount, (payer, "free"), (payee, "free"))
     act.note(f"claim_paid.{claim.number}", claim.amount)

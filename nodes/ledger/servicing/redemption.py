@@ -1,9 +1,9 @@
-"""How securities end: REDEEM at maturity, SECURITIES_CANCEL of what the issuer holds itself.
+"""REDEEM at maturity, and SECURITIES_CANCEL of the issuer's own holdings.
 
-The issuer pays the face value on the payment day of the maturity date or later, after the last
-coupon. What is frozen of a holding becomes frozen cash under the same orders, and what is reserved
-for a trade becomes reserved cash: when the trade settles, its buyer gets the proceeds. Trades that
-are only proposed are cancelled. What a holding takes of the programme is released with it.
+The issuer pays the face value after the last coupon, on or after the maturity's payment day. Frozen
+securities become cash frozen under the same orders. Reserved securities become reserved cash, which
+the buyer receives when the trade settles. Unaccepted trades are cancelled. Each redeemed holding
+releases its share of the programme cap.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from nodes.ledger.transactions import Redeem, SecuritiesCancel
 
 
 def redeem(act: Act, body: Redeem) -> None:
-    """REDEEM: the holders in order of their accounts' ids, at most ``limit`` of them."""
+    """REDEEM: pay face value to at most ``limit`` holders, in order of account id."""
     series = _mature(act, body.series)
     act.note("series", series.id)
     end_proposals(act, series.id)
@@ -56,7 +56,7 @@ def redeem(act: Act, body: Redeem) -> None:
 
 
 def cancel(act: Act, body: SecuritiesCancel) -> None:
-    """SECURITIES_CANCEL: nobody is owed anything for what has come back to the issuer."""
+    """SECURITIES_CANCEL: burn securities that the issuer holds, without payment."""
     asset, amount = body.amount.asset, body.amount.amount
     series = act.series(asset)
     if series is None:
@@ -84,12 +84,12 @@ def _mature(act: Act, id_: str) -> Series:
 
 
 def _face(act: Act, series: Series, account: str) -> int:
-    """What a holding is owed: its face value, and the issuer nothing by itself."""
+    """The redemption amount of a holding: its face value, or 0 for the issuer's own."""
     return 0 if is_issuers(act, series, account) else act.balance(account, series.id).total
 
 
 def _redeem_one(act: Act, series: Series, account: str) -> int:
-    """Face value for a holding, which ends; returns the US cents that it took of the programme."""
+    """Pay out and burn one holding; return its share of the programme cap in US cents."""
     held = act.balance(account, series.id)
     assert not (held.reserved and is_issuers(act, series, account)), "the ministry trades nothing"
     rest = _face(act, series, account) - held.reserved

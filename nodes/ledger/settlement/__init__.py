@@ -1,4 +1,4 @@
-"""Cash, transfers and delivery versus payment."""
+"""Movement of holdings: payments, delivery versus payment, freezes and market claims."""
 
 from consensus.module_aliases import forward_attributes
 

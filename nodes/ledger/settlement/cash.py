@@ -1,4 +1,4 @@
-"""Central-bank money: CASH_MINT, CASH_BURN."""
+"""CASH_MINT and CASH_BURN of central-bank money, and TRANSFER of any asset."""
 
 from __future__ import annotations
 
@@ -9,8 +9,7 @@ from nodes.ledger.transactions import CashBurn, CashMint
 
 
 def mint_cash(act: Act, body: CashMint) -> None:
-    """CASH_MINT: into a verified account; into a client's only if its custodian may take in
-    assets."""
+    """CASH_MINT: credit a verified account, whose custodian must be allowed to accept assets."""
     _check_currency(act, body.amount.asset)
     account = verified_account(act, body.account)
     if account.custodian:
@@ -19,7 +18,7 @@ def mint_cash(act: Act, body: CashMint) -> None:
 
 
 def burn_cash(act: Act, body: CashBurn) -> None:
-    """CASH_BURN: out of free cash; the account's owner co-signs (roles.csv)."""
+    """CASH_BURN: destroy free cash; the account's owner co-signs."""
     _check_currency(act, body.amount.asset)
     check_covered(act, body.account, body.amount.asset, body.amount.amount, E_FUNDS)
     act.burn(body.account, body.amount.asset, body.amount.amount)

@@ -1,10 +1,9 @@
-"""Delivery versus payment: both legs at one height, or none.
+"""Delivery versus payment (DvP): both legs settle in one transaction, or neither does.
 
-PROPOSED --accept--> ACCEPTED --settle--> SETTLED; CANCELLED and EXPIRED from either of the first
-two. Accepting reserves both legs. The deadline is block time: an instruction is alive in blocks
-whose time is at most its deadline, and the first block past it releases what it holds before
-any transaction (a system receipt of type DVP_EXPIRE). An authority's order for what is reserved
-cancels, too. If the series is redeemed meanwhile, an accepted instruction is about the proceeds.
+PROPOSED --accept--> ACCEPTED --settle--> SETTLED; CANCELLED and EXPIRED follow either of the first
+two. Acceptance reserves both legs. The first block whose time is past the deadline releases them
+before any transaction, with a DVP_EXPIRE system receipt. An authority's order that needs a reserved
+amount cancels the trade. If the series is redeemed first, the trade delivers the proceeds.
 """
 
 from __future__ import annotations
@@ -42,7 +41,7 @@ from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettl
 
 
 def propose(act: Act, body: DvpPropose) -> None:
-    """DVP_PROPOSE: securities against cash between the sender and one counterparty."""
+    """DVP_PROPOSE: record a trade of securities against cash with one counterparty."""
     if act.get(("dvp", body.id)) is not None:
         raise Refused(E_DUP, f"instruction {body.id} exists")
     if body.deadline_us < act.block.time_us:
@@ -76,7 +75,7 @@ def propose(act: Act, body: DvpPropose) -> None:
 
 
 def accept(act: Act, body: DvpAccept) -> None:
-    """DVP_ACCEPT: the counterparty's word reserves both legs."""
+    """DVP_ACCEPT: reserve both legs; only the counterparty may send it."""
     instruction = _live(act, body.id, ("PROPOSED",))
     if act.sender.id != instruction.counterparty:
         raise Refused(E_ROLE, f"{instruction.counterparty} accepts")
@@ -94,7 +93,7 @@ def accept(act: Act, body: DvpAccept) -> None:
 
 
 def settle(act: Act, body: DvpSettle) -> None:
-    """DVP_SETTLE: by either side; a suspended firm's by policy, a revoked one's never."""
+    """DVP_SETTLE: move both legs. Firms must be licensed, or suspended if policy allows it."""
     instruction = _live(act, body.id, ("ACCEPTED",))
     _check_side(act, instruction)
     due = instruction.settlement_date
@@ -118,14 +117,14 @@ def settle(act: Act, body: DvpSettle) -> None:
 
 
 def cancel(act: Act, body: DvpCancel) -> None:
-    """DVP_CANCEL: by either side before settlement."""
+    """DVP_CANCEL: cancel an unsettled trade; either side may send it."""
     instruction = _live(act, body.id, LIVE)
     _check_side(act, instruction)
     _withdraw(act, instruction)
 
 
 def expire(act: Act, id_: str) -> bool:
-    """The ledger's own act on an instruction past its deadline; False if it had ended before."""
+    """Expire a trade past its deadline and release its legs; False if it had already ended."""
     instruction: Instruction = act.get(("dvp", id_))
     if instruction.status not in LIVE:
         return False
@@ -136,7 +135,7 @@ def expire(act: Act, id_: str) -> bool:
 
 
 def end_proposals(act: Act, series: str) -> None:
-    """A series ends: what nobody has accepted yet is cancelled."""
+    """Cancel the unaccepted trades in a series that is being redeemed."""
     for id_ in list(act.group("live", series)):
         instruction: Instruction = act.get(("dvp", id_))
         if instruction.status == "PROPOSED":
@@ -145,7 +144,7 @@ def end_proposals(act: Act, series: str) -> None:
 
 
 def deliver_proceeds(act: Act, account: str, series: Series) -> None:
-    """What an account has sold of a series is redeemed: its buyers get the face value instead.
+    """Convert an account's pending deliveries of a redeemed series into deliveries of cash.
 
     The caller reserves as much cash as there were securities reserved.
     """
@@ -159,11 +158,8 @@ def deliver_proceeds(act: Act, account: str, series: Series) -> None:
 
 
 def release_for_order(act: Act, account: str, asset: str, wanted: int) -> None:
-    """An authority's order needs ``wanted`` of what instructions reserve in an account.
-
-    They are cancelled, and no more of them than it takes: who would hold it longest goes first.
-    Refuses with E_AMOUNT if all of them don't do.
-    """
+    """Cancel an account's trades, latest deadline first, until ``wanted`` is free for an
+    authority's order. Refuses with E_AMOUNT if the trades reserve less than that."""
     given = [act.get(("dvp", id_)) for id_ in act.group("gives", account)]
     for instruction in sorted(given, key=lambda it: (it.clock_us, it.id), reverse=True):
         lot = next(lot for lot in instruction.legs if lot.source == account)

@@ -16,8 +16,7 @@ from nodes.ledger.transactions import Transfer
 
 
 def transfer(act: Act, body: Transfer) -> None:
-    """TRANSFER: from free to free, between verified accounts; the receiving firm must be
-    licensed."""
+    """TRANSFER: move a free amount between verified accounts, subject to compliance rules."""
     asset, amount = body.amount.asset, body.amount.amount
     source = verified_account(act, body.source)
     if source.owner != act.sender.id:
