@@ -10,7 +10,7 @@ from scenarios.data_files import data_names, data_text
 
 
 def shipped_calendars() -> tuple[str, ...]:
-    """What ``genesis.calendar`` may name."""
+    """The names of the shipped holiday calendars, valid in ``genesis.calendar``."""
     return data_names("calendar-", ".csv")
 
 

@@ -1,4 +1,4 @@
-"""City matrices: how long a message takes between the cities that a node may stand in.
+"""Latency matrices between the cities in which nodes run.
 
 A shipped matrix is a CSV in ``scenarios/data``, ``latency-NAME.csv``, with the columns ``from``,
 ``to`` and ``round_trip_ms``. The figures of ``pakistan-gulf`` are estimates. A scenario may bring
@@ -21,26 +21,25 @@ from scenarios.schema import MatrixLatency
 from scenarios.units import UnitError, microseconds
 
 INSIDE_CITY_US: Final = 500
-"""One way between two nodes of one city, unless a matrix says it."""
+"""Default one-way latency between two nodes in the same city."""
 
 
 class CityMatrix(msgspec.Struct, frozen=True):
-    """Times in microseconds, complete over ``cities``."""
+    """One-way latencies in microseconds for every ordered pair of ``cities``."""
 
     cities: tuple[str, ...]
     one_ways_us: dict[tuple[str, str], int]
 
     def round_trip_us(self, one: str, other: str) -> int:
-        """Between two cities of the matrix. Raises ``KeyError`` for others."""
+        """The round-trip time between two cities. Raises ``KeyError`` for an unknown city."""
         return self.one_way_us(one, other) + self.one_way_us(other, one)
 
     def one_way_us(self, one: str, other: str) -> int:
-        """From one city to another."""
         return self.one_ways_us[one, other]
 
 
 def matrix_names() -> tuple[str, ...]:
-    """The shipped matrices, sorted."""
+    """The sorted names of the shipped latency matrices."""
     return data_names("latency-", ".csv")
 
 
@@ -57,7 +56,7 @@ def city_matrix(name: str) -> CityMatrix:
 
 
 def _filled(times_us: dict[tuple[str, str], int]) -> tuple[CityMatrix, list[tuple[str, str]]]:
-    """A matrix with what follows from the times given, and the pairs for which nothing does."""
+    """Complete a latency matrix by symmetry; also return the city pairs without any latency."""
     cities = tuple(dict.fromkeys(city for pair in times_us for city in pair))
     found = {(city, city): times_us.get((city, city)) or INSIDE_CITY_US for city in cities}
     missing = []
@@ -73,7 +72,7 @@ def _filled(times_us: dict[tuple[str, str], int]) -> tuple[CityMatrix, list[tupl
 
 @cache
 def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]]]:
-    """A scenario's matrix, and the pairs that it lacks. Raises ``UnitError``."""
+    """The scenario's custom latency matrix and its missing city pairs. Raises ``UnitError``."""
     share = Decimal("0.5") if latency.measured == "round-trip" else Decimal(1)
     times = {}
     for pair in latency.pairs:
@@ -84,8 +83,8 @@ def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]
     return _filled(times)
 
 
-def lacking(pairs: Iterable[tuple[str, str]], most: int = 5) -> str:
-    """Pairs in words, the first ones."""
+def format_pairs(pairs: Iterable[tuple[str, str]], limit: int = 5) -> str:
+    """Format the first ``limit`` city pairs for an error message."""
     listed = list(pairs)
-    words = ", ".join(f"{one} - {other}" for one, other in listed[:most])
-    return words + (f" and {len(listed) - most} more" if len(listed) > most else "")
+    words = ", ".join(f"{one} - {other}" for one, other in listed[:limit])
+    return words + (f" and {len(listed) - limit} more" if len(listed) > limit else "")

@@ -10,7 +10,7 @@ PACKAGE: Final = "scenarios"
 
 
 def data_names(prefix: str, suffix: str) -> tuple[str, ...]:
-    """What stands between ``prefix`` and ``suffix`` in names of data files, sorted."""
+    """The sorted NAMEs of all data files called ``prefix + NAME + suffix``."""
     return _names("data", prefix, suffix)
 
 

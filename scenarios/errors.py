@@ -11,12 +11,12 @@ from typing import Any, Final
 
 import msgspec
 
-MOST_LISTED = 20
-"""Names that an error lists when none is near."""
+MAX_LISTED = 20
+"""Maximum number of valid names that an error lists when none is a close match."""
 
 
 class ScenarioError(msgspec.Struct, frozen=True):
-    """One mistake: its place (``faults[2].node``), what was wanted, and the line if known."""
+    """One error in a scenario: field path (``faults[2].node``), message, and line if known."""
 
     path: str
     message: str
@@ -29,7 +29,7 @@ class ScenarioError(msgspec.Struct, frozen=True):
 
 
 class ScenarioErrors(Exception):
-    """A scenario can't be used; ``errors`` holds all that is wrong with it, in file order.
+    """Raised for an invalid scenario; ``errors`` lists all errors in file order.
 
     ``source`` is the file or shipped name that was asked for.
     """
@@ -44,28 +44,30 @@ class ScenarioErrors(Exception):
 
 
 def nearest(wrong: str, known: Iterable[str]) -> str:
-    """``'; did you mean "mof"?'`` with the nearest of ``known``; empty if none is near."""
+    """A hint such as ``; did you mean "mof"?``, or "" if no known name is a close match."""
     names = {name.lower(): name for name in sorted(known, reverse=True)}
     near = get_close_matches(wrong.lower(), names, n=1, cutoff=0.6)
     return f'; did you mean "{names[near[0]]}"?' if near else ""
 
 
 def did_you_mean(wrong: str, known: Iterable[str]) -> str:
-    """The ``nearest`` of ``known``, or else the names if they are few."""
+    """A hint for a misspelt name: the closest match, or else all known names if they are few."""
     names = sorted(set(known))
-    listed = f"; known: {', '.join(names)}" if 0 < len(names) <= MOST_LISTED else ""
+    listed = f"; known: {', '.join(names)}" if 0 < len(names) <= MAX_LISTED else ""
     return nearest(wrong, names) or listed
 
 
 def unknown(path: str, what: str, name: object, known: Collection[str]) -> Iterator[ScenarioError]:
-    """``faults[2].node: unknown validator "mfo"; did you mean "mof"?``, unless the name is known.
-    A value that isn't a string was left out, or is reported already."""
+    """Yield an "unknown name" error with a spelling hint unless ``name`` is in ``known``.
+
+    Non-string values are skipped: they were omitted or have already been reported.
+    """
     if isinstance(name, str) and name not in known:
         yield ScenarioError(path, f"unknown {what} {quoted(name)}{did_you_mean(name, known)}")
 
 
 def printable(text: str) -> str:
-    """``text`` on one line: what a terminal might act on is escaped."""
+    """Escape newlines and control characters, so that ``text`` is safe to print."""
     if text.isprintable():
         return text
     characters = (c if c.isprintable() else c.encode("unicode_escape").decode() for c in text)
@@ -76,13 +78,13 @@ BARE_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")
 
 
 def join(path: str, key: str) -> str:
-    """``join("faults[2]", "node") == "faults[2].node"``; odd keys are quoted as in TOML."""
+    """Append a key to a field path, as in ``faults[2].node``, quoting it if TOML would."""
     name = key if BARE_KEY.fullmatch(key) else quoted(key)
     return f"{path}.{name}" if path else name
 
 
 def kind_of(value: Any) -> str:
-    """What a TOML value is called when it is the wrong one."""
+    """The name of a TOML value's type for error messages, such as "an integer"."""
     for types, name in (
         (bool, "a boolean"),
         (int, "an integer"),
@@ -99,7 +101,7 @@ def kind_of(value: Any) -> str:
 
 
 def quoted(value: Any) -> str:
-    """A value as it may be shown in a message: short, and strings in quotes."""
+    """Format a value for an error message: truncated, with strings in quotes."""
     if isinstance(value, dict | list):
         return kind_of(value)
     if isinstance(value, bool):

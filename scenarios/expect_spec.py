@@ -1,4 +1,4 @@
-"""The fields of ``[expect]``: what must come of a run."""
+"""The ``[expect]`` section: assertions about the outcome of a run."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SOMETIMES: Final = (
     "retransmission",
     "misbehaviour",
 )
-"""What ``expect.sometimes`` can name (chainsim.checks.sometimes knows each of them) …"""
+"""Events that ``expect.sometimes`` accepts; ``chainsim.checks.sometimes`` detects them."""
 
 MILESTONES: Final = (
     "pre-prepare-accepted",
@@ -36,8 +36,7 @@ MILESTONES: Final = (
     "liar-caught",
     "observer-stopped",
 )
-"""… besides these milestones of the protocol, of the machine and of light observers, and the kinds
-of faults."""
+"""Protocol, host and light-observer milestones that ``expect.sometimes`` also accepts."""
 
 
 class ExpectReceipts(Table, frozen=True, kw_only=True):
@@ -50,69 +49,70 @@ class ExpectReceipts(Table, frozen=True, kw_only=True):
     sender: str | None = None
     """Only transactions of this party."""
     count: Count | None = None
-    """Exactly so many receipts."""
+    """The exact number of receipts."""
     min: Count | None = None
-    """At least so many receipts."""
+    """The minimum number of receipts."""
     max: Count | None = None
-    """At most so many receipts."""
+    """The maximum number of receipts."""
 
 
 class ExpectBalance(Table, frozen=True, kw_only=True):
-    """What an account holds at the end."""
+    """The expected balance of an account at the end of the run."""
 
     account: str
     """The account, for instance exchange-a/cash."""
     amount: Money
-    """What it must hold, with its currency or series."""
+    """The expected amount, with its currency or series."""
     partition: Literal["free", "reserved", "frozen"] = "free"
     """Which part of the balance: free, reserved for a settlement, or frozen by an order."""
 
 
 class ExpectMetric(Table, frozen=True, kw_only=True):
-    """A number of the summary compared with ``value``."""
+    """A comparison of one of the run's metrics with ``value``."""
 
     name: str
     """The metric; docs/guides/scenarios.md lists all."""
     op: Literal["==", "!=", "<", "<=", ">", ">="] = "=="
-    """How the measured value must compare with ``value``."""
+    """The comparison, with the measured value on the left."""
     value: int | str
     """A number, or a quantity with its unit (``"2s"``)."""
 
 
 class Expect(Table, frozen=True, kw_only=True):
-    """What must come of the run; each line can fail."""
+    """Assertions about the run. The run fails if any of them is not met."""
 
     safety: Literal["holds", "violated", "ignore"] = "holds"
-    """``violated`` is for a control run with more than f hostile validators: then a property must
-    break. ``ignore`` accepts either outcome; the summary shows what the checks found."""
+    """``violated`` is for a control run with more than f Byzantine validators, in which a safety
+    property must break. ``ignore`` accepts either outcome; the summary shows the checks' findings.
+    """
     liveness: Literal["recovers", "stalls", "ignore"] = "recovers"
-    """``recovers``: everything submitted is final ``within`` a time after the last fault ends.
-    ``stalls``: the network must stand still. ``ignore``: either is fine."""
+    """``recovers``: all submitted transactions are final ``within`` a time after the last fault
+    ends. ``stalls``: the network must stop making progress. ``ignore``: either is accepted."""
     within: Duration | None = None
-    """The time for ``recovers``. Left out: a bound that follows from the time-outs, and that the
-    result shows."""
+    """The deadline for ``recovers``. Left out: derived from the time-outs and shown in the result.
+    """
     min_height: Count | None = None
-    """The chain has at least so many blocks at the end."""
+    """The minimum chain height at the end."""
     max_view_changes: Count | None = None
-    """At most so many views were entered after the first."""
+    """The maximum number of views entered after the first."""
     finality_p99: Duration | None = None
     """99 % of the transactions are final within this time."""
     culprits: tuple[Name, ...] | None = None
     """Misbehaviour is proven against exactly these validators."""
     sometimes: tuple[str, ...] = ()
-    """Events and kinds of faults that must have happened; without them the run shows nothing."""
+    """Events and fault kinds that must occur at least once, to rule out a vacuous pass."""
     halt_alone_never: tuple[Role, ...] = ()
     """Roles whose validators can't halt the network by themselves."""
     beside: Literal["undisturbed"] | None = None
     """``undisturbed`` runs the scenario a second time without its faults, and shows both in the
     summary."""
     receipts: tuple[ExpectReceipts, ...] = ()
-    """How many receipts of a type and code there must be."""
+    """Expected numbers of receipts, by transaction type and result code."""
     balance: tuple[ExpectBalance, ...] = ()
-    """What accounts must hold at the end."""
+    """Expected final balances."""
     metric: tuple[ExpectMetric, ...] = ()
-    """What measured values must be."""
+    """Expected values of metrics."""
     refusals: Literal["report", "named", "ignore"] = "report"
-    """What a refusal means whose code the scenario doesn't name. ``report``: it is listed, and
-    fails the run unless it is of a script, transfers or trades. ``named``: each fails the run.
-    ``ignore``: none is listed."""
+    """Treatment of refused transactions whose code the scenario doesn't expect. ``report``: list
+    them, and fail the run unless they come from a script, transfers or trades. ``named``: any of
+    them fails the run. ``ignore``: list none."""

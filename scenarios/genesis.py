@@ -1,8 +1,8 @@
-"""Turns the ``[genesis]`` section into the ledger's ``Genesis``.
+"""Builds the ledger's ``Genesis`` from the ``[genesis]`` section.
 
-A shipped genesis is laid under the scenario's own section: parties, accounts and series by id
-(fields that are written replace those below), FX fixes by date, policies one by one. Every
-validator's seat comes from ``[[validators]]``; keys derive from the seed.
+The section overrides an included genesis field by field: parties, accounts and series by id, FX
+fixes by date, and policies by name. The validator set comes from ``[[validators]]``, and keys
+derive from the seed.
 """
 
 from __future__ import annotations
@@ -67,19 +67,19 @@ KEYS: Final = {
     "assets": "id",
     "fx": "date",
 }
-"""What the entries of each table are known by."""
+"""The field that identifies the entries of each genesis array when merging."""
 
 S = TypeVar("S", bound=msgspec.Struct)
 
 
 def shipped_geneses() -> tuple[str, ...]:
-    """What ``genesis.include`` may name besides "none"."""
+    """The names of the shipped genesis files, valid in ``genesis.include``."""
     return data_names("genesis-", ".toml")
 
 
 @cache
 def shipped_genesis(name: str) -> GenesisSpec:
-    """A shipped section as it is written. Raises ``FileNotFoundError``."""
+    """Parse a shipped genesis file. Raises ``FileNotFoundError``."""
     if name == NOTHING:
         return GenesisSpec(include=NOTHING)
     converter = Converter({})
@@ -98,7 +98,7 @@ def holidays(calendar: str | tuple[datetime.date, ...] | None) -> tuple[datetime
 
 
 def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
-    """``above`` laid over ``below``; only what ``above`` says replaces anything."""
+    """Merge two genesis sections; fields set in ``above`` override those in ``below``."""
     tables = {
         name: _by_key(getattr(below, name), getattr(above, name), key) for name, key in KEYS.items()
     }
@@ -121,12 +121,12 @@ def _over(below: S, above: S) -> S:
 
 
 def _written(table: msgspec.Struct) -> dict[str, Any]:
-    """The fields that aren't left out."""
+    """The fields of a struct that are not None."""
     return {name: value for name, value in asdict(table).items() if value is not None}
 
 
 def merged(scenario: Scenario) -> GenesisSpec:
-    """The whole section: the shipped one (if it exists) with the scenario's own laid over it."""
+    """The scenario's genesis section merged over the one that it includes."""
     include = scenario.genesis.include
     below = shipped_genesis(include if include in shipped_geneses() else NOTHING)
     spec = overlay(below, scenario.genesis)
@@ -134,15 +134,15 @@ def merged(scenario: Scenario) -> GenesisSpec:
 
 
 def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> GenesisSpec:
-    """What ``balances`` lists replaces what its accounts hold, and opens those that are new."""
+    """Replace the opening balances of the listed accounts, creating any that are missing."""
     parties = {party.id for party in spec.parties}
     accounts = {account.id: account for account in spec.accounts}
     held: dict[str, tuple[str, ...]] = {}
     for row in balances:
         if not whole(row):
             continue  # reported already
-        house = row.account.partition("/")[0]
-        owner = row.owner or (house if row.account not in accounts and house in parties else None)
+        prefix = row.account.partition("/")[0]
+        owner = row.owner or (prefix if row.account not in accounts and prefix in parties else None)
         written = AccountSpec(id=row.account, owner=owner, custodian=row.custodian)
         accounts[row.account] = _over(accounts.get(row.account, written), written)
         held[row.account] = (*held.get(row.account, ()), row.amount)
@@ -154,7 +154,7 @@ def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> Gene
 
 
 def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
-    """``calendar.start``, or the day that fits the merged section (see ``schema.Calendar``)."""
+    """``calendar.start``, or a default derived from the genesis holidays and FX fixes."""
     if scenario.calendar.start is not None:
         return scenario.calendar.start
     closed = frozenset(holidays(spec.calendar))
@@ -168,7 +168,7 @@ def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
 
 
 def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
-    """The first state of the scenario's chain. The scenario has been checked (``problems``)."""
+    """Build the ``Genesis`` of a validated scenario."""
     spec = merged(scenario)
     rates = {
         item.id: ten_thousandths(item.pkr_per_usd)
@@ -221,7 +221,7 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
 
 
 def members(crowd: CrowdSpec) -> Iterator[AccountSpec]:
-    """The accounts of a crowd, in order."""
+    """Expand a crowd into its numbered accounts."""
     for number in range(1, (crowd.count or 0) + 1):
         yield AccountSpec(
             id=f"{crowd.id}/{number:05d}",
@@ -246,21 +246,21 @@ def client_cities(scenario: Scenario) -> dict[str, str]:
 
 
 def default_city(scenario: Scenario) -> str:
-    """Where clients run of whom nothing is said: in the first validator's city, if the scenario's
-    own matrix of latencies lacks the usual one."""
+    """The default city of clients: Karachi, or the first validator's if the matrix lacks Karachi.
+    """
     known = _known_cities(scenario)
     return known.get(DEFAULT_CITY, scenario.validators[0].city) if known else DEFAULT_CITY
 
 
 def _known_cities(scenario: Scenario) -> dict[str, str]:
-    """Those of the scenario's own matrix of latencies, if it has one, by ``city_key``."""
+    """The cities of the scenario's custom latency matrix, if any, by normalised name."""
     latency = scenario.network.latency
     pairs = latency.pairs if isinstance(latency, MatrixLatency) else ()
     return {city_key(city): city for pair in pairs for city in (pair.from_, pair.to)}
 
 
 def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Party]:
-    """The parties that are written, and who runs a node and is nothing else on the ledger."""
+    """The declared parties, plus one with the role ``validator`` for each undeclared node."""
     parties = {party.id: party for party in spec.parties}
     for node in ledger_nodes(scenario):
         parties.setdefault(node.id, PartySpec(id=node.id, role="validator"))

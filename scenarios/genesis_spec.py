@@ -1,7 +1,6 @@
-"""The fields of the ``[genesis]`` section: a shipped genesis, then changes by id.
+"""The schema of the ``[genesis]`` section.
 
-Every field that a shipped genesis may already give is optional here; ``scenarios.genesis``
-lays the sections over each other and makes the ledger's ``Genesis`` of the result.
+Fields that an included genesis can supply are optional; ``scenarios.genesis`` merges the two.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ PARTY_ROLES: Final[dict[str, str]] = {
     "exchange": "vasp",
     "bank": "dealer",
 }
-"""What may be written as a party's role -> its ledger role: the validator roles mean theirs."""
+"""Maps each role name accepted for a party, including validator roles, to its ledger role."""
 
 PartyId = Annotated[
     str,
@@ -50,89 +49,89 @@ Country = Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$", description="two cap
 
 
 class PartySpec(Table, frozen=True, kw_only=True):
-    """A party of the ledger. Left-out fields keep what ``include`` says of the same id."""
+    """A party of the ledger. Omitted fields keep the values of an included party with this id."""
 
     id: PartyId
-    """Its id on the ledger; that of its validator, if it has one."""
+    """The party's id on the ledger; if it runs a validator, that validator's id."""
     role: str | None = None
     """mof, sbp, pvara, secp, vasp, dealer, vault or investor; or the role of its validator
     (ministry, central-bank, exchange …)."""
     name: str | None = None
-    """What it is called in full."""
+    """The party's full name."""
     city: str | None = None
-    """Where its client runs. Left out: its validator's city, else karachi."""
+    """The city of the party's client. Left out: its validator's city, else karachi."""
     licence: Licence | None = None
-    """Of an exchange: how far it is licensed at the start."""
+    """For an exchange: its initial licence state."""
     custodian: PartyId | None = None
-    """Of an investor: the exchange or dealer that registered it."""
+    """For an investor: the exchange or dealer that registered it."""
     lei: str | None = None
-    """Its legal entity identifier, with valid check digits."""
+    """The legal entity identifier (LEI), with valid check digits."""
     country: Country | None = None
-    """Where it is resident; the rules of a series may depend on it."""
+    """The country of residence, which the rules of a series may restrict."""
     verified: bool | None = None
-    """Whether its identity is verified."""
+    """Whether the party's identity is verified."""
     goaml: bool | None = None
-    """Of an exchange: whether it is registered with goAML."""
+    """For an exchange: whether it is registered with goAML."""
     incorporated: bool | None = None
-    """Of an exchange: whether its subsidiary is incorporated."""
+    """For an exchange: whether its subsidiary is incorporated."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):
-    """An account with what it holds at the start (``balance`` replaces the included one)."""
+    """An account and its opening balances."""
 
     id: AccountId
-    """Its id, for instance exchange-a/cash."""
+    """The account's id, for instance exchange-a/cash."""
     owner: PartyId | None = None
-    """The party that owns it."""
+    """The party that owns the account."""
     custodian: PartyId | None = None
-    """Of a client's account: the exchange or dealer that keeps it."""
+    """For a client's account: the exchange or dealer that keeps it."""
     balance: tuple[Money, ...] | None = None
-    """What it holds at the start; replaces what an included account holds."""
+    """The opening balances, replacing those of an included account."""
 
 
 class BalanceSpec(Table, frozen=True, kw_only=True):
-    """What an account holds at the start, one asset a row: all of it, whatever ``include`` says."""
+    """One opening balance. An account's rows replace all of its included balances."""
 
     account: AccountId
-    """The account: one of genesis, or a new one."""
+    """An existing genesis account, or a new one."""
     amount: Money
-    """How much of what."""
+    """The amount, with its currency or series."""
     owner: PartyId | None = None
-    """Of a new account. Left out: the party before its "/"."""
+    """The owner of a new account. Left out: the party named before the "/" in its id."""
     custodian: PartyId | None = None
-    """Of a new account: who keeps it."""
+    """The custodian of a new account."""
 
 
 class CrowdSpec(Table, frozen=True, kw_only=True):
-    """Many equal accounts of one owner, ``ID/00001`` and so on: a custodian's pseudonyms."""
+    """A batch of identical numbered accounts with one owner, such as pseudonymous clients."""
 
     id: PartyId
     """The accounts are called ID/00001 and so on."""
     owner: PartyId | None = None
-    """The party that owns all of them."""
+    """The party that owns the accounts."""
     custodian: PartyId | None = None
-    """The exchange or dealer that keeps them."""
+    """The exchange or dealer that keeps the accounts."""
     count: Annotated[int, msgspec.Meta(ge=1, le=100_000)] | None = None
-    """How many accounts there are."""
+    """The number of accounts."""
     balance: tuple[Money, ...] | None = None
-    """What each of them holds."""
+    """The opening balances of each account."""
 
 
 class RulesSpec(Table, frozen=True, kw_only=True):
-    """Compliance modules of a series; what is left out asks for nothing."""
+    """Compliance rules of a series; an omitted field imposes no limit."""
 
     countries: tuple[Country, ...] = ()
     """The countries from which holders may come."""
     topics: tuple[str, ...] = ()
     """The claims that holders need."""
     max_balance: Money | None = None
-    """The most that one identity may hold, over all its accounts."""
+    """The maximum holding of one party across all its accounts."""
     supply_limit: Money | None = None
-    """The most that may be outstanding."""
+    """The maximum outstanding amount."""
     window_days: Annotated[int, msgspec.Meta(ge=1, le=366)] | None = None
     """The length of the window for ``window_limit``, in days."""
     window_limit: Money | None = None
-    """The most that a holder may send within the window."""
+    """The maximum amount that a holder may send within ``window_days``."""
     approval: bool = False
     """Whether each transfer uses up an approval: a claim that names series and amount."""
 
@@ -141,51 +140,51 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """A series of government securities that exists at the start."""
 
     id: str
-    """Its id, for instance PIB-3Y-20AUG2023."""
+    """The series id, for instance PIB-3Y-20AUG2023."""
     instrument: InstrumentName | None = None
     """mtb (treasury bill), pib (bond), sukuk, or commodity."""
     issue_date: datetime.date | None = None
-    """When it was issued; interest runs from here."""
+    """The issue date, from which interest accrues."""
     maturity_date: datetime.date | None = None
-    """When it is redeemed; metal has none."""
+    """The redemption date; a commodity has none."""
     denomination: Money | None = None
-    """Quantities are multiples of this."""
+    """The unit of which all quantities must be multiples."""
     issuer_account: AccountId | None = None
     """The account that pays coupons and redemptions."""
     currency: str | None = None
-    """What it is paid in."""
+    """The currency of coupons and redemption."""
     coupon: Decimal | None = None
-    """Percent a year, for instance 7.00."""
+    """The annual coupon rate in percent, for instance 7.00."""
     isin: str | None = None
-    """Its ISIN, with a valid check digit."""
+    """The ISIN, with a valid check digit."""
     name: str | None = None
-    """What it is called in full."""
+    """The full name of the series."""
     pkr_per_usd: Decimal | None = None
     """The exchange rate at which holdings at the start count towards the programme. Left out: the
     series was issued outside the programme."""
     rules: RulesSpec | None = None
-    """Who may hold and send it."""
+    """Restrictions on holders and transfers."""
     underlying: str | None = None
-    """Of a sukuk: the asset that backs it."""
+    """For a sukuk: the asset that backs it."""
     sealed: bool | None = None
-    """Whether bids in its auctions are sealed."""
+    """Whether auctions of this series use sealed bids."""
     metal: str | None = None
-    """Of a commodity: which metal it is."""
+    """For a commodity: the name of the metal."""
 
 
 class AssetSpec(Table, frozen=True, kw_only=True):
     """A federal asset that is registered at the start."""
 
     id: str
-    """Its id."""
+    """The id by which a sukuk's ``underlying`` refers to the asset."""
     title: str | None = None
-    """What it is."""
+    """The reference of the asset's title document. Left out: the id."""
     value: Money | None = None
-    """What it is worth: at most this much sukuk may be outstanding against it."""
+    """The asset's value, which limits the sukuk outstanding against it."""
 
 
 class FxSpec(Table, frozen=True, kw_only=True):
-    """A rate fixed before the chain began."""
+    """An exchange rate fixed before the chain began."""
 
     date: datetime.date
     """The business date of the rate."""
@@ -194,47 +193,46 @@ class FxSpec(Table, frozen=True, kw_only=True):
 
 
 class PolicySpec(Table, frozen=True, kw_only=True):
-    """Choices where the public record is silent; what is left out keeps its default."""
+    """Market rules that public sources leave open. Omitted fields keep their defaults."""
 
     programme_cap: Money | None = None
-    """The most that may be outstanding in the programme, at the exchange rates of the issues."""
+    """The maximum outstanding value of all securities, in USD at their issue-day rates."""
     request_window: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
-    """How many request numbers of a party may be open at once."""
+    """The maximum number of a party's request numbers that may be open at once."""
     fx_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None
-    """How old an exchange rate (or price of metal) may be at an issue."""
+    """The maximum age of the exchange rate or metal price used for an issue."""
     attestation_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None
-    """How old an attestation may be when metal is minted."""
+    """The maximum age of the vault attestation used to mint metal."""
     custody_states: tuple[Licence, ...] | None = None
     """The licence states in which an exchange may take in client assets."""
     suspended_settlement: Literal["settle", "cancel"] | None = None
-    """What becomes of instructions that were fully reserved before a suspension."""
+    """Whether a suspended exchange may settle, or only cancel, a trade that is already reserved."""
     travel_rule_threshold: Money | None = None
-    """From this amount on, cash between two exchanges needs a travel-rule hash."""
+    """The smallest cash transfer between two exchanges that needs a travel-rule hash."""
     pro_rata_step: Money | None = None
-    """The step of allotments at the cut-off."""
+    """The rounding unit of pro-rata allotments at the cut-off price."""
     ncb_share: Decimal | None = None
     """The ceiling of a non-competitive bid, in percent of the target."""
     ncb_floor: Money | None = None
-    """That ceiling is at least this."""
+    """The lower bound of the non-competitive bid ceiling."""
     ncb_limit: Money | None = None
-    """That ceiling is at most this."""
+    """The upper bound of the non-competitive bid ceiling."""
     claim_topics: dict[str, tuple[str, ...]] | None = None
-    """For each topic, whose claims are trusted, by ledger role or party id; replaces the
-    default."""
+    """The trusted issuers of each claim topic, by ledger role or party id; replaces the default."""
     forced_transfer_exceeds: tuple[Literal["limits", "pause"], ...] | None = None
-    """What doesn't hold an ordered transfer up: the rules of a series for its holders, a pause."""
+    """Restrictions that a forced transfer overrides: a series' holder limits, a pause."""
     deadlines_while_paused: Literal["run", "stop"] | None = None
-    """Whether a pause uses up the time of trades and auction windows."""
+    """Whether trade and auction deadlines keep running during a pause."""
 
 
 class GenesisSpec(Table, frozen=True, kw_only=True):
-    """What the ledger holds before the first block."""
+    """The state of the ledger before the first block."""
 
     include: str = "cash"
-    """A shipped genesis to start from: ``cash``, ``market`` or ``sovereign``. ``none`` starts from
-    nothing. What follows overrides it, by id."""
+    """A shipped genesis to start from: ``cash``, ``market`` or ``sovereign``; ``none`` for an empty
+    ledger. The other fields override its entries by id."""
     calendar: Annotated[str | tuple[datetime.date, ...] | None, takes_file("calendar")] = None
-    """A shipped list of bank holidays, by its name; or your own."""
+    """Bank holidays: the name of a shipped calendar, a list of dates, or a file."""
     currencies: tuple[str, ...] | None = None
     """The currencies of the ledger."""
     regulations_commenced: bool | None = None
@@ -244,7 +242,7 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     accounts: tuple[AccountSpec, ...] = ()
     """Accounts to add or change."""
     crowds: tuple[CrowdSpec, ...] = ()
-    """Many equal accounts at once."""
+    """Batches of identical accounts."""
     series: tuple[SeriesSpec, ...] = ()
     """Securities to add or change."""
     assets: tuple[AssetSpec, ...] = ()
@@ -252,6 +250,6 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     fx: tuple[FxSpec, ...] = ()
     """Exchange rates from before the first day."""
     policies: PolicySpec = PolicySpec()
-    """Rules where the public record is silent: docs/reference/ledger.md."""
+    """Market rules that public sources leave open: docs/reference/ledger.md."""
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
-    """Opening balances as a list."""
+    """Opening balances, as a list or a file."""

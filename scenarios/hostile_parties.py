@@ -1,7 +1,7 @@
-"""Parties whose clients attack, and the accounts that they have for it.
+"""The parties that run client attacks, and the accounts that they use.
 
-A party that attacks does nothing else in the scenario, so that what honest clients submitted and
-what became of it stays apart from what a hostile one sent.
+An attacking party has no other workload, so that results of honest and malicious requests never
+mix.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from scenarios.workload.evidence import EvidenceDesk
 
 
 def client_parties(scenario: Scenario) -> dict[str, str]:
-    """Client node -> its party, of all parties of genesis."""
+    """Map each genesis party's client node id to the party's id."""
     ids = [node.id for node in ledger_nodes(scenario)]
     return {client_id(party.id, ids): party.id for party in merged(scenario).parties}
 
 
 def hostile_parties(scenario: Scenario) -> frozenset[str]:
-    """Parties whose clients some fault has attack."""
+    """The parties whose clients run an attack in this scenario."""
     faults = [fault for fault in scenario.faults if isinstance(fault, ClientFault)]
     if not faults:
         return frozenset()
@@ -35,7 +35,7 @@ def hostile_parties(scenario: Scenario) -> frozenset[str]:
 
 
 def purse_of(party: str, genesis: Genesis) -> Purse:
-    """The party's first account with a balance, and the accounts of others that hold the same."""
+    """An attacker's first funded account, and other parties' accounts in the same asset."""
     owners = {account.id: account.owner for account in genesis.accounts}
     own = next((b for b in genesis.balances if owners[b.account] == party and b.amount), None)
     if own is None:
@@ -55,12 +55,12 @@ def purse_of(party: str, genesis: Genesis) -> Purse:
 
 
 def client_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
-    """Who can't attack as the faults say: it is no client, or has nothing to attack with."""
+    """Report client attacks that name a non-client, lack funded accounts, or send to clients."""
     known = client_parties(scenario)
-    keepers = [node.id for node in ledger_nodes(scenario)]
+    ledger_ids = [node.id for node in ledger_nodes(scenario)]
     for path, fault, name in _named(scenario):
-        if name not in known:  # else nobody is called so, which is said elsewhere
-            if name in keepers or name == "primary" or ":" in name:
+        if name not in known:  # unknown names are reported by selector validation
+            if name in ledger_ids or name == "primary" or ":" in name:
                 hint = did_you_mean(name, known)
                 yield ScenarioError(path, f'"{name}" is no client of a party of genesis{hint}')
         elif len(purse_of(known[name], genesis).others) < fault.NEEDS_MONEY:
@@ -68,12 +68,12 @@ def client_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioEr
             yield ScenarioError(path, f"{message}, or too few others hold the same to be paid")
     for path, fault in entries("faults", scenario.faults, ClientFault):
         for place, name in entries(f"{path}.receivers", fault.receivers, str):
-            if name in known and name not in keepers:
+            if name in known and name not in ledger_ids:
                 yield ScenarioError(place, f'"{name}" is a client: wanted validators')
 
 
 def busy_problems(scenario: Scenario, plan: Iterable[Submission]) -> Iterator[ScenarioError]:
-    """Which parties that attack have work of their own in ``plan``."""
+    """Report attacking parties that also have honest submissions in ``plan``."""
     named = list(_named(scenario))
     if not named:
         return
@@ -92,7 +92,7 @@ def busy_problems(scenario: Scenario, plan: Iterable[Submission]) -> Iterator[Sc
 
 
 def _named(scenario: Scenario) -> Iterator[tuple[str, ClientFault, str]]:
-    """(where it is said, the fault, whom it names)."""
+    """Yield (field path, fault, node name) for each node named in a client fault."""
     for path, fault in entries("faults", scenario.faults, ClientFault):
         for place, name in entries(f"{path}.nodes", fault.nodes, str):
             yield place, fault, name

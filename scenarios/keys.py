@@ -9,7 +9,7 @@ from scenarios.rng import derive
 
 
 class Keys:
-    """Signers by their owner; the scheme is shared, so that its verifier knows them all.
+    """The signers of all validators and parties, under one shared signature scheme.
 
     A validator's key and its party's key are different keys, also where the names are equal.
     """

@@ -17,7 +17,7 @@ LICENSOR = "pvara"
 
 
 def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
-    """In order of time."""
+    """Yield the LICENCE_SET transactions of all ``revoke-licence`` faults, in time order."""
     found: list[Submission] = []
     for index, fault in enumerate(scenario.faults):
         if isinstance(fault, RevokeLicence) and fault.node is not None:  # else reported already
@@ -32,7 +32,8 @@ def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
 
 
 def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
-    """Who holds no licence that could be taken away, and who may not take one."""
+    """Report ``revoke-licence`` faults whose target isn't an exchange or sender isn't a licensor.
+    """
     firms = [party.id for party in genesis.parties if party.role == "vasp"]
     licensors = _licensors(genesis)
     for path, fault in entries("faults", scenario.faults, RevokeLicence):

@@ -1,8 +1,8 @@
-"""Reads scenario files: from a path or by shipped name, all errors at once.
+"""Loads a scenario from a path or by shipped name, reporting all errors at once.
 
-The stages: parse the TOML (numbers as ``Decimal``), apply ``--set`` overrides, expand
-shorthands, convert every field on its own, then check that the parts fit together. The first
-stage that finds errors reports all that it found, with what later stages can still say.
+The stages are: parse the TOML (numbers as ``Decimal``), apply ``--set`` overrides, expand
+shorthands and data files, convert each field, and validate across fields. After parsing, each stage
+continues with the parts that are still valid.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ __all__ = [
 ]
 
 MOST_BYTES: Final = 25_000_000
-"""A larger file is not a scenario; one with all the transactions that a table may hold fits in."""
+"""The maximum size of a scenario file; enough to inline the largest transaction table."""
 
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
 
@@ -51,10 +51,10 @@ _TOML_LINE: Final = re.compile(r"^(.*) \(at line ([0-9]+), column ([0-9]+)\)$", 
 
 
 def load(argument: str, overrides: Iterable[str] = (), seed: int | None = None) -> Scenario:
-    """The scenario that ``argument`` names: a file if it has a "/" or ends in ".toml".
+    """Load a shipped scenario, or a file if ``argument`` contains "/" or ends in ".toml".
 
-    ``overrides`` are ``PATH=VALUE`` texts, the last wins; ``seed`` comes after them. Raises
-    ``ScenarioErrors``, and nothing else, for whatever is wrong.
+    ``overrides`` are ``PATH=VALUE`` strings applied in order, followed by ``seed``. Any invalid
+    input raises ``ScenarioErrors``.
     """
     folder = None if argument in shipped() else Path(argument).parent
     return load_text(_read(argument), argument, overrides, seed, folder)
@@ -67,17 +67,17 @@ def load_text(
     seed: int | None = None,
     folder: Path | None = None,
 ) -> Scenario:
-    """Like ``load``, from TOML text; ``source`` is what errors call it, and ``folder`` is where the
-    files are that it names (left out: the current one)."""
+    """Load a scenario from TOML text. ``source`` names it in errors; data files are resolved
+    against ``folder``, by default the current directory."""
     text = text.removeprefix("\ufeff")
     document = _parse(text, source)
     settings = [*overrides, *([f"seed={seed}"] if seed is not None else [])]
-    seating.number(document)
+    seating.expand_validator_count(document)
     errors: list[ScenarioError] = []
     for override in settings:
         errors += setting.apply(document, [override])
-        seating.number(document)
-    seats = seating.Seating(document)
+        seating.expand_validator_count(document)
+    placement = seating.CityPlacement(document)
     unread, located = expand(document, folder or Path())
     errors += unread
     seating.spell_cities(document)
@@ -87,7 +87,7 @@ def load_text(
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     if isinstance(scenario, Scenario):
         errors += problems(scenario)
-    errors = [seats.located(located(error)) for error in errors]
+    errors = [placement.located(located(error)) for error in errors]
     if errors:
         raise ScenarioErrors(source, _with_lines(errors, text, settings))
     assert isinstance(scenario, Scenario)
@@ -99,7 +99,7 @@ def load_text(
 
 
 def files_of(argument: str, overrides: Iterable[str] = ()) -> list[Path]:
-    """The files that a scenario names which ``load`` takes."""
+    """The data files that loading this scenario would read."""
     document = _parse(_read(argument).removeprefix("\ufeff"), argument)
     setting.apply(document, overrides)
     return named_files(document, Path() if argument in shipped() else Path(argument).parent)
@@ -151,12 +151,12 @@ def _parse(text: str, source: str) -> dict[str, Any]:
     except RecursionError:
         _fail(source, "not valid TOML: nested too deeply")
     except (ValueError, ArithmeticError) as error:
-        # Dates that no calendar has, integers of thousands of digits.
+        # Impossible dates, and integers with thousands of digits.
         _fail(source, f"not valid TOML: {error}")
 
 
 def _with_lines(errors: list[ScenarioError], text: str, settings: list[str]) -> list[ScenarioError]:
-    """The errors in file order, each once, with the lines of what the file says."""
+    """Deduplicate errors, add their line numbers and sort them in file order."""
     lines = key_lines(text)
     changed = [setting.partition("=")[0].strip() for setting in settings]
     located = []
@@ -168,5 +168,5 @@ def _with_lines(errors: list[ScenarioError], text: str, settings: list[str]) -> 
 
 
 def _touches(path: str, changed: str) -> bool:
-    """Whether an error's path lies at or under what an override set."""
+    """Whether an error's path equals the overridden path ``changed`` or lies below it."""
     return path == changed or path.startswith((changed + ".", changed + "["))

@@ -1,8 +1,8 @@
-"""What the faults that change the committee submit: VALIDATOR_UPDATE, with its countersigners.
+"""Builds the co-signed VALIDATOR_UPDATE transactions of reconfiguration faults.
 
-``add-validator`` and its like are known before the run, and part of its plan; proactive recovery
-is decided while it runs, by a secretary of the council: a validator whose party sends nothing
-else, so that the numbers of planned requests stay what they are.
+Additions, removals and key rotations are planned before the run. Proactive recovery is decided
+during the run, so its transactions come from a validator whose party sends nothing else; this keeps
+the numbers of planned requests unchanged.
 """
 
 from __future__ import annotations
@@ -24,7 +24,8 @@ from scenarios.workload.base import Submission
 
 
 def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
-    """In order of time; each as if those before it had taken effect."""
+    """Yield the planned VALIDATOR_UPDATEs in time order, each assuming that earlier ones succeed.
+    """
     members = list(genesis.committee.ids)
     served = set(members)
     newest: dict[str, int] = {}
@@ -32,7 +33,7 @@ def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
         about = fault.about
         public_key = None
         if fault.CHANGE != "remove":
-            if fault.CHANGE == "rotate" or about in served:  # no key is in office twice
+            if fault.CHANGE == "rotate" or about in served:  # a key is never reused
                 newest[about] = newest.get(about, 0) + 1
             public_key = keys.validator(about, newest.get(about, 0)).public_key
         if fault.CHANGE == "add":
@@ -48,8 +49,7 @@ def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
 
 
 def later_terms(scenario: Scenario) -> Counter[NodeId]:
-    """How often each validator gets a seat again after it lost one: each time it takes a new key,
-    which it has from the start."""
+    """Count how often each validator rejoins the validator set; each return needs a new key."""
     served = {seat.id for seat in scenario.validators}
     terms: Counter[NodeId] = Counter()
     for _, fault in _in_order(scenario):
@@ -67,7 +67,7 @@ def _in_order(scenario: Scenario) -> list[tuple[str, MembershipFault]]:
 
 
 class Council:
-    """Words VALIDATOR_UPDATEs for new keys: ``secretary`` proposes, all others countersign."""
+    """Builds proactive recovery's key rotations: ``secretary`` proposes, other members co-sign."""
 
     def __init__(self, secretary: str, desk: NodeId) -> None:
         self._secretary: Final = secretary
@@ -76,15 +76,15 @@ class Council:
     def __call__(
         self, validator: NodeId, public_key: bytes, committee: Committee
     ) -> tuple[NodeId, bytes, tuple[str, ...]]:
-        """(the client node that sends it, the operation, who countersigns)."""
+        """Return (sending client node, encoded transaction, co-signers) for a key rotation."""
         body = ValidatorUpdate(change="rotate", validator=validator, public_key=public_key)
         others = tuple(id_ for id_ in committee.ids if id_ != self._secretary)
         return self._desk, Transaction(body).encode(), others
 
 
 def council_secretary(scenario: Scenario, plan: Iterable[Submission]) -> str:
-    """The first validator whose party sends nothing in the plan and attacks nobody; empty without
-    proactive recovery, or if everybody sends something."""
+    """The proposer of proactive key rotations: the first validator whose party neither submits nor
+    attacks. Empty if there is none, or no proactive recovery."""
     if not any(isinstance(fault, ProactiveRecovery) for fault in scenario.faults):
         return ""
     idle = {seat.id: None for seat in seats(scenario)}

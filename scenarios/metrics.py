@@ -18,12 +18,11 @@ DURATION: Final = UNITS["duration"].wanted
 RATE: Final = UNITS["rate"].wanted
 
 COMPARISON: Final = "beside_"
-"""How the names of metrics begin that need ``expect.beside``: this run's figure in millionths of
-the other one's."""
+"""The prefix of metrics that compare the run with its fault-free baseline, in millionths."""
 
 
 class Metric(NamedTuple):
-    """``value`` says what its values look like, ``meaning`` what it measures."""
+    """A metric's value format and description."""
 
     value: str
     meaning: str
@@ -91,11 +90,11 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "transactions_open": Metric(NUMBER, "transactions that still wait for a result at the end"),
 }
-"""By name. ``chainsim.results.run_result`` computes most of them."""
+"""All metrics by name; ``chainsim.results`` computes them."""
 
 
 def comparable(name: str, value: int | str) -> int | None:
-    """``value`` as the integer that the metric is measured in; None if it isn't one."""
+    """Convert an expected value to the metric's integer unit; None if its format is wrong."""
     if METRICS[name].value == NUMBER:
         return value if isinstance(value, int) else None
     try:
@@ -105,6 +104,6 @@ def comparable(name: str, value: int | str) -> int | None:
 
 
 def shown(name: str, value: int) -> str:
-    """A measured value in the unit of its metric."""
+    """Format a measured value with the unit of its metric."""
     show = {DURATION: show_duration, RATE: show_rate}.get(METRICS[name].value, str)
     return show(value)

@@ -2,7 +2,7 @@
 
 A stream is ``random.Random`` seeded with an integer from SHA-256 of (seed, name), of which only
 ``getrandbits`` is used: the rest of that module isn't promised to be stable across versions
-of Python. Golden vectors in the tests hold it still. Streams of different names are
+of Python. Golden vectors in the tests pin its output. Streams of different names are
 independent: drawing more from one shifts no other.
 """
 
@@ -19,7 +19,7 @@ PPM = 1_000_000
 
 
 def derive(seed: int, name: str, size: int = 32) -> bytes:
-    """``size`` (at most 32) bytes of ``seed`` and ``name`` alone: for keys and salts."""
+    """Derive ``size`` (at most 32) bytes from ``seed`` and ``name``, for keys and salts."""
     if not 0 < size <= 32:
         raise ValueError("size goes from 1 to 32")
     return sha256(b"chainsim/derive/%d/%s" % (seed, name.encode())).digest()[:size]
@@ -31,13 +31,13 @@ def _source(seed: int, name: str) -> Callable[[int], int]:
 
 
 class Stream:
-    """A stream of draws, all integers."""
+    """A deterministic stream of random integers, identified by seed and name."""
 
     def __init__(self, seed: int, name: str) -> None:
         self._bits = _source(seed, name)
 
     def reseed(self, seed: int, name: str) -> None:
-        """From now on it draws what a new stream of this name would draw."""
+        """Reset the stream to the initial state of ``Stream(seed, name)``."""
         self._bits = _source(seed, name)
 
     def bits(self, count: int) -> int:
@@ -45,7 +45,7 @@ class Stream:
         return self._bits(count)
 
     def below(self, limit: int) -> int:
-        """Evenly one of 0 to ``limit - 1``. Raises ``ValueError`` unless ``limit`` > 0."""
+        """A uniform integer from 0 to ``limit - 1``. Raises ``ValueError`` unless ``limit`` > 0."""
         if limit <= 0:
             raise ValueError("limit must be above zero")
         width = (limit - 1).bit_length()
@@ -57,7 +57,7 @@ class Stream:
                 return value
 
     def between(self, low: int, high: int) -> int:
-        """Evenly one of ``low`` to ``high``, both included."""
+        """A uniform integer from ``low`` to ``high`` inclusive."""
         return low + self.below(high - low + 1)
 
     def chance(self, ppm: int) -> bool:
@@ -65,7 +65,7 @@ class Stream:
         return self.below(PPM) < ppm
 
     def pick(self, items: Sequence[T]) -> T:
-        """One of ``items``. Raises ``ValueError`` if there is none."""
+        """A uniformly chosen item. Raises ``ValueError`` if ``items`` is empty."""
         return items[self.below(len(items))]
 
     def shuffle(self, items: MutableSequence[T]) -> None:
@@ -75,7 +75,7 @@ class Stream:
             items[last], items[other] = items[other], items[last]
 
     def sample(self, items: Sequence[T], count: int) -> list[T]:
-        """``count`` different ones of ``items`` (all, if there are fewer), in random order."""
+        """Up to ``count`` items, drawn without replacement."""
         pool = list(items)
         self.shuffle(pool)
         return pool[:count]

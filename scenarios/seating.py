@@ -1,4 +1,4 @@
-"""Validators that a file gives as a number, or without their cities."""
+"""Expands shorthands in a raw scenario: a validator count, and ``cities`` for placement."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ MOST_VALIDATORS: Final = 1000
 _CITY: Final = re.compile(r"validators\[([0-9]+)\]\.city")
 
 
-def number(document: dict[str, Any]) -> None:
-    """``validators = 7`` means v0 to v6."""
+def expand_validator_count(document: dict[str, Any]) -> None:
+    """Expand ``validators = 7`` into the validators v0 to v6."""
     count = document.get("validators")
     if isinstance(count, int) and not isinstance(count, bool) and 0 < count <= MOST_VALIDATORS:
         document["validators"] = [{"id": f"v{index}"} for index in range(count)]
 
 
 def city_key(name: str) -> str:
-    """The same for all spellings of a city: "Abu Dhabi", "abu-dhabi"."""
+    """Normalise a city name, so that "Abu Dhabi" equals "abu-dhabi"."""
     return re.sub(r"[\s_-]+", " ", name.casefold())
 
 
 def spell_cities(document: dict[str, Any]) -> None:
-    """Spells the cities of a scenario's own matrix as its nodes and parties do."""
+    """Respell the cities of a custom latency matrix to match those of nodes and parties."""
     placed = (("validators",), ("observers",), ("genesis", "parties"))
     cities = [one.get("city") for path in placed for one in _items(document, dict, *path)]
     cities += _items(document, str, "cities")
@@ -39,19 +39,19 @@ def spell_cities(document: dict[str, Any]) -> None:
 
 
 def _items(value: Any, kind: type, *path: str) -> list[Any]:
-    """Those of the array at ``path`` that are of a kind; the document isn't checked yet."""
+    """The items of type ``kind`` in the array at ``path`` of an unvalidated document."""
     for key in path:
         value = value.get(key) if isinstance(value, dict) else None
     return [item for item in value if isinstance(item, kind)] if isinstance(value, list) else []
 
 
-class Seating:
-    """Gives the validators of ``document`` that name no city those of ``cities``, in turn."""
+class CityPlacement:
+    """Assigns ``cities`` round-robin to the validators that have no city."""
 
     def __init__(self, document: dict[str, Any]) -> None:
         self._given = document.get("validators")
         self._cities: list[str] = []
-        self._seated: set[int] = set()
+        self._placed: set[int] = set()
         cities = document.get("cities")
         if isinstance(cities, list) and all(isinstance(city, str) for city in cities):
             self._cities = cities
@@ -60,12 +60,12 @@ class Seating:
         for index, validator in enumerate(self._given):
             if isinstance(validator, dict) and "city" not in validator:
                 validator["city"] = self._cities[index % len(self._cities)]
-                self._seated.add(index)
+                self._placed.add(index)
 
     def located(self, error: ScenarioError) -> ScenarioError:
-        """An error about what the file doesn't have, as one about what it has."""
+        """Redirect an error in an expanded value to the shorthand that the file contains."""
         found = _CITY.fullmatch(error.path)
-        if found is not None and int(found[1]) in self._seated:
+        if found is not None and int(found[1]) in self._placed:
             place = int(found[1]) % len(self._cities)
             return msgspec.structs.replace(error, path=f"cities[{place}]")
         if error.path != "validators" or isinstance(self._given, list | None):

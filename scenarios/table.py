@@ -1,4 +1,4 @@
-"""What the tables of a scenario file have in common."""
+"""Field types and the base class shared by the tables of a scenario file."""
 
 from __future__ import annotations
 
@@ -22,4 +22,4 @@ ROLES: Final[tuple[str, ...]] = get_args(Role)
 
 
 class Table(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Base of the tables: immutable, fields by name only."""
+    """Base class of scenario tables: frozen, keyword-only, and rejecting unknown fields."""

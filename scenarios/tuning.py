@@ -23,22 +23,22 @@ _UNITS: Final = {
     "_us": ("duration", inspect.type_info(Duration)),
     "_ppm": ("probability", inspect.type_info(Probability)),
 }
-"""By the end of a field's name, what its value is in a scenario."""
+"""The scenario unit and type implied by each field-name suffix."""
 
 
 class Setting(msgspec.Struct, frozen=True):
-    """One of them, as a scenario has it."""
+    """One protocol-specific setting of ``[consensus.tuning]``."""
 
     field: str
     type: inspect.Type
     unit: str
-    """Of ``scenarios.units``; empty: it is written as it is kept."""
+    """A key of ``scenarios.units.UNITS``; empty if the value needs no conversion."""
     default: Any
     meaning: str
 
 
 def settings(protocol: Declaration) -> dict[str, Setting]:
-    """All that the protocol has, by the names in a scenario."""
+    """The protocol's tuning settings, by their names in a scenario file."""
     found: dict[str, Setting] = {}
     if protocol.tuning is None:
         return found
@@ -54,12 +54,12 @@ def settings(protocol: Declaration) -> dict[str, Setting]:
 
 
 def shown(setting: Setting) -> Any:
-    """Its default, as a scenario has it."""
+    """A setting's default value in scenario-file notation."""
     return UNITS[setting.unit].show(setting.default) if setting.unit else setting.default
 
 
 def tuning(protocol: Declaration, table: dict[str, Any] | None) -> tuple[Any, list[ScenarioError]]:
-    """What the protocol is given for a scenario's table, and what is wrong with that."""
+    """Convert ``[consensus.tuning]`` to the protocol's tuning struct; return it and any errors."""
     known = settings(protocol)
     converter = Converter({})
     values = {}

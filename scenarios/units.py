@@ -1,4 +1,4 @@
-"""Quantities that people write in scenario files, as exact integers. No float comes near them.
+"""Parses and formats the quantities of scenario files exactly, without floats.
 
 Each unit type is an ``int`` (or ``str``) to the type checker, and carries in ``msgspec.Meta``
 the name of the ``Unit`` that reads it from a file and writes it back. The loader looks that
@@ -33,10 +33,10 @@ CURRENCIES: Final[dict[str, int]] = {"PKR": 2, "USD": 2, "AED": 2}
 """Decimal places of each currency; anything else is an asset counted in whole minor units."""
 
 FACE_PLACES: Final = 2
-"""Of the currency in which securities have their face value."""
+"""The decimal places of a security's face value."""
 
 _LARGEST: Final = 10**18
-"""Quantities above this are slips of the keyboard, and would overflow 64 bits downstream."""
+"""Larger quantities are rejected, because they would overflow 64 bits downstream."""
 
 _NUMBER: Final = r"(-?[0-9]{1,30}(?:\.[0-9]{1,30})?)"
 _DURATION_US: Final = {"us": 1, "ms": 1000, "s": PPM, "m": 60 * PPM, "h": 3600 * PPM}
@@ -49,11 +49,11 @@ _MONEY: Final = re.compile(_NUMBER + r"\s+([A-Za-z0-9][A-Za-z0-9._-]{0,63})")
 
 
 class UnitError(ValueError):
-    """A value that isn't a quantity of the unit wanted; the message says what was wanted."""
+    """Raised for an invalid quantity; the message describes the expected format."""
 
 
 class Unit(msgspec.Struct, frozen=True):
-    """How a quantity is read from a file, written back, and described to people."""
+    """The description, parser and formatter of one kind of quantity."""
 
     wanted: str
     parse: Callable[[Any], Any]
@@ -68,7 +68,7 @@ class Amount(msgspec.Struct, frozen=True):
 
 
 _EXACT: Final = Context(prec=100, traps=[Inexact, InvalidOperation, Overflow])
-"""Multiplies without rounding, or raises."""
+"""A decimal context that raises instead of rounding."""
 
 
 def _whole(number: Decimal, scale: int, finest: str) -> int:
@@ -93,13 +93,13 @@ _DURATION_WANTED: Final = 'a duration with its unit, like "2s", "100ms", "60us",
 
 
 def parse_signed_duration(value: Any) -> int:
-    """Microseconds of ``"-1.5s"``. Raises ``UnitError``."""
+    """Parse a duration such as ``"-1.5s"`` into microseconds. Raises ``UnitError``."""
     number, unit = _match(_DURATION, value, _DURATION_WANTED)
     return _whole(number, _DURATION_US[unit], "a microsecond")
 
 
 def parse_duration(value: Any) -> int:
-    """Microseconds of ``"120s"``, ``"1.5ms"``; never negative. Raises ``UnitError``."""
+    """Parse a non-negative duration such as ``"1.5ms"`` into microseconds. Raises ``UnitError``."""
     result = parse_signed_duration(value)
     if result < 0:
         raise UnitError(f"wanted {_DURATION_WANTED}, not a negative one")
@@ -121,7 +121,7 @@ _LONGEST_LATENCY_MS: Final = 60_000
 
 
 def microseconds(milliseconds: Decimal) -> int:
-    """Of a measured latency, rounded. Raises ``UnitError`` for what no line takes."""
+    """Round a latency in milliseconds to microseconds. Raises ``UnitError`` outside 0 to 60 s."""
     if not 0 <= milliseconds <= _LONGEST_LATENCY_MS:
         raise UnitError(f"wanted from 0 to {_LONGEST_LATENCY_MS} ms, got {milliseconds}")
     return round(milliseconds * 1000)
@@ -131,7 +131,7 @@ _RATE_WANTED: Final = 'a rate, like "50/s" or "10/m"'
 
 
 def parse_rate(value: Any) -> int:
-    """Events per hour of ``"50/s"``; above zero. Raises ``UnitError``."""
+    """Parse a positive rate such as ``"50/s"`` into events per hour. Raises ``UnitError``."""
     number, unit = _match(_RATE, value, _RATE_WANTED)
     result = _whole(number, _PER_HOUR[unit], "one an hour")
     if result <= 0:
@@ -140,7 +140,7 @@ def parse_rate(value: Any) -> int:
 
 
 def show_rate(per_hour: int) -> str:
-    """The inverse of ``parse_rate``."""
+    """Format events per hour as a rate such as ``"50/s"``."""
     for unit in ("s", "m"):
         if per_hour % _PER_HOUR[unit] == 0:
             return f"{per_hour // _PER_HOUR[unit]}/{unit}"
@@ -151,7 +151,7 @@ _BANDWIDTH_WANTED: Final = 'a bandwidth, like "100Mbit", "64kbit" or "1Gbit" (pe
 
 
 def parse_bandwidth(value: Any) -> int:
-    """Bits per second of ``"100Mbit"``; above zero. Raises ``UnitError``."""
+    """Parse a bandwidth such as ``"100Mbit"`` into bits per second. Raises ``UnitError``."""
     number, unit = _match(_BANDWIDTH, value, _BANDWIDTH_WANTED)
     result = _whole(number, _BITS[unit], "a bit per second")
     if result <= 0:
@@ -160,7 +160,7 @@ def parse_bandwidth(value: Any) -> int:
 
 
 def show_bandwidth(bits: int) -> str:
-    """The inverse of ``parse_bandwidth``."""
+    """Format bits per second as a bandwidth such as ``"100Mbit"``."""
     for unit in ("Gbit", "Mbit", "kbit"):
         if bits % _BITS[unit] == 0:
             return f"{bits // _BITS[unit]}{unit}"
@@ -197,7 +197,7 @@ def parse_factor(value: Any) -> int:
 
 
 def show_ppm(ppm: int) -> Decimal:
-    """The number that ``parse_probability`` and ``parse_factor`` read as ``ppm``."""
+    """Convert parts per million to a decimal number."""
     text = f"{ppm // PPM}.{ppm % PPM:06d}".rstrip("0")
     return Decimal(text + "0" if text.endswith(".") else text)
 
@@ -206,7 +206,7 @@ _MONEY_WANTED: Final = 'an amount with its currency or series, like "1000000.00 
 
 
 def parse_amount(value: Any) -> Amount:
-    """The amount of ``"1000000.00 PKR"``; never negative. Raises ``UnitError``."""
+    """Parse a non-negative amount such as ``"1000000.00 PKR"``. Raises ``UnitError``."""
     number, asset = _match(_MONEY, value, _MONEY_WANTED)
     if number < 0:
         raise UnitError(f"wanted {_MONEY_WANTED}, not a negative one")
@@ -216,7 +216,7 @@ def parse_amount(value: Any) -> Amount:
 
 
 def show_amount(amount: Amount) -> str:
-    """``"1000000.00 PKR"``: the inverse of ``parse_amount``."""
+    """Format an amount as in ``"1000000.00 PKR"``."""
     places = CURRENCIES.get(amount.asset, 0)
     if not places:
         return f"{amount.minor} {amount.asset}"
@@ -226,10 +226,7 @@ def show_amount(amount: Amount) -> str:
 
 
 def whole_amount(number: Decimal, asset: str) -> str:
-    """An amount given in whole currency, of a series in face value: as a scenario writes it.
-
-    Raises ``UnitError``.
-    """
+    """Format cash or face value in major units as a scenario amount. Raises ``UnitError``."""
     if number < 0:
         raise UnitError("wanted an amount, not a negative one")
     places = CURRENCIES.get(asset, FACE_PLACES)
@@ -253,7 +250,7 @@ UNITS: Final[dict[str, Unit]] = {
     "factor": Unit(_FACTOR_WANTED, parse_factor, show_ppm),
     "money": Unit(_MONEY_WANTED, _canonical_money, str),
 }
-"""By the name that a type's ``Meta.extra["unit"]`` holds."""
+"""The units by name, as referenced by a type's ``Meta.extra["unit"]``."""
 
 
 def _text(unit: str, pattern: re.Pattern[str], example: str) -> msgspec.Meta:
@@ -266,11 +263,11 @@ def _numeric(unit: str, **bounds: Any) -> msgspec.Meta:
 
 
 def takes_file(use: str) -> msgspec.Meta:
-    """Marks a field whose value a file may hold, as ``scenarios.files.kinds`` reads it."""
+    """Annotation for a field whose value may be imported from a data file of kind ``use``."""
     return msgspec.Meta(extra_json_schema={"x-file": use})
 
 
-# "x-unit" is what a file holds; ``scenarios.syntax.json_schema`` puts it in the place of "type".
+# "x-unit" is the type written in a file; the JSON Schema uses it in place of "type".
 Duration = Annotated[int, _text("duration", _DURATION, "2s")]
 SignedDuration = Annotated[int, _text("signed-duration", _DURATION, "-2s")]
 Rate = Annotated[int, _text("rate", _RATE, "50/s")]

@@ -1,7 +1,6 @@
-"""What a scenario injects: one file per fault, and the table of those that exist.
+"""The catalogue of faults that a scenario can inject.
 
-To add one: write its file (a struct with the fields of the scenario's table, and
-``primitives()``), and add its line here.
+To add one, write a struct with its scenario fields and ``primitives()``, and list it in ``FAULTS``.
 """
 
 from __future__ import annotations
@@ -82,7 +81,7 @@ FAULTS: Final[dict[str, type[Fault]]] = {
     "replay": Replay,
     "wrong-signature": WrongSignature,
     "partial-send": PartialSend,
-    # hostile hands
+    # Byzantine validators
     "byzantine": ByzantineFault,
 }
-"""By the ``kind`` that a scenario names."""
+"""The fault class for each ``kind`` in ``[[faults]]``."""

@@ -1,7 +1,7 @@
-"""The common part of all faults: whom they affect, when they act, and what they do.
+"""Base classes of faults: timing, triggers and target selection.
 
-A fault file holds one struct: its fields are the schema of the scenario's ``[[faults]]`` table
-(``kind`` is the tag), and ``primitives()`` is a pure function to what the world interprets.
+A fault is a struct whose fields are the schema of its ``[[faults]]`` table, tagged by ``kind``. Its
+pure method ``primitives()`` returns the actions that the simulator carries out.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ EVENTS: Final = (
     "persisted",
     "height",
 )
-"""What a fault can wait for in any protocol."""
+"""Trigger events that ``when`` accepts under every protocol."""
 
 
 class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The moment when a trace event happens for the ``count``-th time; left-out fields match all.
+    """A trigger: the ``count``-th matching trace event. Omitted fields match any value.
 
     ``view`` and ``sequence`` don't apply to timer-fired and persisted.
     """
@@ -55,13 +55,13 @@ class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     view-change-started, new-view-entered, epoch-entered, timer-fired, persisted, height (the first
     execution at or above ``sequence``), or a milestone that the protocol declares as its own."""
     node: Selector | None = None
-    """Only where it happens at this node. Left out: at any."""
+    """Match only events at this node. Left out: any node."""
     view: Whole | None = None
     """Only in this view. Not for timer-fired and persisted."""
     sequence: Whole | None = None
     """Only at this sequence number. Not for timer-fired and persisted."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10**9)] = 1
-    """The fault begins when the event matches for this time."""
+    """The number of matching events needed to trigger the fault."""
 
 
 class Fault(
@@ -72,28 +72,28 @@ class Fault(
     tag_field="kind",
     rename={"for_": "for", "from_": "from"},
 ):
-    """Base of all faults: when it acts.
+    """Base class of all faults, with their timing fields.
 
-    It begins ``at`` a virtual time or ``when`` something happens, and ends after ``for`` or at
-    ``until``, or never. With ``every`` it begins again at that interval, each time for ``for``,
-    and no longer begins from ``until`` on.
+    A fault begins ``at`` a virtual time or ``when`` an event occurs. It ends after ``for``, at
+    ``until``, or never. With ``every`` it repeats at that interval up to ``until``, each time
+    lasting ``for``.
     """
 
     at: Duration | None = None
-    """When it begins, in virtual time."""
+    """The virtual time at which the fault begins."""
     for_: Duration | None = None
-    """How long it lasts (each time)."""
+    """The duration of the fault, or of each repetition."""
     until: Duration | None = None
-    """When it ends, in virtual time. With ``every``: from then on it begins no more."""
+    """The virtual time at which the fault ends or, with ``every``, stops repeating."""
     every: Duration | None = None
-    """The time from one beginning to the next."""
+    """The interval between the starts of repetitions."""
     when: When | None = None
-    """Begins when this event happens, instead of ``at`` a time."""
+    """An event that triggers the fault; an alternative to ``at``."""
 
     ALWAYS_BY_DEFAULT: ClassVar[bool] = False
-    """With neither ``at`` nor ``when`` it begins with the run."""
+    """Whether the fault begins at time 0 if it has neither ``at`` nor ``when``."""
     ENDS_THEN: ClassVar[bool] = False
-    """It begins with the run, and ``at`` or ``when`` say when it ends."""
+    """Whether the fault begins at time 0, with ``at`` or ``when`` marking its end."""
 
     def __post_init__(self) -> None:
         if self.at is not None and self.when is not None:
@@ -122,41 +122,40 @@ class Fault(
 
     @property
     def kind(self) -> str:
-        """Its name in a scenario file."""
+        """The fault's name in a scenario file."""
         return str(self.__struct_config__.tag)
 
     def begins_us(self) -> int | None:
-        """When it begins for the first time; None: when something happens."""
+        """The fault's first start time; None if an event triggers it."""
         if self.ENDS_THEN or (self.at is None and self.when is None):
             return 0
         return self.at
 
     def length_us(self) -> int | None:
-        """How long it lasts each time; None: to its ``until``, or for ever."""
+        """The duration of each occurrence; None if it lasts to ``until`` or never ends."""
         return self.for_
 
     def makes_hostile(self) -> bool:
-        """Whether the nodes that it hits count as hostile: they lie, or lose what they
-        acknowledged (docs/reference/adversary.md)."""
+        """Whether affected nodes count as Byzantine, and so against the fault budget f."""
         return False
 
     def check(self) -> None:
-        """What must hold among this fault's own fields. Raises ``ValueError``."""
+        """Validate the fields specific to this kind of fault. Raises ``ValueError``."""
 
     def meant_for(self, protocol: Declaration) -> Fault:
-        """The same fault, with the protocol's own types of messages for PBFT's."""
+        """Return the fault with PBFT message types translated to those of ``protocol``."""
         del protocol
         return self
 
     def check_messages(self, protocol: Declaration) -> None:
-        """Whether the protocol has the messages that it names. Raises ``ValueError``."""
+        """Raise ``ValueError`` if the fault names messages that ``protocol`` lacks."""
 
     def selectors(self) -> tuple[str, ...]:
-        """The node selectors that it names, for cross-checks against the cast."""
+        """The selectors of the nodes that the fault targets."""
         raise NotImplementedError
 
     def primitives(self) -> tuple[Primitive, ...]:
-        """What the world is to do while the fault is active. Pure."""
+        """The actions that the simulator applies while the fault is active. Pure."""
         raise NotImplementedError
 
 
@@ -164,9 +163,9 @@ class NodeFault(Fault, frozen=True, kw_only=True):
     """Base of faults that hit single nodes: ``node`` names one, ``nodes`` several."""
 
     node: Selector | None = None
-    """The node that it affects."""
+    """The affected node."""
     nodes: tuple[Selector, ...] = ()
-    """Several nodes that it affects."""
+    """The affected nodes; an alternative to ``node``."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -183,16 +182,12 @@ fields share a union of constrained strings."""
 
 
 class LineFault(Fault, frozen=True, kw_only=True):
-    """Base of faults that hit the lines ``from`` some nodes ``to`` others, in that direction.
-
-    Left out, ``from`` or ``to`` means everybody else.
-    """
+    """Base class of faults on the directed links ``from`` some nodes ``to`` others."""
 
     from_: Ends = ()
-    """The senders whose messages it affects (of relayed messages: the relay). Left out: everybody
-    else."""
+    """The affected senders (for relayed messages, the relay). Left out: all other nodes."""
     to: Ends = ()
-    """The receivers. Left out: everybody else."""
+    """The affected receivers. Left out: all other nodes."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

@@ -15,7 +15,7 @@ class BitRot(NodeFault, frozen=True, kw_only=True, tag="bit-rot"):
     reveals it at the next boot, unless the records were rewritten by then.
 
     Damage in the vote log is amnesia: the validator stays down and says why (rule 25), and counts
-    as hostile. Damaged blocks, and those after them, are fetched from the others; such a validator
+    as Byzantine. Damaged blocks, and those after them, are fetched from the others; such a validator
     keeps its key and counts as honest. But a block that is damaged at every validator that held it
     is lost.
     """
@@ -23,7 +23,7 @@ class BitRot(NodeFault, frozen=True, kw_only=True, tag="bit-rot"):
     area: Literal["log", "blocks"] = "log"
     """Which file is damaged: the vote log, or the chain of blocks."""
     records: Annotated[int, msgspec.Meta(ge=1, le=1000)] = 1
-    """How many records are damaged. Which ones, and which bit, is drawn."""
+    """The number of damaged records. Records and bits are chosen at random."""
 
     def makes_hostile(self) -> bool:
         return self.area == "log"

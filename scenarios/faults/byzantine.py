@@ -1,4 +1,4 @@
-"""``byzantine``: hostile validators."""
+"""``byzantine``: validators that deviate from the protocol."""
 
 from __future__ import annotations
 
@@ -23,10 +23,9 @@ ONE_FIELD = "wrong-field"
 
 
 class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
-    """Each of the validators behaves as ``behaviour`` says, with its own key and no other.
+    """Makes validators run a Byzantine ``behaviour``, each signing only with its own key.
 
-    Without ``at`` and ``when`` it is hostile from the start, and without ``for`` and ``until`` to
-    the end, also after crashes.
+    Without timing fields, the behaviour lasts for the whole run and survives crashes.
     """
 
     ALWAYS_BY_DEFAULT: ClassVar[bool] = True
@@ -49,33 +48,33 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """The message types affected (silent, withhold, false-proofs, mutate-round). Left out: the
     behaviour's own choice."""
     chance: Probability = 250_000
-    """How often it acts (stale-replay, bogus-view-change, bogus-checkpoint, bogus-state,
-    false-proofs, random-mutation, wrong-field), or which of two lies it tells (bad-block-time)."""
+    """The probability of acting (stale-replay, bogus-view-change, bogus-checkpoint, bogus-state,
+    false-proofs, random-mutation, wrong-field), or of one of two wrong times (bad-block-time)."""
     clients: tuple[PartyId, ...] = ()
     """Parties whose transactions are left out (censor), put first (reorder-transactions) or
     answered falsely (false-reply). Left out: the first client that sends one, none, all."""
     transactions: tuple[str, ...] = ()
     """Transaction types that are treated like those of ``clients``."""
     delay: Duration | None = None
-    """How late its proposals leave (delay-proposals; left out: three quarters of the request
-    time-out), or how far ahead they are dated (bad-block-time)."""
+    """The delay of proposals (delay-proposals; left out: three quarters of the request time-out),
+    or the offset of their timestamps (bad-block-time)."""
 
     changes: tuple[str, ...] = ()
-    """The only things that are different. In the second group's batch (equivocate): order, time,
-    request; or certificate, the V of its NEW-VIEW. In old messages (stale-replay): epoch, view,
-    which become today's. In copies of its messages (wrong-field): type.field=value, like
-    "commit.epoch=next" or "view-change.checkpoints.sequence=older". Values are next, previous, far,
-    reversed, repeated, empty, another (from somebody else's latest message) and older (from its
-    own). Left out: order and time; nothing; a drawn field."""
+    """The parts of messages to alter. For equivocate: order, time or request of the second group's
+    batch, or certificate (the V of its NEW-VIEW); by default order and time. For stale-replay:
+    epoch or view, set to the current value; by default neither. For wrong-field: type.field=value,
+    like "commit.epoch=next" or "view-change.checkpoints.sequence=older"; by default a random field.
+    Values are next, previous, far, reversed, repeated, empty, another (from a peer's latest
+    message) and older (from the validator's own)."""
 
     view: Whole | None = None
     """Only messages that name this view (mutate-round)."""
     field: str = "digest"
-    """What is changed (mutate-round): view, sequence, stable, digest, batch, checkpoints, prepared,
-    view_changes, pre_prepares, prepared_view; signers, which repeats the first of the messages that
-    it carries; or all, which leaves the whole message out."""
+    """The message field to alter (mutate-round): view, sequence, stable, digest, batch,
+    checkpoints, prepared, view_changes, pre_prepares, prepared_view; signers, which repeats the
+    first embedded message; or all, which drops the whole message."""
     step: Annotated[int, msgspec.Meta(ge=-8, le=8)] = 1
-    """By how much a number is changed (mutate-round)."""
+    """The amount added to a numeric field (mutate-round)."""
 
     def check(self) -> None:
         if self.behaviour not in NAMES:

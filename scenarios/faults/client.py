@@ -1,7 +1,7 @@
-"""Hostile clients: the common part of ``double-spend``, ``flood``, ``malformed`` and the others.
+"""Attacks by clients: ``double-spend``, ``flood``, ``malformed`` and others.
 
-The client of a party attacks beside its honest process, with the key of the party and no other
-(``nodes.hostile_clients``). Such a party has no other work in the scenario.
+The attack runs alongside the party's honest client and uses only that party's key. An attacking
+party has no other workload in the scenario.
 """
 
 from __future__ import annotations
@@ -14,20 +14,19 @@ from scenarios.units import Rate
 
 _HOUR_US: Final = 3_600_000_000
 FASTEST_US: Final = 100
-"""At most 10,000 acts a second: a faster one is more than one client's machine."""
+"""The minimum interval between attack steps; one machine cannot exceed 10,000 a second."""
 
 
 class ClientFault(NodeFault, frozen=True, kw_only=True):
-    """Base: an attack that some party's client carries out at a steady rate. Its ``kind`` is
-    its name in ``nodes.hostile_clients.ATTACKS``."""
+    """Base class of attacks that a party's client repeats at a steady rate."""
 
     NEEDS_MONEY: ClassVar[int] = 1
-    """How many accounts of others it wants to pay to, from one of its own; 0: it needs none."""
+    """The number of other parties' accounts that the attack pays into; 0 if it needs no funds."""
 
     rate: Rate
-    """How often it acts, from the beginning of the fault on."""
+    """The rate of attack steps while the fault is active."""
     receivers: tuple[Selector, ...] = ()
-    """The validators that it sends to. Left out: all, or the attack's own choice."""
+    """The validators that receive the requests. Left out: all, or the attack's own choice."""
 
     def check(self) -> None:
         if _HOUR_US // self.rate < FASTEST_US:
@@ -45,10 +44,10 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
 
 
 class DoubleSpend(ClientFault, frozen=True, kw_only=True, tag="double-spend"):
-    """A client pays two others with the same money, under one request number and under two.
+    """A client spends the same money twice, both under one request number and under two.
 
-    Each act consists of three payments of everything that its account held at the start. Only one
-    of all these payments can succeed.
+    Each step sends three payments of the account's whole opening balance. At most one payment of
+    all steps can succeed.
     """
 
     NEEDS_MONEY: ClassVar[int] = 2
@@ -59,8 +58,7 @@ class Flood(ClientFault, frozen=True, kw_only=True, tag="flood"):
 
 
 class Malformed(ClientFault, frozen=True, kw_only=True, tag="malformed"):
-    """A client sends malformed requests: random bytes, too long, out of range, for another
-    chain."""
+    """A client sends malformed requests: random bytes, too long, out of range, wrong chain."""
 
     NEEDS_MONEY: ClassVar[int] = 0
 
@@ -70,7 +68,7 @@ class Replay(ClientFault, frozen=True, kw_only=True, tag="replay"):
 
 
 class WrongSignature(ClientFault, frozen=True, kw_only=True, tag="wrong-signature"):
-    """A client spends others' money with invalid signatures."""
+    """A client tries to spend other parties' money with invalid signatures."""
 
 
 class PartialSend(ClientFault, frozen=True, kw_only=True, tag="partial-send"):

@@ -1,7 +1,7 @@
 """Wrong clocks: ``skew``, ``drift`` and ``jump``.
 
 A node takes the block times of its proposals from its clock, and measures its time-outs by it (PBFT
-rule 8). A validator whose clock is wrong by more than the drift bound counts as hostile
+rule 8). A validator whose clock is wrong by more than the drift bound counts as Byzantine
 (docs/reference/adversary.md).
 """
 
@@ -25,7 +25,7 @@ class Skew(NodeFault, frozen=True, kw_only=True, tag="skew"):
     ALWAYS_BY_DEFAULT: ClassVar[bool] = True
 
     by: SignedDuration
-    """How far the clock is ahead; with a minus: behind."""
+    """The clock's offset; negative if the clock is behind."""
 
     def check(self) -> None:
         if self.by == 0:
@@ -48,7 +48,7 @@ class Drift(NodeFault, frozen=True, kw_only=True, tag="drift"):
     ALWAYS_BY_DEFAULT: ClassVar[bool] = True
 
     rate: Factor
-    """1.0 is right; 1.02 gains 20 ms a second, 0.5 runs half as fast."""
+    """The clock's speed: 1.0 is correct, 1.02 gains 20 ms a second, 0.5 runs at half speed."""
 
     def check(self) -> None:
         if not PPM // 100 <= self.rate <= PPM * 100 or self.rate == PPM:
@@ -72,7 +72,7 @@ class Jump(NodeFault, frozen=True, kw_only=True, tag="jump"):
     """
 
     by: SignedDuration
-    """How far the clock jumps ahead; with a minus: back."""
+    """The size of the jump; negative for a jump back."""
 
     def check(self) -> None:
         if self.by == 0:

@@ -1,4 +1,4 @@
-"""``clog``: lines hold all messages back, then release them at once."""
+"""``clog``: links buffer all messages, then release them at once."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from scenarios.faults.base import LineFault
 
 
 class Clog(LineFault, frozen=True, kw_only=True, tag="clog"):
-    """Messages sent during the fault arrive together when it ends, or at their own time if that is
-    later. Messages already on their way are not held."""
+    """Messages sent during the fault arrive together when it ends, or at their normal time if that
+    is later. Messages already in flight are unaffected."""
 
     def primitives(self) -> tuple[primitives.Primitive, ...]:
         return (primitives.Clog(sources=self.sources(), targets=self.targets()),)

@@ -17,7 +17,7 @@ class Crash(NodeFault, frozen=True, kw_only=True, tag="crash"):
 
     mode: Literal["durable", "amnesia"] = "durable"
     """``durable`` keeps the disk up to the last fsync. ``amnesia`` loses all of it, and the
-    validator counts as hostile."""
+    validator counts as Byzantine."""
     rejoins: bool = False
     """With amnesia: an operator breaks rule 25 and gives the validator a new disk under its old
     key. The validator can't notice."""

@@ -1,4 +1,4 @@
-"""``flapping``: lines go down and come up again, over and over."""
+"""``flapping``: links repeatedly fail and recover."""
 
 from __future__ import annotations
 
@@ -10,15 +10,14 @@ from scenarios.units import Duration
 
 
 class Flapping(LineFault, frozen=True, kw_only=True, tag="flapping"):
-    """The lines, in both directions, are down for ``down``, up for ``up``, and so on. A message
-    sent while a line is down is lost."""
+    """Links alternate between down and up in both directions, losing messages while down."""
 
     down: Duration
-    """How long it is down each time. It begins down."""
+    """The duration of each outage. The fault begins with an outage."""
     up: Duration
-    """How long it is up each time."""
+    """The time between outages."""
     one_way: bool = False
-    """Only messages ``from`` ``to`` are affected."""
+    """Whether only the direction from ``from`` to ``to`` is affected."""
 
     def check(self) -> None:
         if not self.down or not self.up:

@@ -7,7 +7,7 @@ from scenarios.faults.primitives import EVERYBODY, Cut, Primitive
 
 
 class Isolate(NodeFault, frozen=True, kw_only=True, tag="isolate"):
-    """Each of the nodes reaches nobody and is reached by nobody, not even by the others named."""
+    """Each named node loses all incoming and outgoing messages, even among the named nodes."""
 
     def primitives(self) -> tuple[Primitive, ...]:
         nodes = self.selectors()

@@ -1,4 +1,4 @@
-"""``link``: bad lines between nodes."""
+"""``link``: degraded links between nodes."""
 
 from __future__ import annotations
 
@@ -10,20 +10,21 @@ _CHANGES = ("loss", "latency", "bandwidth", "duplicate", "reorder", "corrupt")
 
 
 class Link(LineFault, frozen=True, kw_only=True, tag="link"):
-    """Changes the lines ``from`` some nodes ``to`` others, in that direction only."""
+    """Degrades the links ``from`` some nodes ``to`` others, in that direction only."""
 
     loss: Probability | None = None
-    """The share of messages that are lost, in addition to the scenario's."""
+    """The probability of message loss, in addition to ``network.loss``."""
     latency: Duration | None = None
-    """The latency, one way, instead of the scenario's; its jitter still applies."""
+    """The one-way latency, replacing ``network.latency``; jitter still applies."""
     bandwidth: Bandwidth | None = None
-    """Of each line, behind the sender's network card."""
+    """The bandwidth of each link; the limit of the sender's network card also applies."""
     duplicate: Probability | None = None
-    """The share that arrives twice, instead of the scenario's."""
+    """The probability that a message arrives twice, replacing the network's setting."""
     reorder: Probability | None = None
-    """The share that takes a second latency, instead of the scenario's."""
+    """The probability of an extra delay that reorders a message, replacing the network's setting.
+    """
     corrupt: Probability | None = None
-    """The share in which one field is damaged on the way, so that no signature fits."""
+    """The probability that one field is corrupted in transit, invalidating the signature."""
 
     def check(self) -> None:
         if not self.from_ and not self.to:

@@ -7,11 +7,9 @@ from scenarios.faults.primitives import LyingDisk, Primitive
 
 
 class LostFsync(NodeFault, frozen=True, kw_only=True, tag="lost-fsync"):
-    """What the disk claims to have synced is lost if the machine crashes before the next honest
-    fsync. The validator can't know: its durable mark is in the same cache.
-
-    Such a validator counts as hostile.
-    """
+    """The disk acknowledges fsyncs but only caches the data, which is lost if the machine crashes
+    before the next real fsync. The validator cannot detect the loss, because its durable mark is in
+    the same cache, so it counts as Byzantine."""
 
     def makes_hostile(self) -> bool:
         return True

@@ -10,7 +10,7 @@ from scenarios.faults.base import Ends, LineFault, Whole, several
 from scenarios.units import Duration, Probability
 
 _ACTIONS = ("drop", "delay", "duplicate", "replay", "corrupt")
-_MOST_COPIES = 8
+_MAX_COPIES = 8
 
 
 class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
@@ -20,11 +20,11 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     type: Ends = ()
     """Message types (``prepare``, ``new-view`` …). Left out: all."""
     view: Whole | None = None
-    """The view that the message names; 0 if its type names none."""
+    """Match messages of this view; types without a view count as 0."""
     sequence: Whole | None = None
-    """The sequence or request number that it names; 0 if its type names none."""
+    """Match messages with this sequence or request number; types without one count as 0."""
     nth: Whole | None = None
-    """Only the nth message that matches, from 1, counted over all lines since the fault began. A
+    """Affect only the nth matching message, counted from 1 over all links since the fault began. A
     broadcast counts once for each receiver."""
     probability: Probability = 1_000_000
     """The share of matching messages that are affected."""
@@ -38,7 +38,7 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     replay: Duration | None = None
     """The message arrives, and a second time this much later."""
     corrupt: str | None = None
-    """This field is damaged on the way; the signature stays."""
+    """The name of a field to corrupt in transit; the signature is left unchanged."""
 
     def _may_be_everywhere(self) -> bool:
         return True
@@ -49,8 +49,8 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
             raise ValueError(f"wanted exactly one of {', '.join(_ACTIONS)}")
         if self.nth == 0:
             raise ValueError("nth counts from 1")
-        if self.duplicate is not None and not 1 <= self.duplicate <= _MOST_COPIES:
-            raise ValueError(f"wanted 1 to {_MOST_COPIES} copies (duplicate)")
+        if self.duplicate is not None and not 1 <= self.duplicate <= _MAX_COPIES:
+            raise ValueError(f"wanted 1 to {_MAX_COPIES} copies (duplicate)")
         if not self.probability:
             raise ValueError("probability must be above zero")
 

@@ -17,18 +17,16 @@ MOMENT_US = 1
 LASTING: Final = frozenset(
     {"add-validator", "remove-validator", "rotate-key", "proactive-recovery", "revoke-licence"}
 )
-"""Kinds that change the committee, or a licence, for good: part of a scenario's plan from the
-start."""
+"""Fault kinds that permanently change the committee or a licence and must be planned up front."""
 
 
 class MembershipFault(NodeFault, frozen=True, kw_only=True):
-    """Base: about one node, at one moment."""
+    """Base class of faults that change one node's membership or key at a given time."""
 
     CHANGE: ClassVar[Change]
 
     proposer: Selector | None = None
-    """The validator whose party sends the transaction. Left out: the first one that isn't
-    concerned."""
+    """The validator whose party sends the transaction. Left out: the first other validator."""
 
     def length_us(self) -> int | None:
         return MOMENT_US
@@ -61,7 +59,7 @@ class AddValidator(MembershipFault, frozen=True, kw_only=True, tag="add-validato
 
 
 class RemoveValidator(MembershipFault, frozen=True, kw_only=True, tag="remove-validator"):
-    """A validator loses its seat. It continues as an observer, and its voting key is erased."""
+    """A validator leaves the validator set and becomes an observer; its voting key is erased."""
 
     CHANGE: ClassVar[Change] = "remove"
 

@@ -9,13 +9,13 @@ from scenarios.faults.base import Fault, Selector
 class Partition(Fault, frozen=True, kw_only=True, tag="partition"):
     """Messages between groups are lost; within a group they arrive.
 
-    Validators in no group form one more group. Clients in no group stay with the validator of their
-    own institution, or reach everybody. ``bridge`` nodes reach every group. With ``asymmetric``
-    nobody outside the first group hears it, but it hears the others.
+    Unlisted validators form one more group. An unlisted client joins its institution's validator,
+    or reaches all nodes if there is none. ``bridge`` nodes reach every group. With ``asymmetric``,
+    the first group still receives from the others but cannot send to them.
     """
 
     groups: tuple[tuple[Selector, ...], ...]
-    """Who can still reach whom: messages pass only within a group."""
+    """The groups of nodes; messages pass only within a group."""
     asymmetric: bool = False
     """Only messages from the first group to the others are lost."""
     bridge: tuple[Selector, ...] = ()

@@ -13,8 +13,8 @@ class PowerLoss(NodeFault, frozen=True, kw_only=True, tag="power-loss"):
     them lose power and everything that wasn't synced. They boot when the fault ends."""
 
     boundary: Literal["written", "synced"] = "synced"
-    """When it strikes: ``written``, after a record is in the buffer and not on the disk;
-    ``synced``, after an fsync and before anything that waited for it has left."""
+    """The moment of the power loss: ``written``, when a record is buffered but not yet on disk;
+    ``synced``, after an fsync but before the messages that waited for it are sent."""
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (PowerCut(nodes=self.selectors(), boundary=self.boundary),)

@@ -1,8 +1,8 @@
-"""The basic actions to which all faults reduce; the simulated world interprets them.
+"""The basic actions to which all faults reduce; the simulator interprets them.
 
-Node names in primitives are still selectors (``primary``, ``role:exchange``); the world
-resolves them once each time a fault begins. Several on one line, CPU, disk or clock act together,
-whatever their order in the file: see "Several at once" in ``docs/reference/faults.md``.
+Node names in primitives are selectors (``primary``, ``role:exchange``), resolved each time a fault
+begins. Primitives on the same link, CPU, disk or clock combine regardless of their order in the
+file; see ``docs/reference/faults.md``.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Literal
 import msgspec
 
 EVERYBODY = "*"
-"""As a selector in primitives: all nodes. No line leads from a node to itself."""
+"""The selector for all nodes. A node has no link to itself."""
 
 
 class Primitive(msgspec.Struct, frozen=True, kw_only=True):
@@ -20,21 +20,17 @@ class Primitive(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Cut(Primitive, frozen=True, kw_only=True):
-    """Messages from ``sources`` to ``targets`` are lost when they are handed over.
-
-    What is on its way already arrives.
-    """
+    """Drops messages sent from ``sources`` to ``targets``; those in flight still arrive."""
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
 
 
 class Partition(Primitive, frozen=True, kw_only=True):
-    """Messages between different ``groups`` are lost; ``bridge`` talks to all of them.
+    """Drops messages between different ``groups``; ``bridge`` nodes reach all groups.
 
-    Validators that nobody names form one more group. Clients that nobody names go with the
-    validator in whose house they live, else they are cut off from nobody. ``one_way``: only
-    messages *from the first group* are lost; it still hears the others.
+    Unlisted validators form one more group. An unlisted client joins its institution's validator,
+    or else is unaffected. With ``one_way``, only messages from the first group are dropped.
     """
 
     groups: tuple[tuple[str, ...], ...]
@@ -43,10 +39,10 @@ class Partition(Primitive, frozen=True, kw_only=True):
 
 
 class Link(Primitive, frozen=True, kw_only=True):
-    """Changes the lines from ``sources`` to ``targets``; None leaves a property alone.
+    """Overrides properties of the links from ``sources`` to ``targets``; None keeps a property.
 
-    ``latency_us`` is one way and replaces the model's; the scenario's jitter still applies.
-    ``bandwidth_bps`` is of each single line, behind the sender's network card.
+    ``latency_us`` is one-way and subject to the scenario's jitter. ``bandwidth_bps`` applies to
+    each link, in addition to the limit of the sender's network card.
     """
 
     sources: tuple[str, ...]
@@ -59,11 +55,11 @@ class Link(Primitive, frozen=True, kw_only=True):
 
 
 class Down(Primitive, frozen=True, kw_only=True):
-    """The processes of ``nodes`` are dead; when it ends they boot from what their disk holds.
+    """Stops the processes of ``nodes``; they boot from disk when the fault ends.
 
-    ``durable`` keeps what was synced, ``amnesia`` nothing; ``rejoins`` is amnesia that nobody
-    notices at boot. ``restart`` keeps all that was written, as the operating system lives on; a
-    node that is down already boots at once, and whatever held it down is over for it.
+    ``durable`` keeps synced data and ``amnesia`` none; ``rejoins`` is amnesia that goes undetected
+    at boot. ``restart`` keeps all written data, because the operating system survives; it boots a
+    node that is already down at once, ending the earlier fault for that node.
     """
 
     nodes: tuple[str, ...]
@@ -78,8 +74,7 @@ class Slow(Primitive, frozen=True, kw_only=True):
 
 
 class Corrupt(Primitive, frozen=True, kw_only=True):
-    """On the lines from ``sources`` to ``targets``, in ``ppm`` millionths of all messages one
-    field, drawn, is damaged."""
+    """Corrupts a random field in ``ppm`` per million messages from ``sources`` to ``targets``."""
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
@@ -87,14 +82,14 @@ class Corrupt(Primitive, frozen=True, kw_only=True):
 
 
 class Clog(Primitive, frozen=True, kw_only=True):
-    """Messages from ``sources`` to ``targets`` wait until it ends, then arrive together."""
+    """Buffers messages from ``sources`` to ``targets`` until the fault ends."""
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
 
 
 class Flap(Primitive, frozen=True, kw_only=True):
-    """A ``Cut`` for ``down_us``, then none for ``up_us``, and so on from its beginning."""
+    """Alternately cuts links for ``down_us`` and restores them for ``up_us``."""
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
@@ -103,9 +98,9 @@ class Flap(Primitive, frozen=True, kw_only=True):
 
 
 class Mangle(Primitive, frozen=True, kw_only=True):
-    """What ``scenarios.faults.mangle`` says, of the lines from ``sources`` to ``targets``.
+    """Drops, delays, duplicates, replays or corrupts matching messages on the given links.
 
-    Exactly one of the last five is set. None, and no ``types``, match everything.
+    Exactly one of the last five fields is set. A filter that is None or empty matches everything.
     """
 
     sources: tuple[str, ...]
@@ -123,7 +118,7 @@ class Mangle(Primitive, frozen=True, kw_only=True):
 
 
 class Freeze(Primitive, frozen=True, kw_only=True):
-    """The processes of ``nodes`` stand still, and go on when it ends."""
+    """Suspends the processes of ``nodes`` until the fault ends."""
 
     nodes: tuple[str, ...]
 
@@ -136,21 +131,20 @@ class SlowDisk(Primitive, frozen=True, kw_only=True):
 
 
 class LyingDisk(Primitive, frozen=True, kw_only=True):
-    """The disks of ``nodes`` report an fsync and keep the writes in a cache that a crash
-    empties; the first fsync after it ends makes them durable."""
+    """Makes the disks of ``nodes`` acknowledge fsyncs while keeping the writes in a volatile cache.
+    The first fsync after the fault makes them durable."""
 
     nodes: tuple[str, ...]
 
 
 class TornDisk(Primitive, frozen=True, kw_only=True):
-    """In a crash the disks of ``nodes`` keep, of each file, a drawn number of the bytes that
-    weren't synced."""
+    """Makes a crash of ``nodes`` keep a random prefix of each file's unsynced bytes."""
 
     nodes: tuple[str, ...]
 
 
 class Rot(Primitive, frozen=True, kw_only=True):
-    """When it begins, ``records`` durable records of a file of ``nodes`` have a bit flipped."""
+    """Flips one bit in each of ``records`` durable records on the disks of ``nodes``."""
 
     nodes: tuple[str, ...]
     area: Literal["log", "blocks"]
@@ -158,23 +152,23 @@ class Rot(Primitive, frozen=True, kw_only=True):
 
 
 class NewKey(Primitive, frozen=True, kw_only=True):
-    """When it begins, each of ``nodes`` gets a further key and starts again with it."""
+    """Restarts each of ``nodes`` with an additional signing key."""
 
     nodes: tuple[str, ...]
 
 
 class RecoverNext(Primitive, frozen=True, kw_only=True):
-    """When it begins, the next validator in order of id is rebooted with a new key."""
+    """Reboots the next validator, in id order, with a new key."""
 
 
 class FullDisk(Primitive, frozen=True, kw_only=True):
-    """A write on ``nodes`` fails and ends the process; it boots when this ends."""
+    """Makes the next write on ``nodes`` fail, stopping the process until the fault ends."""
 
     nodes: tuple[str, ...]
 
 
 class PowerCut(Primitive, frozen=True, kw_only=True):
-    """At the first boundary that any of ``nodes`` comes to, all of them are ``Down`` (durable).
+    """Crashes all ``nodes`` as soon as one reaches ``boundary``; synced data survives.
 
     ``written``: right after a write to the buffer. ``synced``: right after an fsync.
     """
@@ -184,8 +178,8 @@ class PowerCut(Primitive, frozen=True, kw_only=True):
 
 
 class Step(Primitive, frozen=True, kw_only=True):
-    """The clocks of ``nodes`` are ``by_us`` ahead. ``with_timers``: whenever that sets one
-    forward, its timers have that much less to go."""
+    """Offsets the clocks of ``nodes`` by ``by_us``. If ``with_timers`` is set, a forward step also
+    shortens pending timers."""
 
     nodes: tuple[str, ...]
     by_us: int
@@ -193,16 +187,14 @@ class Step(Primitive, frozen=True, kw_only=True):
 
 
 class Pace(Primitive, frozen=True, kw_only=True):
-    """From its beginning the clocks of ``nodes`` go on by ``rate_ppm`` millionths of the time that
-    passes, and their timers run by them."""
+    """Runs the clocks and timers of ``nodes`` at ``rate_ppm`` millionths of normal speed."""
 
     nodes: tuple[str, ...]
     rate_ppm: int
 
 
 class HostileClient(Primitive, frozen=True, kw_only=True):
-    """The clients among ``nodes`` carry out an attack of ``nodes.hostile_clients`` besides: an act
-    every ``interval_us`` of their clocks, the first one now."""
+    """Makes the clients among ``nodes`` run an attack step now and every ``interval_us``."""
 
     nodes: tuple[str, ...]
     attack: str
@@ -211,11 +203,10 @@ class HostileClient(Primitive, frozen=True, kw_only=True):
 
 
 class Hostile(Primitive, frozen=True, kw_only=True, omit_defaults=True):
-    """The validators among ``nodes`` are wrapped in a behaviour of ``nodes.byzantine``; for the
-    rest see its ``Options``.
+    """Wraps the validators among ``nodes`` in a behaviour of ``nodes.byzantine``.
 
-    A fault's draws are keyed by its primitives as they are encoded: a field that is added here
-    needs a default, which is left out, or all hostile validators of all seeds act anew.
+    A fault's random stream is keyed by its encoded primitives. A new field therefore needs a
+    default, which is not encoded; otherwise every seed's Byzantine behaviour would change.
     """
 
     nodes: tuple[str, ...]
@@ -231,8 +222,8 @@ class Hostile(Primitive, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class HostileInRound(Hostile, frozen=True, kw_only=True):
-    """``Hostile`` with what only ``mutate-round`` is told. A primitive of its own, as the fields
-    of a primitive key the draws of all faults that ask for it."""
+    """``Hostile`` with the options of ``mutate-round``; a subclass, so that these fields don't
+    change the random streams of other behaviours."""
 
     view: int | None
     field: str
@@ -240,9 +231,8 @@ class HostileInRound(Hostile, frozen=True, kw_only=True):
 
 
 class Priorities(Primitive, frozen=True, kw_only=True):
-    """Messages to the k-th of ``nodes`` (from 0) take k times ``step_us`` longer; the receiver of
-    the message with one of the numbers ``changes``, counted from 1 over all lines to ``nodes``
-    since it began, becomes the last of them."""
+    """Delays messages to the k-th of ``nodes`` (from 0) by k times ``step_us``. Messages to
+    ``nodes`` are counted from 1; at each count in ``changes``, the receiver moves to last place."""
 
     nodes: tuple[str, ...]
     step_us: int

@@ -21,7 +21,7 @@ class Priorities(Fault, frozen=True, kw_only=True, tag="priorities"):
     order: tuple[Selector, ...]
     """The nodes, from the highest priority to the lowest."""
     step: Duration
-    """How much longer messages to each next node take."""
+    """The extra delay for each place further down ``order``."""
     changes: tuple[Whole, ...] = ()
     """Change points: the receiver of the message with this number becomes the last. Messages to
     these nodes are counted from 1 since the fault began."""

@@ -7,7 +7,7 @@ from scenarios.faults.primitives import Down, Primitive
 from scenarios.units import Duration
 
 DOWNTIME_US = 100_000
-"""How long a process takes to come back when the scenario doesn't say."""
+"""The default time between a process stopping and booting again."""
 
 
 class Restart(NodeFault, frozen=True, kw_only=True, tag="restart"):
@@ -18,7 +18,7 @@ class Restart(NodeFault, frozen=True, kw_only=True, tag="restart"):
     """
 
     downtime: Duration = DOWNTIME_US
-    """How long the process is gone."""
+    """The time between the process stopping and booting again."""
 
     def length_us(self) -> int | None:
         return self.downtime

@@ -9,17 +9,16 @@ from scenarios.units import Duration
 
 
 class RevokeLicence(NodeFault, frozen=True, kw_only=True, tag="revoke-licence"):
-    """A transaction of the first licensor of genesis, or of ``by``, sent ``at`` that time.
+    """The regulator suspends an exchange's licence, then revokes it ``at`` the given time.
 
-    From its block on the exchange can only let its clients leave. If it is a validator, the ledger
-    queues the removal of its seat. Only a suspended licence can be revoked, so the suspension is
-    ordered before.
+    After that the exchange can only let its clients leave. If it is a validator, the ledger queues
+    its removal.
     """
 
     by: Selector | None = None
-    """The party that sends it."""
+    """The party that revokes the licence. Left out: the first licensor in genesis."""
     notice: Duration = 1_000_000
-    """How long before it the suspension is sent; "0s" for an exchange that is suspended already."""
+    """The time from suspension to revocation; "0s" if the exchange is already suspended."""
 
     def length_us(self) -> int | None:
         return MOMENT_US
@@ -36,7 +35,7 @@ class RevokeLicence(NodeFault, frozen=True, kw_only=True, tag="revoke-licence"):
 
     @property
     def firm(self) -> str:
-        """The party whose licence it is."""
+        """The party whose licence is revoked."""
         assert self.node is not None
         return self.node.removesuffix(".desk")
 

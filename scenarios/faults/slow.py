@@ -11,7 +11,7 @@ class SlowCpu(NodeFault, frozen=True, kw_only=True, tag="slow"):
     """CPU work that starts during the fault takes ``factor`` times as long (10.0: ten times)."""
 
     factor: Factor
-    """How many times as long CPU work takes; 10.0 is ten times."""
+    """The multiplier of CPU time; 10.0 is ten times as slow."""
 
     def check(self) -> None:
         if self.factor == 0:

@@ -11,7 +11,7 @@ class SlowFsync(NodeFault, frozen=True, kw_only=True, tag="slow-fsync"):
     """Each fsync that starts during the fault takes ``factor`` times as long."""
 
     factor: Factor
-    """How many times as long an fsync takes; 10.0 is ten times."""
+    """The multiplier of fsync time; 10.0 is ten times as slow."""
 
     def check(self) -> None:
         if self.factor == 0:

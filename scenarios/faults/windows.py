@@ -1,4 +1,4 @@
-"""When the faults of a scenario act that begin at a time."""
+"""The time intervals in which scheduled faults are active."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ MOMENTS: Final = (NewKey, RecoverNext, Rot)
 
 
 class Window(msgspec.Struct, frozen=True):
-    """When a fault acts, in microseconds; ``until_us`` None: it never ends."""
+    """An interval in which a fault is active; ``until_us`` is None if it never ends."""
 
     from_us: int
     until_us: int | None
 
     @property
     def is_moment(self) -> bool:
-        """It has no length."""
+        """Whether the interval has zero length."""
         return self.until_us == self.from_us
 
 
 def windows(fault: Fault, duration_us: int) -> Iterator[Window]:
-    """When a fault acts that begins at a time."""
+    """Yield the active intervals of a fault that is scheduled by time rather than by an event."""
     begins_us = fault.begins_us() or 0
     if fault.ENDS_THEN:
         yield Window(begins_us, fault.at)

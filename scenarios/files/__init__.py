@@ -1,9 +1,7 @@
-"""Files that people bring with a scenario: bids, latencies, holidays, balances, transactions.
+"""Imports the data files of a scenario: bids, latencies, holidays, balances and transactions.
 
-``sheets`` turns a file's bytes into rows of cells, whatever program wrote it; ``spelling`` knows
-how people write numbers and dates; ``table`` finds the header and the records below it; ``kinds``
-says which columns each use wants, and makes of them what a scenario could say itself;
-``references`` and ``substitution`` put that into the scenario's document, before anything is
-checked. So a file's values go through the same checks as written ones, and a resolved scenario
-needs no file any more.
+``sheets`` decodes a file into rows of cells, ``formats`` parses numbers and dates, ``table`` finds
+the header and records, and ``kinds`` converts them to scenario values. ``references`` and
+``substitution`` insert those values before validation. Imported values thus get the same checks as
+inline ones, and a resolved scenario no longer depends on the files.
 """

@@ -13,10 +13,10 @@ from scenarios.files.spelling import Dates, Unclear
 from scenarios.files.table import Column, FileTable, Header
 
 LONGEST: Final = 60
-"""Days of one holiday; more is a slip."""
+"""The maximum length of one holiday in days; a longer one is treated as an input error."""
 
 Days = list[tuple[datetime.date, int]]
-"""Each with its line."""
+"""Holiday dates, each with its line number in the source file."""
 
 _COLUMNS: Final = (
     Column("date", ("date", "dates", "holiday date", "start date", "start", "from", "from date")),
@@ -25,7 +25,7 @@ _COLUMNS: Final = (
 
 
 def holidays(sheets: list[Sheet], options: FileTable) -> Days:
-    """The days of a table, in its order. Raises ``FileError``."""
+    """Read holiday dates from a table, in file order. Raises ``FileError``."""
     try:
         header = table.find(sheets, _COLUMNS)
     except FileError:
@@ -43,13 +43,13 @@ def holidays(sheets: list[Sheet], options: FileTable) -> Days:
 
 
 def _bare_list(sheets: list[Sheet]) -> Header | None:
-    """A table without a header: below any titles, a date in each row. Raises ``FileError``."""
+    """Detect a headerless list with one date per row below any titles. Raises ``FileError``."""
     for sheet in sheets:
         dates = [[n for n, cell in enumerate(row.cells) if _is_date(cell)] for row in sheet.rows]
         first = next((index for index, found in enumerate(dates) if found), None)
         above = (str(cell) for row in sheet.rows[:first] for cell in row.cells)
         if first is None or any(re.search(r"(?<!\d)\d\d?(?!\d)", text) for text in above):
-            continue  # what looks like a day is no title, but a date that can't be read
+            continue  # a line with a day number is an unreadable date, not a title
         for row, found in zip(sheet.rows, dates, strict=True):
             if len(found) > 1:
                 text = 'a second date; put one in each row, or add the header "date, end date"'
@@ -69,7 +69,7 @@ def _is_date(cell: Cell) -> bool:
 def span(
     first: datetime.date, last: datetime.date, line: int
 ) -> Iterator[tuple[datetime.date, int]]:
-    """Each day of a holiday, with its line. Raises ``FileError``."""
+    """Yield (date, line) for each day from ``first`` to ``last``. Raises ``FileError``."""
     length = (last - first).days + 1
     if not 1 <= length <= LONGEST:
         raise FileError(f"a holiday from {first} to {last} lasts {length} days", line)

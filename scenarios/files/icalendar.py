@@ -1,4 +1,4 @@
-"""Holidays from an iCalendar file (RFC 5545): events, also those that come again every year."""
+"""Reads holidays from an iCalendar file (RFC 5545), including yearly recurring events."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from scenarios.files.sheets import FileError
 
 ICALENDAR: Final = "begin:vcalendar"
 LAST_YEAR: Final = 2060
-"""Up to which an event is listed that repeats without an end."""
+"""The last year to which a recurring event is expanded."""
 
 
 class _Event(msgspec.Struct):
@@ -23,10 +23,10 @@ class _Event(msgspec.Struct):
     end: datetime.date | None = None
     cancelled: bool = False
     rule: str = ""
-    """How it repeats."""
+    """The event's RRULE; empty if it doesn't recur."""
     rule_line: int = 0
     excepted: tuple[datetime.date, ...] = ()
-    """Days on which it would come again, and doesn't."""
+    """Dates excluded from the recurrence (EXDATE)."""
 
 
 _VALUE: Final = re.compile(r"(\d{4})(\d\d)(\d\d)(T\d{6}Z?)?")
@@ -34,8 +34,7 @@ _EACH: Final = "write each day as an event of its own"
 
 
 def from_icalendar(text: str) -> Days:
-    """The days of all events. Raises ``FileError``, also for what repeats in another way than
-    every year."""
+    """The dates of all events. Raises ``FileError``, also for recurrences other than yearly."""
     events: list[_Event] = []
     event: _Event | None = None
     changed = 0
@@ -54,13 +53,13 @@ def from_icalendar(text: str) -> Days:
         elif name == "RECURRENCE-ID":
             changed = line
         else:
-            _take(event, name, value, line)
+            _set_property(event, name, value, line)
     if changed and any(event.rule for event in events):
         raise FileError(f"an event changes one day of another that repeats: {_EACH}", changed)
     return _all_days(events)
 
 
-def _take(event: _Event, name: str, value: str, line: int) -> None:
+def _set_property(event: _Event, name: str, value: str, line: int) -> None:
     if name == "DTSTART":
         event.start = _day(value, line)
     elif name == "DTEND":
@@ -74,8 +73,8 @@ def _take(event: _Event, name: str, value: str, line: int) -> None:
 
 
 def _all_days(events: list[_Event]) -> Days:
-    """What repeats counts in the years of the other events: a later year, whose movable holidays
-    nobody has written down yet, stays unknown."""
+    """Expand events into dates. If there are one-off events, recurrences are limited to their
+    years, so that a year whose movable holidays are missing does not appear covered."""
     days = [day for event in events if not event.rule for day in _event_days(event)]
     years = {day.year for day, _ in days}
     for event in events:
@@ -88,10 +87,10 @@ def _all_days(events: list[_Event]) -> Days:
 
 
 def _repeated(event: _Event) -> Iterator[_Event]:
-    """An event that comes again every year, or every few years, once for each time."""
+    """Yield each occurrence of an event with a yearly recurrence rule."""
     first = event.start
     if first is None:
-        yield event  # whose days say what is wrong
+        yield event  # _event_days reports the missing DTSTART
         return
     rule = dict(part.partition("=")[::2] for part in event.rule.strip(";").split(";"))
     every, count = rule.pop("INTERVAL", "1"), rule.pop("COUNT", str(LAST_YEAR))
@@ -127,7 +126,7 @@ def _repeated(event: _Event) -> Iterator[_Event]:
 
 
 def _unfolded(text: str) -> Iterator[tuple[int, str]]:
-    """Content lines with the number on which each begins."""
+    """Yield (line number, content line), joining continuation lines (RFC 5545, 3.1)."""
     begun, content = 0, ""
     for number, line in enumerate(text.splitlines(), start=1):
         if line[:1] in (" ", "\t"):
@@ -144,7 +143,7 @@ def _event_days(event: _Event) -> Days:
         raise FileError("an event has no DTSTART", event.line)
     if event.cancelled:
         return []
-    # An end is the first day after it.
+    # DTEND is exclusive.
     last = event.start
     if event.end is not None and event.end > event.start:
         last = event.end - datetime.timedelta(1)

@@ -1,6 +1,6 @@
-"""What each use of a file wants, and what it makes of it: the tables that a scenario could hold.
+"""The columns of each kind of data file, and their conversion to scenario values.
 
-Amounts of a file are in whole currency, as people write them; the face value of a series too.
+Amounts in files, including face values, are in major currency units such as rupees.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from scenarios.workload.bodies import from_cells
 
 
 class Place(msgspec.Struct, frozen=True):
-    """Where in a file something stands: its line, and columns (from 1) by field."""
+    """An item's position in a data file: its line, and each field's column (from 1)."""
 
     line: int
     columns: dict[str, int] = {}
 
 
 class Content(msgspec.Struct, frozen=True):
-    """What a scenario says instead of the file's name, and where each item came from."""
+    """The scenario value read from a data file, and the position of each item."""
 
     value: Any
     places: tuple[Place, ...] = ()
@@ -56,7 +56,7 @@ _REMARKED_CURRENCY: Final = re.compile(
 
 
 def _scale(units: Collection[str], cell: Entry) -> int:
-    """By what an amount with these words is multiplied. Raises ``FileError``."""
+    """The multiplier for unit words such as "million". Raises ``FileError`` for unknown words."""
     factor = 1
     for word in units:
         if word not in _MONEY:
@@ -66,7 +66,7 @@ def _scale(units: Collection[str], cell: Entry) -> int:
 
 
 def _money(found: Table, record: Record, key: str, asset: str = "") -> str:
-    """An amount as a scenario writes it. Its unit stands in the cell, or in the header."""
+    """Read a cell as a scenario amount, taking its unit from the cell, header or titles."""
     cell = record.required(key)
     asset = asset.upper() if asset.upper() in CURRENCIES else asset
     header = found.units.get(key, "").split()
@@ -80,7 +80,7 @@ def _money(found: Table, record: Record, key: str, asset: str = "") -> str:
                 return show_amount(amount)
     number, unit = found.number(cell)
     own = words(unit).split()
-    _scale(own, cell)  # knows all its words
+    _scale(own, cell)  # rejects unknown unit words
     scaled = [w for w in own if w in _SCALES] or [w for w in header if w in _SCALES]
     factor = _scale(scaled or found.remarked(_REMARKED_SCALE).split(), cell)
     named = next((_CURRENCY[word] for word in (*own, *header) if word in _CURRENCY), "")
@@ -199,7 +199,7 @@ def _step(found: Table, record: Record) -> dict[str, Any]:
 
 
 def _constant(cell: Entry) -> str:
-    """A name like E_FREE_BAL, however it is written."""
+    """Normalise a cell to upper snake case, such as E_FREE_BAL."""
     return "_".join(re.findall(r"[^\s_-]+", str(cell.value))).upper()
 
 
@@ -222,4 +222,4 @@ KINDS: Final[dict[str, Callable[[list[Sheet], FileTable], Content]]] = {
     "calendar": _calendar,
     "latency": _latency,
 }
-"""By use."""
+"""The reader for each kind of data file."""

@@ -18,7 +18,7 @@ MEASURED: Final = {
     "one way": "one-way", "oneway": "one-way", "round trip": "round-trip",
     "roundtrip": "round-trip", "rtt": "round-trip", "ping": "round-trip",
 }  # fmt: skip
-"""What a header may say of how its times were measured."""
+"""Header phrases that mark latencies as one-way or round-trip."""
 
 _TO_MS: Final = {
     "us": Decimal("0.001"),
@@ -47,7 +47,7 @@ _COLUMNS: Final = (
 
 
 def latencies(sheets: list[Sheet], options: FileTable) -> dict[str, Any]:
-    """What ``network.latency`` could say itself. Raises ``FileError``."""
+    """Read a latency table as a ``network.latency`` value. Raises ``FileError``."""
     found = (find(sheet) for find in (_square, _unnamed) for sheet in sheets)
     square = next((square for square in found if square is not None), None)
     pairs = _from_square(square, options) if square is not None else _from_rows(sheets, options)
@@ -64,7 +64,7 @@ def latencies(sheets: list[Sheet], options: FileTable) -> dict[str, Any]:
 
 
 def _measurement(sheets: list[Sheet]) -> str:
-    """What the titles and headers say of how times were measured."""
+    """Detect "one-way" or "round-trip" in titles and headers; empty if absent or ambiguous."""
     texts = (words(cell) for sheet in sheets for row in sheet.rows[:20] for cell in row.cells
              if isinstance(cell, str))  # fmt: skip
     found = {how for text in texts for name, how in MEASURED.items() if f" {name}" in f" {text}"}
@@ -76,13 +76,13 @@ class _Square(msgspec.Struct, frozen=True):
 
     sheet: Sheet
     index: int
-    """Of the header's row."""
+    """The index of the header row."""
     side: int
-    """Number of the cell that names a row's city."""
+    """The index of the column that labels each row with its city."""
 
 
 def _square(sheet: Sheet) -> _Square | None:
-    """If the names above are those on the left, or on the right."""
+    """Find a matrix whose column headers match the row labels in its first or last column."""
     last = max((n for row in sheet.rows for n, cell in enumerate(row.cells) if cell), default=0)
     for index, row in enumerate(sheet.rows[: table.DEEPEST_HEADER]):
         for side in (0, last):
@@ -94,8 +94,8 @@ def _square(sheet: Sheet) -> _Square | None:
 
 
 def _unnamed(sheet: Sheet) -> _Square | None:
-    """If cities stand above only, with as many rows of numbers below, in the same order: what isn't
-    0 or empty where a city meets itself is another order. Names the rows."""
+    """Find a matrix without row labels and label its rows in column order. A non-zero diagonal
+    shows that the order differs and raises ``FileError``."""
     for index, row in enumerate(sheet.rows[: table.DEEPEST_HEADER]):
         names = _names(row, -1)
         if len(names) < 2 or len(names) < sum(cell != "" for cell in row.cells):
@@ -129,7 +129,7 @@ def _all_numbers(row: Row, names: dict[int, str]) -> bool:
 
 
 def _names(row: Row, side: int) -> dict[int, str]:
-    """Cities above columns, by the number of the cell; none above ``side``."""
+    """The city names in a header row by column index, skipping column ``side``."""
     cells = enumerate(row.cells)
     return {n: c for n, c in cells if n != side and isinstance(c, str) and c and not written(c)}
 
@@ -163,7 +163,7 @@ def _from_square(square: _Square, options: FileTable) -> list[dict[str, Any]]:
 
 
 def _named_alike(pairs: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Each city under one name: of those that differ in letter case or marks, the usual one."""
+    """Unify city names that differ in case or punctuation to their most frequent spelling."""
     spelled: dict[str, Counter[str]] = {}
     for end in ("from", "to"):
         for pair in pairs:
@@ -183,7 +183,7 @@ def _from_rows(sheets: list[Sheet], options: FileTable) -> list[dict[str, Any]]:
 
 
 def _ms(found: Table, cell: Entry, unit: str) -> Decimal:
-    """Milliseconds; a cell without a unit has its column's, or is in milliseconds."""
+    """A cell's latency in milliseconds, using its own unit, else the column's, else ms."""
     number, own_unit = found.number(cell)
     named = [_LONG.get(word, word) for word in (words(own_unit) or unit).split() if word != "in"]
     factor = _TO_MS.get(named[0]) if len(named) == 1 else None if named else Decimal(1)

@@ -1,4 +1,4 @@
-"""Finds what names files in a scenario's document. What reads them is imported if there are any."""
+"""Finds references to data files in a scenario document; imports the readers only if needed."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ SUFFIXES: Final = (
 )  # fmt: skip
 
 Located = Callable[[ScenarioError], ScenarioError]
-"""Gives an error the place in the file that its value came from."""
+"""A function that adds the data file's name, line and column to an error."""
 
 
 def expand(document: dict[str, Any], folder: Path) -> tuple[list[ScenarioError], Located]:
-    """Reads every file that ``document`` names, from ``folder``, and changes it in place."""
+    """Replace file references in ``document`` with the contents of the files in ``folder``."""
     named = [place for place in _places(document) if _names_files(*place)]
     if not named:
         return [], lambda error: error
@@ -38,7 +38,7 @@ def named_files(document: dict[str, Any], folder: Path) -> list[Path]:
 
 
 def is_file(value: Any) -> bool:
-    """Whether a text names a file, not something that ships."""
+    """Whether a value is a file path rather than the name of a shipped data set."""
     return isinstance(value, str) and ("/" in value or value.lower().endswith(SUFFIXES))
 
 
@@ -50,7 +50,7 @@ def _names_files(table: dict[str, Any], key: str, _path: str, use: str) -> bool:
 
 
 def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str, str]]:
-    """(table, key, path, use) of everything that may name a file."""
+    """Yield (table, key, path, file kind) for each field that may refer to a file."""
     for section, key, use in (
         ("network", "latency", "latency"),
         ("genesis", "calendar", "calendar"),

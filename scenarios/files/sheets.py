@@ -1,6 +1,6 @@
-"""From a file's bytes to rows of cells: encodings, separators, workbooks. Nothing is interpreted.
+"""Decodes text files and workbooks into rows of uninterpreted cells.
 
-The libraries are imported when a file needs them: most runs read none.
+Third-party readers are imported lazily, because most runs need none.
 """
 
 from __future__ import annotations
@@ -18,22 +18,22 @@ from typing import Final
 import msgspec
 
 MOST_BYTES: Final = 32_000_000
-"""Of a file, and of what a workbook unpacks to, times ``EXPANSION``."""
+"""The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
 EXPANSION: Final = 10
 MOST_ROWS: Final = 50_000
 MOST_COLUMNS: Final = 2_000
 MOST_CELLS: Final = 2_000_000
-"""Empty ones count: a stray cell far out makes a sheet of them."""
+"""The maximum number of cells in a sheet, including empty ones."""
 
 WORKBOOK: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-"""The first bytes of xlsx and ods, and of xls."""
+"""The magic bytes of zip-based workbooks (xlsx, ods) and of xls."""
 
 Cell = str | Decimal | datetime.date
-"""Text is trimmed; a workbook's numbers and dates are themselves."""
+"""A cell's value: trimmed text, or a number or date from a workbook."""
 
 
 class FileError(Exception):
-    """What is wrong with a file, and where in it (from 1; 0 if nowhere)."""
+    """An error in a data file, with line and column (from 1; 0 if not applicable)."""
 
     def __init__(self, message: str, line: int = 0, column: int = 0) -> None:
         super().__init__(message)
@@ -48,25 +48,25 @@ class FileError(Exception):
 
 
 class Row(msgspec.Struct, frozen=True):
-    """Cells of one line; ``line`` as editors and spreadsheets count it."""
+    """The cells of one row, with its line number from 1."""
 
     line: int
     cells: tuple[Cell, ...]
     unclosed: bool = False
-    """Its last cell opens a quotation that takes the rest of the file."""
+    """Whether the last cell opens a quotation that is never closed."""
 
 
 class Sheet(msgspec.Struct, frozen=True):
-    """A way to read a file as a table: one of a workbook's sheets, or one separator."""
+    """A candidate table: one worksheet, or a text file split at one separator."""
 
     name: str
     rows: tuple[Row, ...]
     separator: str = ""
-    """Of text."""
+    """The column separator of a text file; empty for a worksheet."""
 
 
 def file_bytes(path: Path) -> bytes:
-    """The content of a file of bearable size. Raises ``FileError``."""
+    """Read a file. Raises ``FileError`` if it is unreadable or too large."""
     try:
         if not path.is_file():
             raise FileError("is no file" if path.exists() else "there is no such file")
@@ -79,7 +79,7 @@ def file_bytes(path: Path) -> bytes:
 
 
 def sheets(data: bytes, encoding: str | None = None) -> list[Sheet]:
-    """Every way to read ``data`` as a table. Raises ``FileError``."""
+    """Parse a file into one candidate table per worksheet or separator. Raises ``FileError``."""
     if data.startswith(WORKBOOK):
         return _workbook(data)
     text = decoded(data, encoding)
@@ -99,12 +99,12 @@ _MARKS: Final = (
 
 
 def unicode_text(data: bytes) -> str:
-    """Text in UTF-8, or in what its first bytes show. Raises ``FileError``."""
+    """Decode UTF-8, or UTF-16 or UTF-32 if the first bytes indicate it. Raises ``FileError``."""
     return _decoded_as(data, _by_mark(data) or _by_zeros(data) or "utf-8")
 
 
 def decoded(data: bytes, encoding: str | None = None) -> str:
-    """Text of any encoding. Raises ``FileError`` where it can't be told, or isn't text."""
+    """Decode text, detecting its encoding if necessary. Raises ``FileError`` on failure."""
     known = _by_mark(data) or encoding or _by_zeros(data)
     if known:
         return _decoded_as(data, known)
@@ -124,10 +124,10 @@ _FOREIGN: Final = re.compile(rb"[\x80-\xff]+")
 
 
 def _guessed(data: bytes) -> str | None:
-    """Text in the code page that fits best.
+    """Decode text with the most likely legacy code page; None if none fits.
 
-    A short file has few letters with accents, from which statistics guess any page, and an Asian
-    one may swallow a separator. But such letters stand alone among plain ones.
+    Statistical detection is unreliable on short files, and a multi-byte guess may swallow a
+    separator. Latin code pages are therefore preferred when most non-ASCII bytes are isolated.
     """
     from charset_normalizer import from_bytes
 
@@ -135,7 +135,7 @@ def _guessed(data: bytes) -> str | None:
     if 4 * lengths.count(1) >= 3 * len(lengths):
         latin = from_bytes(data, cp_isolation=list(_LATIN))
         best = latin.best()
-        if best is not None and not best.coherence:  # in no language that it knows
+        if best is not None and not best.coherence:  # no language was detected
             best = next((one for one in latin if _LATIN[0] in one.could_be_from_charset), best)
         if best is not None:
             return str(best)
@@ -148,7 +148,7 @@ def _by_mark(data: bytes) -> str:
 
 
 def _by_zeros(data: bytes) -> str:
-    """UTF-16 without its mark: ASCII characters have their zero first, or second."""
+    """Detect UTF-16 without a byte-order mark from its zero bytes; "" for other text."""
     if data[:1000].count(b"\x00") * 3 <= len(data[:1000]):
         return ""
     return "utf-16-be" if data[:1] == b"\x00" else "utf-16-le"
@@ -169,7 +169,7 @@ _CANDIDATES: Final = (",", ";", "\t", "|")
 
 
 def _separators(text: str) -> Iterable[str]:
-    """Excel's own line says it; else whatever occurs may be one, and the header will tell."""
+    """Candidate column separators: the one in Excel's ``sep=`` line, or all that occur."""
     declaration = _SEPARATOR_LINE.fullmatch(text.split("\n", 1)[0])
     if declaration:
         return (declaration[1],)
@@ -177,7 +177,7 @@ def _separators(text: str) -> Iterable[str]:
 
 
 def _rows(text: str, separator: str) -> Iterator[Row]:
-    """Records with the line on which each begins; empty ones, fences and rulers left out."""
+    """Parse delimited text into rows, skipping blank lines, code fences and rulers."""
     lines = text.replace("\r\n", "\n").replace("\r", "\n").splitlines(keepends=True)
     reader = csv.reader(
         ("\n" if line.startswith("```") else line for line in (*lines, "\n")),
@@ -211,7 +211,7 @@ def _has_content(row: Row) -> bool:
 
 
 def trimmed(text: str) -> str:
-    """Without space around it; full-width and other compatible characters as their plain ones."""
+    """Normalise text to NFKC and strip surrounding whitespace and invisible characters."""
     plain = text if text.isascii() else unicodedata.normalize("NFKC", text)
     plain = plain.replace("\0", "")
     return plain.strip().strip("\ufeff\u200b\u200e\u200f").strip()
@@ -250,7 +250,7 @@ def _worksheet(sheet: object, name: str) -> Sheet:
 
 
 def _typed(value: object) -> Cell:
-    """A number as a spreadsheet shows it: 15 digits are all that it keeps."""
+    """Convert a workbook value to a ``Cell``, rounding floats to a spreadsheet's 15 digits."""
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, int | float):

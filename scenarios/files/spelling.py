@@ -1,7 +1,7 @@
-"""Numbers and dates as people write them, in one way for a whole table.
+"""Parses locale-dependent numbers and dates, with one format for a whole table.
 
-``1.234`` is a thousand to some and little more than one to others, and ``3/4/2021`` is in March or
-in April. What a table's other cells show decides; where none does, that is said instead of guessed.
+``1.234`` and ``3/4/2021`` are ambiguous. The table's other cells decide the format; if they cannot,
+the ambiguity is reported as an error.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ DateOrder = Literal["day-first", "month-first"]
 
 
 class Unclear(ValueError):
-    """A cell can't be read; the message says what is wrong with it."""
+    """Raised for a cell that is ambiguous or cannot be parsed."""
 
 
 _SPACED: Final = re.compile(r"(?<=\d)[ '\u2019\u00a0\u202f](?=\d{3}(?!\d))")
-"""Between thousands."""
+"""Matches a space or apostrophe used as a thousands separator."""
 _NUMBER: Final = re.compile(
     r"(?P<before>(?:[a-z]+\.)?[^\d.,()+-]*)(?P<sign>[+-]?)"
     r"(?P<digits>[.,]?\d[\d.,]*)(?P<power>e[+-]?\d{1,3})?(?P<after>[^\d,()+-]*)",
     re.IGNORECASE,
 )
 _NEGATIVE: Final = re.compile(r"\((.*)\)")
-"""As accountants write it."""
+"""Matches a negative number in accounting notation, such as (100)."""
 _GROUPED: Final = re.compile(r"\d{1,3}(,\d{2,3})*,\d{3}|\d{1,3}(\.\d{2,3})*\.\d{3}")
-"""Thousands by threes, or lakhs and crores by twos."""
+"""Matches digits grouped in thousands, or in lakhs and crores."""
 
 
 class Written(msgspec.Struct, frozen=True):
-    """A number's parts: its digits with their marks, and the words around them."""
+    """The textual parts of a number: sign, digits with separators, exponent and unit."""
 
     sign: str
     digits: str
@@ -45,7 +45,7 @@ class Written(msgspec.Struct, frozen=True):
 
 
 def written(text: str) -> Written | None:
-    """The parts of a cell that holds one number; None of any other."""
+    """Split a cell into the parts of a number; None unless it contains exactly one."""
     if text == "#DIV/0!":  # the one error of a spreadsheet with a digit
         return None
     found = _NUMBER.fullmatch(_NEGATIVE.sub(r"-\1", _SPACED.sub("", text)))
@@ -56,7 +56,7 @@ def written(text: str) -> Written | None:
 
 
 def decimal_mark(digits: str) -> str:
-    """What shows in one number: its decimal mark, "?" if it may be either, "" without any."""
+    """Infer one number's decimal mark: "." or ",", "?" if ambiguous, "" without separators."""
     marks = [c for c in digits if c in ".,"]
     if not marks:
         return ""
@@ -70,10 +70,11 @@ def decimal_mark(digits: str) -> str:
 
 
 class Numbers:
-    """How a table writes its numbers."""
+    """A number parser that infers the decimal mark from a table's cells."""
 
     def __init__(self, texts: Iterable[str], setting: str | None, separator: str) -> None:
-        """``texts``: its cells. ``setting``: the scenario's. ``separator``: of its columns."""
+        """Infer the mark from ``texts`` and the column ``separator``, unless ``setting`` gives it.
+        """
         found: dict[str, str] = {}
         for text in texts if setting is None else ():
             number = written(text)
@@ -126,7 +127,7 @@ _YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4})")
 
 
 class Dates:
-    """How a table writes its dates."""
+    """A date parser that infers the order of day and month from a table's cells."""
 
     def __init__(self, texts: Iterable[str], setting: str | None) -> None:
         self._order = setting or ""
@@ -168,7 +169,7 @@ class Dates:
 
 
 def _date_alone(text: str) -> str:
-    """Without weekday and time of day, in small letters."""
+    """Lower-case a date and strip its weekday and time of day."""
     return _TIME.sub("", _WEEKDAY.sub("", text.lower(), count=1).strip()).strip()
 
 

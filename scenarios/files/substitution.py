@@ -1,4 +1,4 @@
-"""Puts what files hold into a scenario's document, where their names stood.
+"""Replaces file references in a scenario document with the files' contents.
 
 A later error in one of these values names the file, the line and the column that it came from.
 """
@@ -23,17 +23,17 @@ from scenarios.syntax.conversion import Converter
 _STAND_INS: Final[dict[str, Any]] = {
     "latency": {"kind": "constant", "value": "1ms"},
 }
-"""What a file that can't be read is taken for, so that the rest can be checked."""
+"""Placeholders for unreadable files, so that the rest of the scenario can still be validated."""
 
 _ITEM: Final = re.compile(r"\[(\d+)\](?:\.(?:body\.)?(\w+))?")
 
 
 Origins = dict[str, tuple[str, tuple[Place, ...]]]
-"""By the path of an array: the file that it came from, and the place of each item there."""
+"""Maps an imported array's field path to its source file and the position of each item."""
 
 
 def _located(origins: Origins, error: ScenarioError) -> ScenarioError:
-    """An error, at its place in the file that the value came from."""
+    """Add the source file, line and column to an error about an imported value."""
     for path, (file, places) in origins.items():
         found = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
         if found is not None and int(found[1]) < len(places):
@@ -47,7 +47,7 @@ def _located(origins: Origins, error: ScenarioError) -> ScenarioError:
 def fill(
     places: Iterable[tuple[dict[str, Any], str, str, str]], folder: Path
 ) -> tuple[list[ScenarioError], Located]:
-    """Puts what files hold where their names stand: (table, key, path, use) of each."""
+    """Load each referenced file into its table; return read errors and an error locator."""
     errors: list[ScenarioError] = []
     origins: Origins = {}
     for table, key, path, use in places:
@@ -68,7 +68,7 @@ def fill(
 
 
 def _days(item: Any, folder: Path) -> list[Any]:
-    """What one entry of a list of holidays stands for: a file, a shipped calendar or a day."""
+    """Expand one ``genesis.calendar`` entry (file, shipped calendar or date) into dates."""
     if is_file(item):
         days: list[Any] = _content("calendar", FileTable(file=item), folder).value
         return days
@@ -85,7 +85,7 @@ def _options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | 
 
 
 def _content(use: str, options: FileTable, folder: Path) -> Content:
-    """What the file comes to. Raises ``FileError`` with the file's name before its place."""
+    """Read a data file, prefixing any ``FileError`` with the file's name."""
     try:
         return _read(use, options, folder)
     except FileError as error:

@@ -1,4 +1,4 @@
-"""Finds a table in a sheet: the header among titles, the records above totals and notes."""
+"""Finds a table's header and records in a sheet, skipping titles, totals and notes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from scenarios.files.sheets import MOST_ROWS, Cell, FileError, Row, Sheet
 from scenarios.files.spelling import DateOrder, Dates, DecimalMark, Numbers, Unclear, written
 
 DEEPEST_HEADER: Final = 60
-"""Rows that may stand above a header."""
+"""The number of leading rows searched for a header."""
 
 _TOTALS: Final = re.compile(
     r"((sub ?|grand )?totals?|sum|(weighted )?average|mean)"
@@ -25,8 +25,7 @@ _NOTE: Final = re.compile(r"(sources?|notes?) ?:.*|(\*|# )\D*", re.IGNORECASE)
 
 
 class Column(msgspec.Struct, frozen=True):
-    """A column that a use wants: how its header may be called (see ``words``), and the units that a
-    header may add."""
+    """An expected column, with the header names and unit words accepted for it."""
 
     key: str
     names: tuple[str, ...]
@@ -36,7 +35,7 @@ class Column(msgspec.Struct, frozen=True):
 
 
 class Entry(msgspec.Struct, frozen=True):
-    """A cell that was found, with its place."""
+    """A cell's value with its line and column."""
 
     value: Cell
     line: int
@@ -50,35 +49,35 @@ class Record(msgspec.Struct, frozen=True):
     cells: dict[str, Entry]
 
     def required(self, key: str) -> Entry:
-        """A cell that mustn't be empty. Raises ``FileError``."""
+        """Return a mandatory cell. Raises ``FileError`` if it is empty."""
         if key not in self.cells:
             raise FileError(f"the {key} is missing", self.line)
         return self.cells[key]
 
 
 class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A file with what it leaves open. Its name alone does for most."""
+    """A data file with parsing options. For most files, the name alone is enough."""
 
     file: str
-    """Its name, from the scenario's folder."""
+    """The file's path, relative to the scenario's folder."""
     sheet: str | None = None
-    """Of a workbook; left out: the one that has such a table."""
+    """The worksheet to read. Left out: the one with the required columns."""
     encoding: str | None = None
-    """Of text without a byte-order mark that isn't UTF-8, like "cp1252"."""
+    """The encoding of non-UTF-8 text without a byte-order mark, like "cp1252"."""
     decimal: DecimalMark | None = None
-    """The mark before decimals, if the numbers don't show it."""
+    """The decimal mark, if the numbers are ambiguous."""
     dates: DateOrder | None = None
-    """The order in dates like 3/4/2021."""
+    """The order of day and month in dates like 3/4/2021."""
     measured: Literal["one-way", "round-trip"] | None = None
-    """Of latencies, if the header doesn't say it."""
+    """Whether latencies are one-way or round-trip, if the header doesn't say."""
 
 
 class Table(msgspec.Struct, frozen=True):
-    """What stands below a header."""
+    """The records below a header, with their units and number and date formats."""
 
     records: tuple[Record, ...]
     units: dict[str, str]
-    """By key: what the header, or a row below it, says of a column's unit."""
+    """Each column's unit, taken from the header or the row below it."""
     numbers: Numbers
     dates: Dates
     remarks: tuple[Row, ...]
@@ -116,7 +115,7 @@ class Table(msgspec.Struct, frozen=True):
 
 
 def words(header: Cell) -> str:
-    """A header's words in small letters: ``bid_amount``, ``BidAmount``, ``Bid Amount:`` are one."""
+    """Normalise a header to lower-case words: ``BidAmount`` becomes ``bid amount``."""
     apart = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", str(header))
     return " ".join(re.findall(r"[^\W_]+|[%#$]", apart.casefold()))
 
@@ -137,18 +136,18 @@ def _match(header: Cell, columns: Iterable[Column]) -> tuple[Column, str] | None
 
 
 class Header(msgspec.Struct, frozen=True):
-    """Where a table begins, and which columns it has."""
+    """The position and recognised columns of a table's header row."""
 
     sheet: Sheet
     index: int
-    """Of its row; -1 if there is none."""
+    """The index of the header row; -1 for a table without a header."""
     places: dict[int, tuple[str, str]]
-    """Number of a cell -> (key, unit)."""
+    """Maps a column index to the column's (key, unit)."""
 
 
 def find(sheets: Iterable[Sheet], columns: tuple[Column, ...], *, rest: bool = False) -> Header:
-    """The header that names the required columns, and most others. ``rest``: columns that nobody
-    knows count too, under their own names. Raises ``FileError``."""
+    """Find the header with all required columns and the most optional ones. With ``rest``, unknown
+    columns are kept under their own names. Raises ``FileError``."""
     best: list[Header] = []
     likeliest: tuple[int, Row | None] = (-1, None)
     for sheet in sheets:
@@ -251,7 +250,8 @@ def _numbers(
     options: FileTable,
     sheet: Sheet,
 ) -> Numbers:
-    """By the wanted columns, and by all others where those leave it open."""
+    """Infer the number format from the numeric columns, or from all cells if those are ambiguous.
+    """
     keys = [column.key for column in columns if column.numeric]
     wanted = [str(r.cells[k].value) for r in records for k in keys if k in r.cells]
     own = Numbers(wanted, options.decimal, sheet.separator)
@@ -263,7 +263,7 @@ def _texts(rows: Iterable[Row]) -> list[str]:
 
 
 def _is_units(row: Row, places: dict[int, tuple[str, str]], columns: tuple[Column, ...]) -> bool:
-    """Whether a row below the header says units: where numbers belong it has nothing else."""
+    """Whether a row contains only unit words in the numeric columns."""
     units = {column.key: column.units for column in columns if column.numeric}
     below = [
         all(word in units[key] for word in words(row.cells[number]).split())
@@ -274,12 +274,12 @@ def _is_units(row: Row, places: dict[int, tuple[str, str]], columns: tuple[Colum
 
 
 def _is_total(row: Row) -> bool:
-    """Whether a row sums up the others: its first words say so."""
+    """Whether a row is a summary, starting with a label such as "Total" or "Average"."""
     return next((bool(_TOTALS.fullmatch(words(cell))) for cell in row.cells if cell != ""), False)
 
 
 def _is_note(row: Row, columns: tuple[Column, ...]) -> bool:
-    """Whether a row is a remark: one text that is marked so, or where more is required."""
+    """Whether a row is a single text that is marked as a note or cannot be a complete record."""
     filled = [cell for cell in row.cells if cell != ""]
     several = sum(column.required for column in columns) > 1
     if len(filled) != 1 or not isinstance(filled[0], str):

@@ -1,8 +1,7 @@
-"""Turns plain TOML data into structs, collecting every error instead of stopping at the first.
+"""Converts TOML data to structs, collecting every error.
 
-``msgspec.convert`` reports one error; a scenario's author wants all of them. So the walk over
-the types is done here, on ``msgspec.inspect``'s description of the very structs, and each
-field is converted on its own.
+``msgspec.convert`` stops at the first error, so this module walks the types from
+``msgspec.inspect`` itself and converts each field separately.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ FAILED: Final = _Failed()
 
 
 def whole(value: Any) -> bool:
-    """Whether nothing in ``value`` failed."""
+    """Whether ``value`` was converted completely, with no ``FAILED`` placeholder inside."""
     if isinstance(value, msgspec.Struct):
         return all(map(whole, msgspec.structs.astuple(value)))
     if isinstance(value, (tuple, list)):
@@ -50,17 +49,16 @@ T = TypeVar("T")
 
 
 def entries(path: str, items: Any, cls: type[T]) -> Iterator[tuple[str, T]]:
-    """(path, item) of those items of an array that could be read as ``cls``."""
+    """Yield (field path, item) for the array items that are instances of ``cls``."""
     for index, item in enumerate(items if isinstance(items, tuple) else ()):
         if isinstance(item, cls):
             yield f"{path}[{index}]", item
 
 
 class Converter:
-    """Converts one document; ``errors`` grows as it goes.
+    """Converts one TOML document to structs and collects the errors in ``errors``.
 
-    What it returns is good only if there are no errors; with errors it may hold ``FAILED`` in
-    places, and serves to find further errors.
+    After an error, results may contain ``FAILED`` and serve only to find further errors.
     """
 
     def __init__(self, families: Families) -> None:
@@ -68,7 +66,7 @@ class Converter:
         self._families = families
 
     def reject(self, path: str, message: str) -> Any:
-        """Adds an error; returns ``FAILED``, to stand for the value."""
+        """Record an error and return the ``FAILED`` placeholder."""
         self.errors.append(ScenarioError(path, message))
         return FAILED
 
@@ -82,7 +80,7 @@ class Converter:
         return self._fields(cls, value, path, skip="")
 
     def _member(self, family: Mapping[str, type], value: Any, path: str) -> Any:
-        """A tagged table: ``kind`` says which of the family it is."""
+        """Convert a tagged table to the class of ``family`` that its ``kind`` selects."""
         if not isinstance(value, dict):
             return self.reject(path, f"wanted a table with a kind, got {kind_of(value)}")
         kind = value.get("kind")
@@ -95,8 +93,8 @@ class Converter:
         return self._fields(family[kind], value, path, skip="kind")
 
     def _fields(self, cls: type, table: dict[str, Any], path: str, skip: str) -> Any:
-        """A struct from its fields. One that fails leaves its default, or ``FAILED``, behind,
-        so that the rest can still be checked against other parts of the document."""
+        """Build a struct field by field. An invalid field takes its default or ``FAILED``, so that
+        validation can continue."""
         errors_before = len(self.errors)
         known = {field.encode_name: field for field in struct_type(cls).fields}
         for key in table:
@@ -119,7 +117,7 @@ class Converter:
             return _lenient(cls)(**values)
 
     def value(self, type_: inspect.Type, value: Any, path: str) -> Any:
-        """``value`` as ``type_``, or ``FAILED``."""
+        """Convert ``value`` to ``type_``, or record an error and return ``FAILED``."""
         if isinstance(type_, inspect.Metadata):
             unit = (type_.extra or {}).get("unit")
             if unit is None:
@@ -144,7 +142,7 @@ class Converter:
         return value
 
     def _described(self, type_: inspect.Metadata, value: Any, path: str) -> Any:
-        """A value whose type explains itself: the explanation replaces a pattern."""
+        """Convert an annotated value; errors quote the type's description instead of its regex."""
         words = (type_.extra_json_schema or {}).get("description")
         if words is None or not isinstance(value, str):
             return self.value(type_.type, value, path)
@@ -176,7 +174,7 @@ class Converter:
 
 
 def date_of(text: str) -> datetime.date | str:
-    """A date in quotes, as editors write it, as the date that it is."""
+    """Parse a string as an ISO date; return it unchanged if it isn't one."""
     try:
         return datetime.date.fromisoformat(text.strip())
     except ValueError:
@@ -185,7 +183,7 @@ def date_of(text: str) -> datetime.date | str:
 
 @cache
 def _lenient(cls: type) -> type:
-    """A subclass without the checks among its fields: good for further checks only."""
+    """A subclass that skips ``__post_init__``, so that an invalid struct can be checked further."""
     return msgspec.defstruct(
         cls.__name__,
         [],
@@ -198,7 +196,7 @@ def _lenient(cls: type) -> type:
 
 @cache
 def struct_type(cls: type) -> inspect.StructType:
-    """What a struct's fields are; msgspec takes a millisecond to say so."""
+    """The msgspec type information of a struct, cached because inspection is slow."""
     info = inspect.type_info(cls)
     assert isinstance(info, inspect.StructType)
     return info
@@ -220,7 +218,7 @@ def _fits(type_: inspect.Type, value: Any) -> bool:
 
 
 def _scalar_problem(type_: inspect.Type, value: Any) -> str:
-    """Why ``value`` isn't a ``type_``; empty if it is."""
+    """An error message if ``value`` isn't a valid ``type_``, otherwise ""."""
     if isinstance(type_, inspect.StrType):
         return _string_problem(type_, value)
     if _is_scalar(type_, value):
@@ -232,7 +230,7 @@ def _scalar_problem(type_: inspect.Type, value: Any) -> str:
 
 
 def _is_scalar(type_: inspect.Type, value: Any) -> bool:
-    """Types are compared exactly: to Python a boolean is an integer, and a date-time a date."""
+    """Whether ``value`` fits a scalar type exactly: a bool is not an int, nor a datetime a date."""
     match type_:
         case inspect.LiteralType():
             return value in type_.values and type(value) is not bool

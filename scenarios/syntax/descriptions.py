@@ -1,7 +1,6 @@
-"""What the fields of a struct mean: the docstrings below them, read from its source.
+"""Extracts field docstrings from source code, for the JSON Schema and the reference pages.
 
-Python keeps no docstring of a field, but the schema shows it to whoever writes a scenario, and the
-pages print it. So each setting is explained once, beside its type and its default.
+Python discards them at run time. Parsing the source lets each setting be documented only once.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The JSON Schema of a scenario file, so that editors complete and underline."""
+"""The JSON Schema of scenario files, for completion and validation in editors."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def json_schema() -> dict[str, Any]:
 
 
 def _as_written(schema: Any) -> Any:
-    """The types that a file holds, where they differ from those that are kept; no nulls."""
+    """Replace in-memory types in a schema with the types written in TOML, and drop nulls."""
     if isinstance(schema, list):
         return [_as_written(item) for item in schema if item != {"type": "null"}]
     if not isinstance(schema, dict):
@@ -71,7 +71,7 @@ def _as_written(schema: Any) -> Any:
 
 
 def _structs(roots: Iterable[type]) -> list[type]:
-    """Every struct that the roots are made of."""
+    """All struct types reachable from ``roots``."""
     found: dict[type, None] = {}
 
     def walk(type_: Any) -> None:
@@ -91,7 +91,7 @@ def _structs(roots: Iterable[type]) -> list[type]:
 
 
 def _write_defaults(cls: type, definition: dict[str, Any]) -> None:
-    """Defaults as they are written: "2s", not 2000000."""
+    """Rewrite a definition's defaults in file notation: "2s", not 2000000."""
     for field in struct_type(cls).fields:
         schema = definition["properties"][field.encode_name]
         if schema.get("default", "") is None or isinstance(schema.get("default"), dict):
@@ -99,12 +99,12 @@ def _write_defaults(cls: type, definition: dict[str, Any]) -> None:
         unit = (getattr(field.type, "extra", None) or {}).get("unit")
         if unit is not None and "default" in schema:
             shown = UNITS[unit].show(field.default)
-            # JSON has no decimals: whoever reads a schema can take a binary fraction.
+            # JSON has no decimal type; a float is precise enough for a displayed default.
             schema["default"] = shown if isinstance(shown, str) else float(shown)
 
 
 def _describe(cls: type, definition: dict[str, Any]) -> None:
-    """What the table and each of its fields mean, as their docstrings say."""
+    """Add the docstrings of a struct and its fields to its schema definition."""
     definition["description"] = as_text(cls.__doc__ or "")
     texts = descriptions(cls)
     for field in struct_type(cls).fields:
@@ -116,7 +116,7 @@ def _describe(cls: type, definition: dict[str, Any]) -> None:
 
 
 def _describe_tuning(table: dict[str, Any]) -> None:
-    """The settings that single protocols declare."""
+    """Fill the schema of ``consensus.tuning`` with the settings of each built-in protocol."""
     table.clear()
     table |= {"type": "object", "description": descriptions(Consensus)["tuning"], "properties": {}}
     for name in PROTOCOLS:
@@ -138,7 +138,7 @@ _WRITTEN: Final = {
 
 
 def _allow_shorthands(scenario: dict[str, Any]) -> None:
-    """What the loader expands before it checks."""
+    """Let the schema accept a count in place of the ``validators`` array."""
     number = {"type": "integer", "minimum": 1, "maximum": 1000}
     properties = scenario["properties"]
     validators = properties["validators"]

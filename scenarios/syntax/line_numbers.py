@@ -77,7 +77,7 @@ class _Scan:
         return path
 
     def word(self, text: str, line: int) -> None:
-        """A string or word that may be part of a key, or an array's item."""
+        """Consume a string or bare word, which is part of a key or an array item."""
         self._key += text
         if self._stack and self._stack[-1][1] != -1:
             self._item(line)
@@ -122,7 +122,7 @@ def key_lines(text: str) -> dict[str, int]:
 
 
 def line_of(path: str, lines: dict[str, int]) -> int | None:
-    """The line of ``path``, or of the nearest thing around it that was written."""
+    """The line number of ``path``, or of its nearest ancestor that appears in the file."""
     while path:
         if path in lines:
             return lines[path]

@@ -2,8 +2,7 @@
 
 A path is made of names and indexes: ``network.loss``, ``faults[0].at``. VALUE is read as TOML
 (``5``, ``true``, ``["a"]``, ``"text"``), and where it isn't TOML it is a string (``3s``).
-What a path leads to needn't be in the file: whether the schema knows it is checked afterwards
-with everything else.
+The target need not exist in the file; unknown fields are reported by the validation that follows.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ def parse_path(path: str) -> tuple[Step, ...] | None:
 
 
 def parse_value(text: str) -> Any:
-    """VALUE as TOML, else as the string that it is."""
+    """Parse an override's value as TOML, falling back to a plain string."""
     try:
         document = tomllib.loads(f"value = {text}", parse_float=Decimal)
     except (ValueError, ArithmeticError, RecursionError):
@@ -44,7 +43,7 @@ def parse_value(text: str) -> Any:
 
 
 def apply(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioError]:
-    """Changes ``document`` in place, in order; returns what could not be done."""
+    """Apply ``PATH=VALUE`` overrides to ``document`` in order; return the errors."""
     errors = []
     for override in overrides:
         path, equals, text = override.partition("=")
@@ -60,7 +59,7 @@ def apply(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioEr
 
 
 def _set(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:
-    """Walks to the last step but one, making tables that aren't there; returns the problem."""
+    """Set the value at a path, creating missing tables; return an error message or ""."""
     here: Any = document
     for step, following in zip(steps, (*steps[1:], None), strict=True):
         problem = _step_problem(here, step)

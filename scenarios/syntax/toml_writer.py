@@ -1,8 +1,7 @@
-"""Writes a scenario as TOML that loads again as the same scenario.
+"""Writes a scenario as TOML that loads back as an equal scenario.
 
-Only the forms that scenarios use are needed (tables, arrays of tables, scalars), so this is
-shorter than a dependency. Everything is written, defaults too: a run's file then says what
-ran, whatever later versions assume.
+Only the forms that scenarios use are supported. Defaults are written too, so that a recorded run
+doesn't depend on the defaults of later versions.
 """
 
 from __future__ import annotations
@@ -66,7 +65,7 @@ def _item_type(type_: inspect.Type) -> inspect.Type:
 
 
 def to_toml(document: dict[str, Any]) -> str:
-    """TOML text of plain data. Raises ``TypeError`` for what TOML can't hold."""
+    """Serialise plain data as TOML. Raises ``TypeError`` for unsupported values."""
     lines: list[str] = []
     _table(document, "", lines)
     return "\n".join(lines).strip() + "\n"

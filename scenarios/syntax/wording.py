@@ -1,4 +1,4 @@
-"""Describes the type that a field wants, for error messages."""
+"""Describes the expected type of a field, for error messages."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from msgspec import inspect
 from scenarios.units import UNITS
 
 CHOICES: Final = re.compile(r"\^\(([a-z0-9-]+(?:\|[a-z0-9-]+)+)\)\$")
-"""Patterns that merely list words are shown as the list that they are."""
+"""Matches a regex of plain alternatives, which errors display as a list of choices."""
 
 _SIMPLE: Final[dict[type, str]] = {
     inspect.BoolType: "true or false",
@@ -22,7 +22,7 @@ _SIMPLE: Final[dict[type, str]] = {
 
 
 def wanted(type_: inspect.Type) -> str:
-    """A type in words."""
+    """Describe a type in English, such as "a whole number from 1 to 10"."""
     if isinstance(type_, inspect.Metadata):
         unit = (type_.extra or {}).get("unit")
         if unit is not None:
@@ -53,7 +53,7 @@ def wanted(type_: inspect.Type) -> str:
 
 
 def bounds(type_: inspect.IntType) -> tuple[int | None, int | None]:
-    """The smallest and the largest value; None where there is no limit."""
+    """The inclusive (minimum, maximum) of an integer type; None for an open end."""
     low = type_.ge if type_.ge is not None else (None if type_.gt is None else type_.gt + 1)
     high = type_.le if type_.le is not None else (None if type_.lt is None else type_.lt - 1)
     return low, high

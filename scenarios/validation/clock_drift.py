@@ -16,7 +16,7 @@ from scenarios.syntax.conversion import entries, whole
 
 
 def is_foreseen(fault: Fault) -> bool:
-    """Whether it is a wrong clock of which the file alone says whose it is, and when."""
+    """Whether a fault is a clock error whose targets and timing are known before the run."""
     return (
         isinstance(fault, Skew | Drift | Jump)
         and fault.when is None
@@ -26,8 +26,10 @@ def is_foreseen(fault: Fault) -> bool:
 
 
 def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
-    """The validators and observers whose clock is at some time further from most others' than the
-    drift bound, by the faults that are ``is_foreseen``."""
+    """The nodes whose scheduled clock errors put them beyond the drift bound from the majority.
+
+    An error shared by all clocks is harmless; several errors of one clock add up.
+    """
     faults = [
         fault
         for _, fault in entries("faults", scenario.faults, Fault)
@@ -52,7 +54,7 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
 
 
 def _apart(errors: dict[str, int]) -> list[str]:
-    """Those beyond the bound from the clock that most agree with; the rightest of these."""
+    """The nodes beyond the drift bound from the clock that most agree with (ties: least error)."""
 
     def agree(clock_us: int) -> int:
         return sum(abs(error_us - clock_us) <= CLOCK_DRIFT_US for error_us in errors.values())

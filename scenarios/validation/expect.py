@@ -1,4 +1,4 @@
-"""Checks that ``[expect]`` names things that exist, and that each line can fail."""
+"""Validates the ``[expect]`` section."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from scenarios.workload.script import Script, Step
 
 
 def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
-    """Everything wrong with the section that its fields alone don't show."""
+    """Report unknown names and inconsistent bounds in ``[expect]``."""
     yield from _names(scenario)
     yield from _receipts(scenario.expect)
     if genesis is not None:
@@ -93,7 +93,7 @@ def account_names(scenario: Scenario, genesis: Genesis) -> list[str]:
 
 
 def _created(scenario: Scenario) -> list[str]:
-    """Ids of accounts and series that scripts bring into being while the run goes on."""
+    """The ids of accounts and series that scripts create during the run."""
     scripts = entries("workload", scenario.workload, Script)
     steps = [step for _, script in scripts for _, step in entries("steps", script.steps, Step)]
     kinds = ("ACCOUNT_OPEN", "SERIES_DEFINE")

@@ -1,7 +1,6 @@
-"""The fault budget: more than f hostile validators only in a scenario that says so.
+"""The fault budget: more than f Byzantine validators are allowed only in a control run.
 
-Counted before anything runs, in the committee of every epoch that the scenario plans: a removal can
-take from the honest what the budget needs.
+The budget is checked before the run for every planned committee, because a removal can lower f.
 """
 
 from __future__ import annotations
@@ -18,11 +17,11 @@ from scenarios.syntax.conversion import entries, whole
 from scenarios.validation.clock_drift import clocks_apart, is_foreseen
 
 FEWEST = 4
-"""The ledger takes no seat away below this."""
+"""The ledger refuses to shrink the validator set below this size."""
 
 
 def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """The first committee in which there may be more hostile validators than it bears."""
+    """Report the first planned committee that may have more than f Byzantine validators."""
     if scenario.expect.safety != "holds":
         return
     for members, change in committees(scenario):
@@ -40,7 +39,7 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
-    """(members, the path of the change that led there) of every epoch that is planned."""
+    """Yield each planned committee's members with the path of the fault that creates it."""
     members = [validator.id for validator in seats(scenario)]
     if not members:
         return
@@ -62,14 +61,15 @@ def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
 
 
 def hostile_count(scenario: Scenario, members: Collection[str] | None = None) -> tuple[int, str]:
-    """(how many of a committee the faults can make hostile, the path of the fault that made it so
-    many); of the first committee by default. Those that are drawn or chosen in the run count as
-    others than all the rest."""
+    """The maximum number of Byzantine members, and the path of the fault that reaches it.
+
+    ``members`` defaults to the first committee. Nodes selected at run time are assumed distinct.
+    """
     validators = seats(scenario)
-    office = {v.id for v in validators} if members is None else set(members)
-    apart = office.intersection(clocks_apart(scenario))
+    committee = {v.id for v in validators} if members is None else set(members)
+    apart = committee.intersection(clocks_apart(scenario))
     named: set[str] = set()
-    unnamed = most = 0
+    unnamed = highest = 0
     path = "faults"
     for place, fault in entries("faults", scenario.faults, Fault):
         if not whole(fault) or not (is_foreseen(fault) or fault.makes_hostile()):
@@ -79,21 +79,21 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
             if found is None:
                 unnamed += _unnamed(selector, len(validators)) * _windows(fault, scenario)
             else:
-                named |= (apart if is_foreseen(fault) else office).intersection(found)
-        count = min(len(named) + unnamed, len(office))
-        if count > most:
-            most, path = count, place
-    return most, path
+                named |= (apart if is_foreseen(fault) else committee).intersection(found)
+        count = min(len(named) + unnamed, len(committee))
+        if count > highest:
+            highest, path = count, place
+    return highest, path
 
 
 def _unnamed(selector: str, n: int) -> int:
-    """How many validators a selector means that the run resolves."""
+    """The number of validators that a ``primary`` or ``random:`` selector picks."""
     count = selector.partition(":")[2]
     return 1 if selector == "primary" else max_faulty(n) if count == "f" else int(count)
 
 
 def _windows(fault: Fault, scenario: Scenario) -> int:
-    """How often a fault begins, each time with a choice of its own."""
+    """The number of times that a fault begins; each time may select different nodes."""
     if fault.every is None or fault.at is None:
         return 1
     last = scenario.duration if fault.until is None else min(fault.until, scenario.duration)

@@ -1,4 +1,4 @@
-"""Checks that the faults fit the cast and the fault budget."""
+"""Validates faults against the participants, the protocol and the fault budget."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from scenarios.validation.protocol import declared
 
 
 def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """What is wrong with faults beyond their own fields and the names in them."""
+    """Report faults that conflict with the protocol, the participants or the fault budget."""
     yield from _protocol(scenario)
-    yield from _only_validators_lie(scenario)
+    yield from _byzantine_targets(scenario)
     yield from _known_clients(scenario)
     yield from budget_problems(scenario)
     yield from _membership(scenario)
@@ -28,7 +28,7 @@ def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Faults name messages and milestones that the protocol has."""
+    """Report faults that name messages or milestones unknown to the protocol."""
     protocol = declared(scenario)
     events = (*EVENTS, *protocol.milestones)
     for path, fault in entries("faults", scenario.faults, Fault):
@@ -43,7 +43,7 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(path, str(error))
 
 
-def _only_validators_lie(scenario: Scenario) -> Iterator[ScenarioError]:
+def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
     ids = [validator.id for validator in seats(scenario)]
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         if not whole(fault):
@@ -57,7 +57,7 @@ def _only_validators_lie(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Whose transactions a liar picks out are parties of genesis."""
+    """Report ``clients`` of Byzantine faults that are not genesis parties."""
     parties = [party.id for party in merged(scenario).parties]
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         for place, party in entries(f"{path}.clients", fault.clients, str):
@@ -65,14 +65,14 @@ def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Who is added is an observer; who is removed or gets a key has a seat by then."""
+    """Report additions of non-observers, and removals or key rotations of non-members."""
     members = [validator.id for validator in seats(scenario)]
     observers = [observer.id for observer in followers(scenario)]
     light = [observer.id for observer in light_observers(scenario)]
     changes = [
         (path, fault)
         for path, fault in entries("faults", scenario.faults, MembershipFault)
-        if whole(fault) and fault.node is not None  # without one: said by its own check
+        if whole(fault) and fault.node is not None  # else reported already
     ]
     for path, fault in sorted(changes, key=lambda change: change[1].at or 0):
         about, proposer = fault.about, fault.proposer
@@ -96,7 +96,7 @@ def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Proactive recovery counts keys by itself, and needs somebody to propose."""
+    """Report ``rotate-key`` combined with proactive recovery, which manages keys itself."""
     recovering = [p for p, f in entries("faults", scenario.faults, ProactiveRecovery) if whole(f)]
     rotating = [p for p, f in entries("faults", scenario.faults, RotateKey) if whole(f)]
     if recovering and rotating:

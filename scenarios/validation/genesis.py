@@ -30,13 +30,12 @@ _PLACE: Final = re.compile(r"(parties|accounts|series|balances)\[([0-9]+)\](.*)"
 
 
 def cheap_keys(scenario: Scenario) -> Keys:
-    """Keys for checking: only names and roles matter then, and the fast scheme costs nothing."""
+    """Keys of the fast signature scheme, which suffice for validation."""
     return Keys(scenario.seed, "fast")
 
 
 def checked_genesis(scenario: Scenario, keys: Keys) -> tuple[Genesis | None, list[ScenarioError]]:
-    """The genesis if it is sound, and what is wrong with the section: by itself, over its include,
-    and to the ledger."""
+    """Build and validate the genesis; return it (None if invalid) and the errors."""
     found = list(_own_problems(scenario.genesis))
     if found or not whole(scenario.genesis):
         return None, found
@@ -48,13 +47,13 @@ def checked_genesis(scenario: Scenario, keys: Keys) -> tuple[Genesis | None, lis
         path, _, message = problem.partition(": ")
         if path == "first_business_day":
             found.append(ScenarioError("calendar.start", message))
-        elif path != "validators":  # said by the rule for [[validators]]
+        elif path != "validators":  # reported by the rule for [[validators]]
             found.append(places.located(path, message))
     return (None if found else genesis), found
 
 
 def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
-    """What is wrong with the scenario's own section, before it is laid over the included one."""
+    """Report errors in the scenario's genesis section before merging the included one."""
     yield from unknown("genesis.include", "genesis", spec.include, (NOTHING, *shipped_geneses()))
     yield from unknown("genesis.calendar", "calendar", spec.calendar, shipped_calendars())
     for path, party in entries("genesis.parties", spec.parties, PartySpec):
@@ -91,7 +90,7 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
 
 
 def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """What is missing once the sections lie over each other; paths name the scenario's entries."""
+    """Report required genesis fields that are still missing after merging."""
     spec = merged(scenario)
     places = {
         (field, item.id): f"genesis.{field}[{index}]"
@@ -123,7 +122,7 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 class _Places:
-    """The ledger counts the entries of the merged section; people know their own file's."""
+    """Maps entries of the merged genesis back to their paths in the scenario file."""
 
     def __init__(self, own: GenesisSpec, spec: GenesisSpec) -> None:
         self._own = own
@@ -138,7 +137,7 @@ class _Places:
         }
 
     def located(self, path: str, message: str) -> ScenarioError:
-        """An error of the ledger's at its place in the file."""
+        """Convert a genesis error from the ledger to an error with a scenario-file path."""
         found = _PLACE.fullmatch(path)
         if found is None:
             return ScenarioError(f"genesis.{path}", message)

@@ -1,4 +1,4 @@
-"""Checks the light observers: whom they watch, and their names."""
+"""Validates the ``[[observers]]`` section."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from scenarios.validation.expect import account_names
 
 
 def observer_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
-    """What is wrong with ``[[observers]]`` beyond single fields."""
+    """Report invalid ``watch`` lists, and light observers that share an id with a party."""
     known: list[str] = []
     parties: list[str] = []
     if genesis is not None:

@@ -28,7 +28,7 @@ PATH = "consensus.protocol"
 def protocol_problems(
     scenario: Scenario, genesis: Genesis | None, keys: Keys
 ) -> Iterator[ScenarioError]:
-    """An unknown name, a module that can't be had, and what makes no replica."""
+    """Report an unknown or unimportable protocol, invalid tuning, or an invalid replica factory."""
     name = scenario.consensus.protocol
     if ":" not in name and name not in PROTOCOLS:
         yield from unknown(PATH, "protocol", name, PROTOCOLS)
@@ -47,13 +47,13 @@ def protocol_problems(
 
 
 def declared(scenario: Scenario) -> Declaration:
-    """What its protocol says of itself; PBFT's word, if there is no such protocol."""
+    """The declaration of the scenario's protocol, or PBFT's if the protocol is unknown."""
     return known(scenario.consensus.protocol)
 
 
 def _replica_problem(name: str, genesis: Genesis, keys: Keys, tuning: Any) -> str:
-    """Why what is called so makes no replica; empty if it does, or raises by its own doing:
-    that is an error of the protocol, which a run shows."""
+    """An error message if ``name`` is not a replica factory, otherwise "". Exceptions from inside
+    the factory are protocol bugs, left for the run to report."""
     if not genesis.validators:
         return ""
     id_ = genesis.committee.ids[0]

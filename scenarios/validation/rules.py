@@ -1,7 +1,7 @@
-"""Checks that the parts of a scenario fit together: every rule that spans several fields.
+"""Cross-field validation of a scenario.
 
-Works on scenarios that may hold ``FAILED`` in places (see ``conversion``): what was reported is
-passed over, everything else is still checked, so that an author sees all errors at once.
+Values that failed conversion (``FAILED``) are skipped and the rest is still checked, so that the
+author sees all errors at once.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import msgspec
 
 from consensus.types import max_faulty
 from nodes.ledger.genesis import Genesis
-from scenarios.cities import CityMatrix, city_matrix, lacking, matrix_names, own_matrix
+from scenarios.cities import CityMatrix, city_matrix, format_pairs, matrix_names, own_matrix
 from scenarios.errors import ScenarioError, did_you_mean, nearest, unknown
 from scenarios.faults import Fault
 from scenarios.faults.proactive_recovery import ProactiveRecovery
@@ -47,7 +47,8 @@ _ENDLESS_US: Final = 10**18
 
 
 def problems(scenario: Scenario) -> list[ScenarioError]:
-    """Everything that doesn't fit. What depends on genesis is checked only if that is sound."""
+    """All cross-field errors of a scenario. Checks that need a valid genesis are skipped without.
+    """
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
     genesis, genesis_problems = checked_genesis(scenario, keys)
@@ -68,7 +69,7 @@ def problems(scenario: Scenario) -> list[ScenarioError]:
 
 
 def _with_stand_ins(scenario: Scenario) -> Scenario:
-    """What failed at the top level replaced by something harmless, so that the rest counts."""
+    """Replace an invalid name or duration with a placeholder, so that validation can continue."""
     changes: dict[str, Any] = {}
     if not whole(scenario.name):
         changes["name"] = "unnamed"
@@ -119,7 +120,7 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def largest_round_trip_us(scenario: Scenario) -> int:
-    """Between any two validators, without jitter; of drawn latencies twice the one-way bound."""
+    """The largest round trip between ledger nodes, without jitter; a tail value if it is random."""
     matrix = _matrix(scenario)
     if matrix is not None:
         cities = sorted({v.city for v in ledger_nodes(scenario)} & set(matrix.cities))
@@ -163,7 +164,7 @@ def _latency(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError("network.latency", str(error))
         else:
             if missing:
-                yield ScenarioError("network.latency", f"no time for {lacking(missing)}")
+                yield ScenarioError("network.latency", f"no time for {format_pairs(missing)}")
             if not latency.pairs:
                 yield ScenarioError("network.latency.pairs", "wanted at least one")
     for low, high in (("low", "high"), ("median", "p99")):
@@ -187,7 +188,7 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> str:
-    """Why a selector picks nobody; empty if it is fine."""
+    """An error message if a selector cannot be satisfied, otherwise ""."""
     validators = seats(scenario)
     kind, _, rest = selector.partition(":")
     if selector == "primary" or selector in names:
@@ -267,13 +268,13 @@ def _workloads(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Sce
                 f"{place}.{problem.path}" if problem.path else place, problem.message
             )
     if sound and genesis.validators and whole(scenario.workload) and whole(scenario.faults):
-        yield from _secretary(scenario, genesis, keys)
-        yield from _desks(scenario, genesis, keys)
+        yield from _recovery_proposer(scenario, genesis, keys)
+        yield from _evidence_senders(scenario, genesis, keys)
         yield from busy_problems(scenario, submissions(scenario, genesis, keys))
 
 
 def _readable(workload: Workload) -> bool:
-    """Whether a workload can say more: only arrays of tables may have failed in part."""
+    """Whether a workload is complete enough to validate: only arrays of tables may have errors."""
     values = [getattr(workload, name) for name in workload.__struct_fields__]
     return all(whole(value) or _holds_tables(value) for value in values)
 
@@ -282,20 +283,20 @@ def _holds_tables(value: Any) -> bool:
     return isinstance(value, tuple) and any(isinstance(item, msgspec.Struct) for item in value)
 
 
-def _secretary(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
-    """Proactive recovery is proposed by a validator whose party sends nothing else."""
+def _recovery_proposer(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+    """Report proactive recovery without an idle validator party to propose key rotations."""
     for path, fault in entries("faults", scenario.faults, ProactiveRecovery):
         if whole(fault) and not council_secretary(scenario, submissions(scenario, genesis, keys)):
             remedy = "add a validator, or let one's party send nothing in [[workload]]"
             yield ScenarioError(path, f"the party of every validator is busy; {remedy}")
 
 
-def _desks(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
-    """What is handed in as it comes to light is sent by a party that sends nothing else."""
-    desks = list(entries("workload", scenario.workload, EvidenceDesk))
-    busy = {item.party for item in submissions(scenario, genesis, keys)} if desks else set()
-    for path, desk in desks:
-        if desk.from_ in busy:
+def _evidence_senders(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+    """Report ``evidence`` workloads whose party also sends other transactions."""
+    workloads = list(entries("workload", scenario.workload, EvidenceDesk))
+    busy = {item.party for item in submissions(scenario, genesis, keys)} if workloads else set()
+    for path, workload in workloads:
+        if workload.from_ in busy:
             remedy = "name one that sends nothing else"
-            yield ScenarioError(f"{path}.from", f'"{desk.from_}" is busy; {remedy}')
-        busy.add(desk.from_)
+            yield ScenarioError(f"{path}.from", f'"{workload.from_}" is busy; {remedy}')
+        busy.add(workload.from_)

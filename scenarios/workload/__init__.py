@@ -1,7 +1,7 @@
-"""What clients do: one file per kind of workload, and the table of those that exist.
+"""The catalogue of workloads, which generate the clients' transactions.
 
-To add one: write its file (a struct with the fields of the scenario's table, ``submissions()``
-and ``problems()``), and add its line here.
+To add one, write a struct with its scenario fields, ``submissions()`` and ``problems()``, and list
+it in ``WORKLOADS``.
 """
 
 from __future__ import annotations
@@ -32,4 +32,4 @@ WORKLOADS: Final[dict[str, type[Workload]]] = {
     "onboarding": Onboarding,
     "evidence": EvidenceDesk,
 }
-"""By the ``kind`` that a scenario names."""
+"""The workload class for each ``kind`` in ``[[workload]]``."""

@@ -1,6 +1,6 @@
 """``auction``: a primary auction, from opening to settlement, with bids from a published log.
 
-The central bank's desk sees the bids and decides the cut-off: the price at which the target is
+The central bank sees the bids and decides the cut-off: the price at which the target is
 reached, bids taken from the highest price down. Everything else follows by the ledger's rules.
 """
 
@@ -28,14 +28,14 @@ from scenarios.workload.context import Context
 
 _MILLION_PAISA = 100_000_000
 _HIGHEST_PRICE_E4 = 10_000_000
-"""Ten times par: more is an amount in the wrong column."""
+"""Ten times par; a higher price is probably an amount in the wrong column."""
 
 
 class LoggedBid(Offer, frozen=True):
     """A row of a published bid log, whose number is also the dealer's reference."""
 
     dealer: str = ""
-    """Who makes it; empty: whose turn it is."""
+    """The bidding dealer; empty: assigned round-robin."""
 
 
 class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -46,9 +46,9 @@ class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     price: Decimal
     """Clean price per 100."""
     number: Annotated[int, msgspec.Meta(ge=0, lt=2**31)] | None = None
-    """Names the bid. Left out: its place in the list."""
+    """The bid's reference number. Left out: its position in the list."""
     dealer: PartyId | None = None
-    """Who bids. Left out: the dealers in turn."""
+    """The bidding dealer. Left out: assigned round-robin."""
 
 
 def bid_logs() -> tuple[str, ...]:
@@ -72,7 +72,7 @@ def bid_log(name: str) -> tuple[LoggedBid, ...]:
 
 
 def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
-    """What ``bids`` says, in its order."""
+    """Resolve a shipped log's name, or inline bids, to a list of bids."""
     if isinstance(bids, str):
         return bid_log(bids)
     log = []
@@ -84,7 +84,8 @@ def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
 
 
 class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
-    """Bids go to the dealers in turn; each pays from ``DEALER/cash`` into ``DEALER/bonds``."""
+    """A primary auction from opening to settlement. Bids are assigned to dealers round-robin; each
+    pays from ``DEALER/cash`` and receives securities in ``DEALER/bonds``."""
 
     id: Annotated[str, msgspec.Meta(max_length=64)]
     """The auction's name."""
@@ -93,9 +94,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     target: Money
     """The face value on offer."""
     bids: Annotated[str | tuple[BidSpec, ...], takes_file("bids")]
-    """A shipped log of bids, by its name; or your own."""
+    """The bids: the name of a shipped log, a list, or a file."""
     dealers: tuple[PartyId, ...] = ()
-    """Who bids, in turn. Left out: all dealers of genesis."""
+    """The dealers that bid in turn. Left out: all dealers in genesis."""
     cash: str = "cash"
     """The account from which a dealer pays, after ``DEALER/``."""
     securities: str = "bonds"
@@ -104,7 +105,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """The lowest clean price per 100 that is accepted. Left out: bids are taken from the highest
     down to the target."""
     accept: Money | None = None
-    """The face value accepted. Left out: what reaches the target at the cut-off."""
+    """The face value accepted. Left out: all bids down to the cut-off, up to the target."""
     opens: Duration
     """When the auction opens."""
     first_bid: Duration
@@ -112,11 +113,11 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     bid_interval: Duration = 200_000
     """The time from one bid to the next."""
     closes: Duration
-    """When the central bank closes it."""
+    """When the central bank closes the auction."""
     allots: Duration
     """When the allotment is sent."""
     settles: Duration
-    """When it is settled; the next business day must have opened by then."""
+    """When the auction is settled; the next business day must have opened by then."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")
@@ -132,7 +133,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
 
     def decision(self) -> tuple[int, int]:
-        """The desk's cut-off (10^-4) and the face value that it accepts (minor units)."""
+        """The central bank's cut-off price (10^-4) and accepted face value (minor units)."""
         target = parse_amount(self.target).minor
         cut_off_e4, amount = clearing(log_of(self.bids), target)
         if self.cut_off is not None:
@@ -161,7 +162,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield dealer, body
 
     def _allotment(self, context: Context) -> tx.AuctionAllot:
-        """What follows from the decision; every validator computes it again."""
+        """Build the AUCTION_ALLOT that follows from the bids and the cut-off."""
         log = log_of(self.bids)
         shares = allot(log, *self.decision(), context.genesis.policies.pro_rata_step)
         allotments = tuple(
@@ -183,7 +184,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield from self._time_problems(context, len(log_of(self.bids)) if sound else 1)
 
     def _bid_problems(self) -> Iterator[ScenarioError]:
-        """What is wrong with the log by itself."""
+        """Report an unknown or empty bid log, duplicate numbers, and invalid amounts or prices."""
         if isinstance(self.bids, str):
             yield from unknown("bids", "bid log", self.bids, bid_logs())
             return

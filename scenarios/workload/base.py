@@ -1,4 +1,4 @@
-"""The common part of all workloads: their table in the file, and their submissions."""
+"""The base class of workloads, their context, and the submissions that they generate."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from scenarios.workload.context import Context
 
 HOUR_US: Final = 3_600_000_000
 MOST_SUBMISSIONS: Final = 10_000_000
-"""Of one workload: the plan of a run is kept in memory, at about 1 kB for each."""
+"""The limit per workload: the plan is kept in memory, at about 1 kB per submission."""
 
 
 class Submission(msgspec.Struct, frozen=True):
-    """One transaction that a client is told to send, and when.
+    """A transaction scheduled for a client to send.
 
     ``party`` is the sender's party id; ``cosigners`` are parties that countersign.
     ``operation`` is the encoded transaction (``nodes.ledger.transactions``), ``type`` its
@@ -34,7 +34,7 @@ class Submission(msgspec.Struct, frozen=True):
     expect_code: str = ""
     path: str = ""
     task: str = ""
-    """What this is an attempt at, if there are several; one of them must take effect."""
+    """A label shared by all attempts at one operation; one of them must succeed."""
 
     @classmethod
     def of(
@@ -51,19 +51,18 @@ class Workload(
     """Base of the tables ``[[workload]]``; ``kind`` picks the class from ``WORKLOADS``."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        """All submissions in order of time. Pure: the same context gives the same ones."""
+        """Yield the workload's submissions in time order. Deterministic for a given context."""
         raise NotImplementedError
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        """What can't work, said before anything runs: unknown parties, wrong bodies. Paths are
-        relative to the workload's table."""
+        """Yield the workload's validation errors, with paths relative to its table."""
         raise NotImplementedError
 
 
 def steady_problems(
     rate: int, start_us: int, stop_us: int, each: int = 1
 ) -> Iterator[ScenarioError]:
-    """A rate (per hour, of ``each`` submissions) that plans more than a run takes."""
+    """Report a rate (per hour, of ``each`` submissions) that would exceed the submission limit."""
     count = each * rate * (stop_us - start_us) // HOUR_US
     if count > MOST_SUBMISSIONS:
         planned = f"{show_rate(rate)} until stop comes to {count:,} submissions"

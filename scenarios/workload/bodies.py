@@ -1,8 +1,8 @@
-"""Transaction bodies as people write them: "1000000.00 PKR", 95.0711, "30s", dates, hex.
+"""Parses transaction bodies from scenario notation: "1000000.00 PKR", 95.0711, "30s", dates, hex.
 
-The ledger's own structs say what is wanted: an amount in minor units takes money, a field that
-ends in ``_e4`` takes a decimal number under its name without the ending (``price = 95.0711``),
-one that ends in ``_us`` takes a time of the run (``deadline = "30s"``).
+The ledger's structs determine the format. Amounts take money. A field ending in ``_e4`` takes a
+decimal (``price = 95.0711``) and one ending in ``_us`` a virtual time (``deadline = "30s"``), both
+under the name without its suffix.
 """
 
 from __future__ import annotations
@@ -32,13 +32,14 @@ CODES: Final = tuple(
 _E4: Final = "_e4"
 _US: Final = "_us"
 _KEY_OWNERS: Final = {"PARTY_REGISTER": "id", "KEY_RECOVER": "party"}
-"""Types in which a public key may be left out: it is the key of the party named here."""
+"""For transactions that may omit ``public_key``: the field naming the party whose key is used."""
 
 Report = Callable[[str, str], None]
 
 
 def read_body(type_name: str, fields: dict[str, Any], keys: Keys, report: Report) -> Body | None:
-    """The body that ``fields`` describe; None after reporting (path, message) of what is wrong."""
+    """Build a transaction body from ``fields``, or pass the errors to ``report`` and return None.
+    """
     if type_name not in BODIES:
         report("tx", f"unknown transaction {quoted(type_name)}{did_you_mean(type_name, BODIES)}")
         return None
@@ -86,13 +87,13 @@ def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]
 
 @cache
 def _fields_of(cls: type) -> tuple[dict[str, inspect.Field], dict[str, str]]:
-    """Fields by their name in the ledger; those names by what people write."""
+    """A body's fields by ledger name, and the map from scenario names to ledger names."""
     known = {field.encode_name: field for field in struct_type(cls).fields}
     return known, {name.removesuffix(_E4).removesuffix(_US): name for name in known}
 
 
 def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report) -> Any:
-    """``value`` in the form that ``msgspec.convert`` takes; what needs no change passes."""
+    """Convert a field from scenario notation to the form that ``msgspec.convert`` accepts."""
     core = _core(type_)
     if isinstance(core, inspect.StructType):
         if core.cls is Money and isinstance(value, str):
@@ -135,7 +136,7 @@ def _integer(name: str, value: Any) -> Any:
 
 
 def ten_thousandths(value: str | int | Decimal) -> int:
-    """``95.0711`` as 950711. Raises ``UnitError`` for more than four decimals or no number."""
+    """Convert a number to units of 10^-4. Raises ``UnitError`` unless that is exact."""
     try:
         number = Decimal(value)
     except InvalidOperation as error:
@@ -149,7 +150,7 @@ def ten_thousandths(value: str | int | Decimal) -> int:
 
 
 def from_cells(type_name: str, cells: dict[str, Any]) -> dict[str, Any]:
-    """A body from a table's cells, whose columns don't know the transaction's types."""
+    """Convert a spreadsheet row's untyped cells to the fields of a transaction body."""
     body: dict[str, Any] = {}
     known, short = _fields_of(BODIES[type_name]) if type_name in BODIES else ({}, {})
     for key, cell in cells.items():
@@ -157,18 +158,18 @@ def from_cells(type_name: str, cells: dict[str, Any]) -> dict[str, Any]:
         if name is not None:
             body[key] = _from_cell(_core(known[name].type), cell)
         elif get_close_matches(key, _all_fields(), n=1, cutoff=0.8):
-            body[key] = cell  # a slip, or another transaction's: it will be told; else a remark
+            body[key] = cell  # probably a typo: keep it, so that validation reports it
     return body
 
 
 @cache
 def _all_fields() -> tuple[str, ...]:
-    """What people write in bodies of any type."""
+    """The scenario names of the fields of all transaction types."""
     return tuple(dict.fromkeys(name for cls in BODIES.values() for name in _fields_of(cls)[1]))
 
 
 def _from_cell(type_: inspect.Type, cell: Any) -> Any:
-    """``cell`` in the TOML type that its field takes, where it can be one."""
+    """Coerce a cell to its field's TOML type; return it unchanged if that fails."""
     if isinstance(type_, inspect.StrType | inspect.BytesType) and isinstance(cell, Decimal):
         return f"{cell:f}"
     if isinstance(type_, inspect.IntType):

@@ -18,34 +18,34 @@ from scenarios.workload.bodies import ten_thousandths
 from scenarios.workload.context import Context
 
 ROLES = ("sbp", "mof", "vault")
-"""Who fixes the price, who mints, who attests."""
+"""The ledger roles needed to fix the price, mint and attest."""
 
 
 class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
-    """Day k begins at ``start + k * calendar.day``, as in the workload ``days``.
+    """Daily minting and redemption of metal. Day k begins at ``start + k * calendar.day``.
 
-    Each day the State Bank fixes the price and the vault attests its bars (unless it is silent
-    that day), a quarter of the day later metal is minted, half a day later some is redeemed.
+    Each day the State Bank fixes the price and, except on ``silent`` days, the vault attests its
+    bars. Metal is minted a quarter into the day and redeemed halfway through it.
     """
 
     start: Duration = 500_000
     """When day 0 begins: the ``start`` of ``days``."""
     series: str
-    """The commodity."""
+    """The id of the commodity series."""
     account: AccountId
-    """The account that gets the metal and redeems it; of an exchange, dealer or investor."""
+    """The account of an exchange, dealer or investor that receives and redeems the metal."""
     price: Decimal
     """Rupees per fine ounce."""
     bars: int = 4
-    """How many bars the vault holds at the start."""
+    """The initial number of bars in the vault."""
     bar: int = 400_000
     """The fine weight of a bar, in 0.001 ounce."""
     mint: int
-    """How much is minted each day, in 0.001 ounce."""
+    """The amount minted each day, in 0.001 ounce."""
     redeem: int = 0
-    """How much is redeemed each day, in 0.001 ounce."""
+    """The amount redeemed each day, in 0.001 ounce."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
-    """On how many days. Left out: on all that begin before the end of the run."""
+    """The number of days. Left out: all that begin before the end of the run."""
     silent: tuple[int, ...] = ()
     """The days, from 0, on which the vault attests nothing."""
 
@@ -73,7 +73,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
                 left -= self.redeem
 
     def _attestation(self, left: int) -> tx.VaultAttest:
-        """The bars that are there; of the last one what was redeemed so far is missing."""
+        """Attest ``left`` units of metal as full bars and at most one partial bar."""
         whole, rest = divmod(max(left, 0), self.bar)
         weights = [self.bar] * whole + ([rest] if rest else [])
         bars = tuple(

@@ -15,10 +15,10 @@ from scenarios.rng import Stream
 
 
 class Context(msgspec.Struct, frozen=True):
-    """The first state, the keys, and the scenario's own measures of time (microseconds).
+    """The inputs from which a workload generates submissions: genesis, keys, seed and durations.
 
-    ``index`` is the workload's place in the file: it names its random stream, so that adding
-    one workload shifts no draw of the others.
+    ``index``, the workload's position in the file, names its random stream, so that appending a
+    workload doesn't change the others' draws.
     """
 
     genesis: Genesis
@@ -33,7 +33,7 @@ class Context(msgspec.Struct, frozen=True):
         return Stream(self.seed, f"workload/{self.index}/{purpose}")
 
     def days(self, start_us: int) -> Iterator[tuple[int, datetime.date]]:
-        """When each business day of the run begins, and its date."""
+        """Yield (start time, date) for each business day of the run."""
         at_us, day = start_us, self.genesis.first_business_day
         while at_us < self.duration_us:
             yield at_us, day
@@ -44,7 +44,7 @@ class Context(msgspec.Struct, frozen=True):
         return next((party.id for party in self.genesis.parties if party.role == role), "")
 
     def role_problems(self, *roles: str) -> Iterator[ScenarioError]:
-        """Which of these ledger roles no party has."""
+        """Report each of ``roles`` that no genesis party has."""
         for role in roles:
             if not self.sender(role):
                 yield ScenarioError("", f"needs a party with the role {role} in genesis")

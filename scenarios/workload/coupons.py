@@ -18,16 +18,16 @@ from scenarios.workload.base import Submission, Workload
 from scenarios.workload.context import Context
 
 ROLES = ("sbp", "mof")
-"""Who must be there: who pays, and whose account is debited."""
+"""The ledger roles needed: the paying agent and the issuer."""
 
 _Step = tuple[int, tx.CouponDeclare | tx.CouponPay | tx.Redeem]
 
 MOST_DAYS: Final = 10_000
-"""Forty years of business days; each is looked at before the run."""
+"""The limit on business days in a run (forty years), because planning visits each one."""
 
 
 class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
-    """Day k begins at ``start + k * calendar.day``, as in the workload ``days``.
+    """Pays coupons and redemptions when due. Day k begins at ``start + k * calendar.day``.
 
     On each payment day: COUPON_DECLARE ``declare_after`` the beginning, COUPON_PAY ``pay_after``,
     then REDEEM if the series matures. The issuer's account must hold the money.
@@ -36,7 +36,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     start: Duration = 500_000
     """When day 0 begins: the ``start`` of ``days``."""
     series: tuple[str, ...] = ()
-    """The securities served. Left out: all of genesis."""
+    """The securities to service. Left out: all in genesis."""
     declare_after: Duration = 2_000_000
     """From the beginning of a payment day to COUPON_DECLARE."""
     pay_after: Duration = 4_000_000
@@ -44,13 +44,13 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     redeem_after: Duration = 8_000_000
     """From the beginning of a payment day to REDEEM, if the series matures."""
     page: Annotated[int, msgspec.Meta(ge=1, le=10**6)] | None = None
-    """How many accounts one COUPON_PAY pays. Left out: all."""
+    """The number of accounts paid by one COUPON_PAY. Left out: all."""
     pages: Annotated[int, msgspec.Meta(ge=1, le=10**5)] = 1
-    """How many COUPON_PAY are sent. Those after the last account get E_DUP."""
+    """The number of COUPON_PAY transactions per coupon. Surplus ones get E_DUP."""
     page_interval: Duration = 200_000
     """The time from one COUPON_PAY to the next."""
     attempts: Annotated[int, msgspec.Meta(ge=1, le=100)] = 1
-    """On how many business days all of this is sent again. What is done already gets E_DUP."""
+    """The number of consecutive business days on which to try. Completed steps get E_DUP."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")
@@ -68,7 +68,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     def _due(
         self, context: Context, series: Series, day: datetime.date, day_us: int
     ) -> Iterator[_Step]:
-        """What the desk sends on ``day``: for what falls due, and once more for what did lately."""
+        """Yield a series' coupon and redemption transactions for ``day``, including retries."""
         closed = context.genesis.closed
         for coupon in schedule(series, closed):
             if self._is_turn(coupon.payment_date, day, closed):
@@ -84,7 +84,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     def _is_turn(
         self, due: datetime.date, day: datetime.date, closed: frozenset[datetime.date]
     ) -> bool:
-        """Whether ``day`` is ``due`` or one of the next attempts."""
+        """Whether ``day`` is the due date or one of the retry days after it."""
         for _ in range(self.attempts):
             if due == day:
                 return True

@@ -18,20 +18,20 @@ from scenarios.workload.context import Context
 
 
 class Days(Workload, frozen=True, kw_only=True, tag="days"):
-    """Day k (from 0) opens at ``start + k * calendar.day``.
+    """Opens business days: day k (from 0) at ``start + k * calendar.day``.
 
-    The first is ``calendar.start``; the next ones follow the calendar of genesis. The rate is
-    fixed ``fx_after`` after the opening, so that it can't overtake it.
+    Dates begin at ``calendar.start`` and follow the genesis calendar. FX_FIX is sent ``fx_after``
+    later, so that it doesn't overtake DAY_OPEN.
     """
 
     start: Duration = 500_000
     """When the first day opens."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
-    """How many days open. Left out: as many as begin before the end of the run."""
+    """The number of days to open. Left out: all that begin before the end of the run."""
     pkr_per_usd: Decimal | None = None
     """The exchange rate that the central bank fixes every day. Left out: it fixes none."""
     fx_after: Duration = 500_000
-    """How long after the opening the rate is fixed."""
+    """The time from opening a day to fixing its exchange rate."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")

@@ -18,27 +18,26 @@ _PER_100_E4 = 1_000_000
 
 
 class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
-    """The k-th trade is proposed ``k / rate`` after ``start``, accepted and settled a step later.
+    """Random trades at a steady rate, each proposed, accepted and settled ``step`` apart.
 
-    Seller, buyer, units and price are drawn. A house sells from ``HOUSE/bonds`` into
-    ``HOUSE/cash`` and buys the other way round. One trade in ``cancel_one_in`` is cancelled
-    instead of settled.
+    Seller, buyer, size and price are random. Each party trades through ``PARTY/bonds`` and
+    ``PARTY/cash``. One trade in ``cancel_one_in`` is cancelled instead of settled.
     """
 
     rate: Rate
-    """How many trades are proposed."""
+    """The rate at which trades are proposed."""
     start: Duration = 1_000_000
-    """When the first one is proposed."""
+    """When the first trade is proposed."""
     stop: Duration
-    """No trade is proposed from then on."""
+    """The time from which no more trades are proposed."""
     series: str
     """The security that is traded."""
     between: tuple[PartyId, ...]
-    """The houses that trade with each other; at least two."""
+    """The parties that trade with each other; at least two."""
     securities: str = "bonds"
-    """The account with a house's securities, after ``HOUSE/``."""
+    """The name of each party's securities account, after ``PARTY/``."""
     cash: str = "cash"
-    """The account with a house's cash, after ``HOUSE/``."""
+    """The name of each party's cash account, after ``PARTY/``."""
     units: int = 10
     """The largest trade, in units of the denomination."""
     lowest: Decimal = Decimal(94)
@@ -48,9 +47,9 @@ class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
     step: Duration = 2_000_000
     """The time from proposal to acceptance, and from there to settlement."""
     deadline: Duration = 60_000_000
-    """How long after its proposal an instruction is valid."""
+    """The time from a trade's proposal to its expiry."""
     cancel_one_in: int = 0
-    """One trade in so many is cancelled instead of settled; 0: none."""
+    """Cancel every nth trade instead of settling it; 0: none."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         steps = sorted(self._steps(context), key=lambda item: item.at_us)
@@ -104,14 +103,14 @@ class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
         if len(self.between) < 2:
             yield ScenarioError("between", "wanted at least two houses")
         accounts = [account.id for account in context.genesis.accounts]
-        for index, house in enumerate(self.between):
-            if house in self.between[:index]:
-                yield ScenarioError(f"between[{index}]", f'"{house}" appears twice')
-            for name in (f"{house}/{self.cash}", f"{house}/{self.securities}"):
+        for index, party in enumerate(self.between):
+            if party in self.between[:index]:
+                yield ScenarioError(f"between[{index}]", f'"{party}" appears twice')
+            for name in (f"{party}/{self.cash}", f"{party}/{self.securities}"):
                 if name not in accounts:
                     hint = did_you_mean(name, accounts)
                     yield ScenarioError(
-                        f"between[{index}]", f'"{house}" has no account "{name}"{hint}'
+                        f"between[{index}]", f'"{party}" has no account "{name}"{hint}'
                     )
         if self.units < 1:
             yield ScenarioError("units", "wanted at least 1")

@@ -1,8 +1,7 @@
 """``evidence``: a party submits evidence of misbehaviour as soon as validators report it.
 
-What there will be to submit isn't known before the run, so this workload plans nothing; a
-``Prosecutor`` writes each EVIDENCE during the run. Its party sends nothing else, so the numbers of
-planned requests stay the same.
+This workload plans nothing: a ``Prosecutor`` builds each EVIDENCE during the run. Its party sends
+nothing else, so the numbers of planned requests stay the same.
 """
 
 from __future__ import annotations
@@ -41,22 +40,21 @@ class EvidenceDesk(Workload, frozen=True, kw_only=True, tag="evidence", rename={
 
 
 class Prosecutor:
-    """Writes EVIDENCE for one desk, once for each culprit and kind."""
+    """Turns reported misbehaviour into EVIDENCE transactions, once per culprit and kind."""
 
-    def __init__(self, desk: EvidenceDesk, node: NodeId) -> None:
-        self._desk: Final = desk
+    def __init__(self, workload: EvidenceDesk, node: NodeId) -> None:
+        self._workload: Final = workload
         self._node: Final = node
-        self._handed_in: Final[set[tuple[NodeId, str]]] = set()
+        self._submitted: Final[set[tuple[NodeId, str]]] = set()
 
     def __call__(self, now_us: int, found: Misbehaviour) -> tuple[int, NodeId, bytes] | None:
-        """(when it is sent, by the client on which node, the operation); None for what was
-        handed in before, and for proofs that are larger than a transaction may be."""
+        """Return (send time, client node, operation); None for a duplicate or oversized proof."""
         charge = (found.culprit, found.kind)
-        if charge in self._handed_in:
+        if charge in self._submitted:
             return None
-        body = Evidence(misbehaviour=encode(found), propose_removal=self._desk.propose_removal)
+        body = Evidence(misbehaviour=encode(found), propose_removal=self._workload.propose_removal)
         operation = Transaction(body).encode()
         if len(operation) > MAX_OPERATION_BYTES:
             return None
-        self._handed_in.add(charge)
-        return now_us + self._desk.after, self._node, operation
+        self._submitted.add(charge)
+        return now_us + self._workload.after, self._node, operation

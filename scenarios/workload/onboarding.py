@@ -20,11 +20,10 @@ STARTS = ("NONE", "NOC_GRANTED")
 
 
 class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
-    """One step after another, all exchanges alike; each is sent ``step`` after the one before.
+    """Takes exchanges through licensing in parallel, one stage every ``step``.
 
-    Regulations commence (unless they have), the certificate is granted to who has none, goAML is
-    attested, the subsidiary incorporated, the licence applied for and granted; then each exchange
-    registers its clients and opens an account for each.
+    The stages are: commence regulations and grant no-objection certificates if needed, attest
+    goAML, incorporate, apply for and grant the licence, register clients, and open their accounts.
     """
 
     start: Duration = 1_000_000
@@ -32,9 +31,9 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     step: Duration = 3_000_000
     """The time from one step to the next."""
     exchanges: tuple[PartyId, ...] = ()
-    """The exchanges. Left out: all of genesis that hold no more than a no-objection certificate."""
+    """The exchanges to license. Left out: all with at most a no-objection certificate."""
     clients: Annotated[int, msgspec.Meta(ge=0, le=1_000)] = 0
-    """How many clients each exchange registers; they are called ``EXCHANGE-client-1`` and so on."""
+    """The number of clients that each exchange registers, named ``EXCHANGE-client-1`` and so on."""
 
     def _exchanges(self, context: Context) -> tuple[str, ...]:
         found = tuple(
@@ -54,7 +53,7 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
             at_us += self.step
 
     def _stages(self, context: Context) -> Iterator[list[tuple[str, tx.AnyBody]]]:
-        """Who sends what, step by step, once regulations are in force."""
+        """Yield the (sender, body) pairs of each stage after regulations have commenced."""
         pvara, secp = context.sender("pvara"), context.sender("secp")
         licences = {party.id: party.licence for party in context.genesis.parties}
         names = self._exchanges(context)

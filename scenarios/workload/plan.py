@@ -1,4 +1,4 @@
-"""All workloads of a scenario as one plan: who submits what, in order of time."""
+"""Merges the transactions of all workloads and faults into one plan, ordered by time."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from scenarios.workload.context import Context
 
 
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
-    """What all workloads submit, in order of time; at one moment in the order of the file."""
+    """Yield all planned submissions in time order; ties follow the order of the workloads."""
     plans = [of_workload(scenario, genesis, keys, n) for n in range(len(scenario.workload))]
     plans.append(membership_changes(scenario, genesis, keys))
     plans.append(revocations(scenario, genesis))
@@ -27,14 +27,14 @@ def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Su
 def of_workload(
     scenario: Scenario, genesis: Genesis, keys: Keys, index: int
 ) -> Iterator[Submission]:
-    """What the workload at ``index`` submits, in order of time."""
+    """Yield the submissions of the workload at ``index``, in time order."""
     context = Context(genesis, keys, scenario.seed, scenario.duration, scenario.calendar.day, index)
     for submission in scenario.workload[index].submissions(context):
         yield msgspec.structs.replace(submission, path=f"workload[{index}].{submission.path}")
 
 
 def number(plan: Iterator[Submission]) -> Iterator[tuple[Submission, int]]:
-    """Each submission with its user's ticket, from 1: clients number their requests alike."""
+    """Pair each submission with the request number, from 1, that its party's client will use."""
     counts: dict[str, int] = {}
     for submission in plan:
         counts[submission.party] = counts.get(submission.party, 0) + 1

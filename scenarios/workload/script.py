@@ -19,26 +19,26 @@ from scenarios.workload.context import Context
 
 
 class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
-    """One transaction."""
+    """One scripted transaction."""
 
     at: Duration
-    """When it is sent, in virtual time."""
+    """The virtual time at which the transaction is sent."""
     from_: PartyId
-    """The party that sends it."""
+    """The sending party."""
     tx: str
-    """Its type, for instance TRANSFER: docs/reference/ledger.md lists all."""
+    """The transaction type, for instance TRANSFER: docs/reference/ledger.md lists all."""
     body: dict[str, Any] = {}  # noqa: RUF012 - msgspec copies it
     """The fields of the transaction."""
     cosigners: tuple[PartyId, ...] = ()
     """Parties that countersign."""
     expiry_height: Annotated[int, msgspec.Meta(ge=0, lt=2**62)] = 0
-    """The last height at which it may execute; 0: no limit."""
+    """The last height at which the transaction may execute; 0: no limit."""
     expect_code: str | None = None
-    """The receipt code that it must get."""
+    """The expected receipt code."""
 
 
 class Script(Workload, frozen=True, kw_only=True, tag="script"):
-    """Steps may stand in any order; they are sent in order of ``at``."""
+    """An explicit list of transactions, sent in order of ``at``."""
 
     steps: Annotated[tuple[Step, ...], takes_file("steps")]
     """The transactions, in any order."""

@@ -19,18 +19,18 @@ _SENDERS = ("dealer", "sbp")
 
 
 class Transfers(Workload, frozen=True, kw_only=True, tag="transfers"):
-    """The k-th transfer is sent ``k / rate`` after ``start``, the last one before ``stop``.
+    """Random cash transfers at a steady rate, from ``start`` until ``stop``.
 
-    Source, target and amount are drawn. What an account receives may be spent again, so with
-    amounts that are large beside the balances some transfers end in E_FREE_BAL.
+    Source, target and amount are random. Balances are not tracked, so large amounts make some
+    transfers fail with E_FREE_BAL.
     """
 
     rate: Rate
-    """How many transfers are sent."""
+    """The rate at which transfers are sent."""
     start: Duration = 1_000_000
-    """When the first one is sent."""
+    """When the first transfer is sent."""
     stop: Duration
-    """No transfer is sent from then on."""
+    """The time from which no more transfers are sent."""
     between: tuple[AccountId, ...] = ()
     """The accounts among which cash moves. Left out: all that hold the currency at the start and
     whose owner may send."""
