@@ -5,20 +5,27 @@ from typing import Final
 from consensus.module_aliases import alias_modules
 
 MOVED: Final = {
-    "clocks_apart": "validation.clock_drift",
+    "calendars": "data_files",
+    "clocks_apart": "validation.fault_budget",
     "conversion": "syntax.conversion",
     "descriptions": "syntax.descriptions",
+    "files.spelling": "files.formats",
     "hostile_budget": "validation.fault_budget",
-    "json_schema": "syntax.json_schema",
+    "hostile_parties": "plan.attackers",
+    "licences": "plan.submissions",
     "line_numbers": "syntax.line_numbers",
+    "membership": "plan.membership",
     "overrides": "syntax.overrides",
+    "seating": "syntax.shorthands",
     "toml_writer": "syntax.toml_writer",
     "validation_expect": "validation.expect",
     "validation_faults": "validation.faults",
     "validation_genesis": "validation.genesis",
     "validation_observers": "validation.observers",
     "validation_protocol": "validation.protocol",
-    "wording": "syntax.wording",
+    "wording": "syntax.type_names",
+    "workload.context": "workload.base",
+    "workload.plan": "plan.submissions",
 }
 
 alias_modules("scenarios", MOVED)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import csv
+import datetime
 from functools import cache
 from importlib import resources
 from typing import Final
@@ -34,3 +36,15 @@ def _names(folder: str, prefix: str, suffix: str) -> tuple[str, ...]:
     names = (item.name for item in resources.files(PACKAGE).joinpath(folder).iterdir())
     found = (n for n in names if n.startswith(prefix) and n.endswith(suffix))
     return tuple(sorted(n[len(prefix) : len(n) - len(suffix)] for n in found))
+
+
+def shipped_calendars() -> tuple[str, ...]:
+    """The names of the shipped holiday calendars, valid in ``genesis.calendar``."""
+    return data_names("calendar-", ".csv")
+
+
+@cache
+def shipped_holidays(name: str) -> tuple[datetime.date, ...]:
+    """Bank holidays of a shipped calendar, in order. Raises ``FileNotFoundError``."""
+    rows = csv.DictReader(data_text(f"calendar-{name}.csv").splitlines())
+    return tuple(sorted(datetime.date.fromisoformat(row["date"]) for row in rows))

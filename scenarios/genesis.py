@@ -31,8 +31,7 @@ from nodes.ledger.records import (
     Rules,
     Series,
 )
-from scenarios.calendars import shipped_holidays
-from scenarios.data_files import data_names, data_text
+from scenarios.data_files import data_names, data_text, shipped_holidays
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
@@ -46,10 +45,9 @@ from scenarios.genesis_spec import (
 )
 from scenarios.keys import Keys
 from scenarios.schema import MatrixLatency, Scenario, ledger_nodes, seats
-from scenarios.seating import city_key
 from scenarios.syntax.conversion import FAILED, Converter, whole
-from scenarios.units import parse_amount
-from scenarios.workload.bodies import ten_thousandths
+from scenarios.syntax.shorthands import city_key
+from scenarios.units import parse_amount, ten_thousandths
 
 NOTHING: Final = "none"
 """``include = "none"``: start from an empty ledger."""
@@ -246,8 +244,7 @@ def client_cities(scenario: Scenario) -> dict[str, str]:
 
 
 def default_city(scenario: Scenario) -> str:
-    """The default city of clients: Karachi, or the first validator's if the matrix lacks Karachi.
-    """
+    """The clients' default city: Karachi or, if the matrix lacks it, the first validator's."""
     known = _known_cities(scenario)
     return known.get(DEFAULT_CITY, scenario.validators[0].city) if known else DEFAULT_CITY
 

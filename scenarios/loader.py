@@ -16,7 +16,6 @@ from typing import Any, Final, NoReturn
 
 import msgspec
 
-from scenarios import seating
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.faults import FAULTS, Fault
@@ -24,6 +23,7 @@ from scenarios.files.references import expand, named_files
 from scenarios.genesis import first_business_day, merged
 from scenarios.schema import Scenario
 from scenarios.syntax import overrides as setting
+from scenarios.syntax import shorthands
 from scenarios.syntax.conversion import Converter, Families
 from scenarios.syntax.line_numbers import key_lines, line_of
 from scenarios.syntax.toml_writer import to_document, to_toml
@@ -42,7 +42,7 @@ __all__ = [
     "shipped_text",
 ]
 
-MOST_BYTES: Final = 25_000_000
+MAX_BYTES: Final = 25_000_000
 """The maximum size of a scenario file; enough to inline the largest transaction table."""
 
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
@@ -72,15 +72,15 @@ def load_text(
     text = text.removeprefix("\ufeff")
     document = _parse(text, source)
     settings = [*overrides, *([f"seed={seed}"] if seed is not None else [])]
-    seating.expand_validator_count(document)
+    shorthands.expand_validator_count(document)
     errors: list[ScenarioError] = []
     for override in settings:
         errors += setting.apply(document, [override])
-        seating.expand_validator_count(document)
-    placement = seating.CityPlacement(document)
+        shorthands.expand_validator_count(document)
+    placement = shorthands.CityPlacement(document)
     unread, located = expand(document, folder or Path())
     errors += unread
-    seating.spell_cities(document)
+    shorthands.spell_cities(document)
     converter = Converter(FAMILIES)
     scenario = converter.struct(Scenario, document)
     paths = [f"{error.path}." for error in unread]
@@ -122,8 +122,8 @@ def _read(argument: str) -> str:
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         _fail(argument, f"can't read the file: {reason}")
-    if len(data) > MOST_BYTES:
-        _fail(argument, f"{len(data)} bytes is too large for a scenario (at most {MOST_BYTES})")
+    if len(data) > MAX_BYTES:
+        _fail(argument, f"{len(data)} bytes is too large for a scenario (at most {MAX_BYTES})")
     from scenarios.files.sheets import FileError, unicode_text
 
     try:

@@ -196,6 +196,20 @@ def parse_factor(value: Any) -> int:
     return _whole(number, PPM, "a millionth")
 
 
+def ten_thousandths(value: str | int | Decimal) -> int:
+    """Convert a number to units of 10^-4. Raises ``UnitError`` unless that is exact."""
+    try:
+        number = Decimal(value)
+    except InvalidOperation as error:
+        raise UnitError("wanted a number") from error
+    if not number.is_finite() or number.copy_abs() > 10**12:
+        raise UnitError("wanted a number of sensible size")
+    scaled = number.scaleb(4)
+    if scaled != scaled.to_integral_value():
+        raise UnitError("wanted at most four decimals")
+    return int(scaled)
+
+
 def show_ppm(ppm: int) -> Decimal:
     """Convert parts per million to a decimal number."""
     text = f"{ppm // PPM}.{ppm % PPM:06d}".rstrip("0")

@@ -11,7 +11,7 @@ from chainsim.results.run_result import receipts_of
 from chainsim.results.summary import Auction, AuctionRow, Figure, Settlement
 from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (
-    TELLING,
+    AUCTION_RECEIPT_TYPES,
     AuctionReport,
     NonCompetitive,
     Row,
@@ -63,7 +63,7 @@ def settlement(scenario: Scenario, blocks: Iterable[Block]) -> Settlement:
             steps[DVP_STEPS[receipt.type]] += 1
         elif receipt.type in CANCELLING and receipt.code == "OK":
             steps["cancelled"] += cancelled_by(receipt)
-        elif receipt.type in TELLING:
+        elif receipt.type in AUCTION_RECEIPT_TYPES:
             auctions.append(receipt)
     logs = {
         workload.id: workload.bids

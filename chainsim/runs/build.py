@@ -39,7 +39,7 @@ from consensus.types import NodeId
 from nodes.client import MOST_DOUBLINGS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, Memo
-from scenarios.hostile_parties import hostile_parties
+from scenarios.plan.attackers import hostile_parties
 from scenarios.schema import Scenario, ledger_nodes, light_observers
 from scenarios.workload import Submission
 

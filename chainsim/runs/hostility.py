@@ -14,7 +14,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.types import NodeId
 from scenarios.schema import Scenario
-from scenarios.validation.clock_drift import clocks_apart, is_foreseen
+from scenarios.validation.fault_budget import clocks_apart, is_foreseen
 
 
 def hostile_validators(

@@ -19,7 +19,7 @@ from nodes.observer import Observer as LightObserver
 from nodes.validator import Validator
 from scenarios.genesis import client_cities, default_city
 from scenarios.keys import Keys
-from scenarios.membership import Council, council_secretary, later_terms
+from scenarios.plan.membership import Council, council_secretary, later_terms
 from scenarios.schema import Observer, Scenario, client_id, ledger_nodes, light_observers
 from scenarios.workload.base import Submission
 from scenarios.workload.evidence import EvidenceDesk, Prosecutor

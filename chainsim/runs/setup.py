@@ -20,10 +20,10 @@ from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
 from scenarios.genesis import make_genesis
-from scenarios.hostile_parties import purse_of
 from scenarios.keys import Keys
+from scenarios.plan.attackers import purse_of
+from scenarios.plan.submissions import number, submissions
 from scenarios.schema import Scenario
-from scenarios.workload.plan import number, submissions
 
 MakeWorld = Callable[[WorldSettings, Recorder, Declaration], World]
 

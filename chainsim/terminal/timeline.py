@@ -17,10 +17,10 @@ from scenarios.faults.partition import Partition
 from scenarios.faults.windows import Window, windows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_document
 from scenarios.units import show_duration
-from scenarios.workload.plan import of_workload
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
 _WHOM: Final[dict[type[Fault], frozenset[str]]] = {

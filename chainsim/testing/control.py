@@ -27,8 +27,8 @@ from chainsim.trace.records import MILESTONES, MessageMoved, Record
 from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
-from scenarios.hostile_parties import hostile_parties
 from scenarios.loader import resolved_toml
+from scenarios.plan.attackers import hostile_parties
 from scenarios.schema import Scenario, client_id
 from scenarios.units import UnitError, parse_duration, show_duration
 

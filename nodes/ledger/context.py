@@ -76,7 +76,7 @@ class BlockScope:
         return self.values.get(key) if value is _MISSING else value
 
 
-class Act:
+class TxContext:
     """The signers, uncommitted writes and postings of one transaction or system action."""
 
     __slots__ = ("_changes", "block", "cosigners", "data", "minted", "postings", "sender")
@@ -245,3 +245,7 @@ class Act:
         self.post(account, asset, partition, -amount, -cents)
         self.minted[asset] = self.minted.get(asset, 0) - amount
         return cents
+
+
+Act = TxContext
+"""The released name of ``TxContext``."""

@@ -18,9 +18,9 @@ from consensus.types import Digest
 from nodes import merkle
 from nodes.ledger.audit import audit
 from nodes.ledger.codes import OK
-from nodes.ledger.compliance import validators
-from nodes.ledger.context import Act, BlockScope
+from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.governance import validators
 from nodes.ledger.kinds import entry_of
 from nodes.ledger.memo import Execution, Memo
 from nodes.ledger.receipts import (
@@ -190,34 +190,34 @@ class Ledger:
 def _expire_dvps(block: BlockScope, due: list[str]) -> tuple[Receipt, ...]:
     receipts: list[Receipt] = []
     for id_ in due:
-        act = Act(block, None)
-        if dvp.expire(act, id_):
-            receipts.append(_system_receipt(act, len(receipts), DVP_EXPIRE))
+        ctx = TxContext(block, None)
+        if dvp.expire(ctx, id_):
+            receipts.append(_system_receipt(ctx, len(receipts), DVP_EXPIRE))
     return tuple(receipts)
 
 
 def _change_committee(block: BlockScope, number: int) -> tuple[Receipt, ...]:
     """At the end of a block, activate a due committee or else schedule a queued removal."""
-    act = Act(block, None)  # an action that returns False writes nothing
+    ctx = TxContext(block, None)  # an action that returns False writes nothing
     for action, type_name in (
         (validators.end_epoch, EPOCH_END),
         (validators.remove_queued, VALIDATOR_REMOVAL),
     ):
-        if action(act):
-            return (_system_receipt(act, number, type_name),)
+        if action(ctx):
+            return (_system_receipt(ctx, number, type_name),)
     return ()
 
 
-def _system_receipt(act: Act, number: int, type_name: str) -> Receipt:
+def _system_receipt(ctx: TxContext, number: int, type_name: str) -> Receipt:
     """Commit a system action and return its receipt; ``number`` is its index in the block."""
-    act.commit()
+    ctx.commit()
     return Receipt(
-        height=act.block.height,
+        height=ctx.block.height,
         index=SYSTEM_INDEX,
         client="",
         number=number,
         type=type_name,
         code=OK,
-        postings=tuple(act.postings),
-        data=tuple(act.data),
+        postings=tuple(ctx.postings),
+        data=tuple(ctx.data),
     )

@@ -18,7 +18,7 @@ from consensus.encoding import digest_of
 from consensus.lazy import lazy
 from consensus.types import Committee, Digest, Member
 from nodes.ledger.calendar import is_business_day
-from nodes.ledger.compliance.identifiers import valid_lei
+from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.instruments.pricing import PER_100_E4, locked_value_cents
 from nodes.ledger.instruments.registry import EARLIEST_YEAR, INSTRUMENTS, LATEST_YEAR, term_problems
 from nodes.ledger.records import (

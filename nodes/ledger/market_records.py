@@ -84,7 +84,7 @@ class Instruction(msgspec.Struct, frozen=True, kw_only=True):
     settlement_date: datetime.date | msgspec.UnsetType = msgspec.UNSET
     """The date on which the trade is due; unset: the day of acceptance."""
     stopped_us: int | msgspec.UnsetType = msgspec.UNSET
-    """Total paused time when the trade was proposed; see ``Act.stopped_us``."""
+    """Total paused time when the trade was proposed; see ``TxContext.stopped_us``."""
     redeemed: str | msgspec.UnsetType = msgspec.UNSET
     """The series sold, if it was redeemed before settlement; cash is then delivered instead."""
 
@@ -128,7 +128,7 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     ncb_price_e4: int = 0
     """The price for non-competitive bids: the uniform price, or that of the average yield."""
     stopped_us: int | msgspec.UnsetType = msgspec.UNSET
-    """Total paused time when the auction opened; see ``Act.stopped_us``."""
+    """Total paused time when the auction opened; see ``TxContext.stopped_us``."""
 
 
 class BidEntry(msgspec.Struct, frozen=True, kw_only=True):

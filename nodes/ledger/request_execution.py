@@ -9,7 +9,6 @@ import msgspec
 
 from consensus.encoding import encode
 from consensus.messages import Request
-from nodes.ledger import access
 from nodes.ledger.codes import (
     E_CHAIN,
     E_EXPIRED,
@@ -20,25 +19,18 @@ from nodes.ledger.codes import (
     OK,
     Refused,
 )
-from nodes.ledger.compliance import claims, evidence, licensing, parties, restraint, validators
-from nodes.ledger.context import Act, BlockScope
-from nodes.ledger.issuance import (
-    auction,
-    auction_outcome,
-    commodity,
-    federal_assets,
-    sealed_bids,
-    series,
-)
+from nodes.ledger.compliance import access, claims, licensing, parties
+from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.governance import evidence, validators
+from nodes.ledger.issuance import auction, auction_outcome, commodity, sealed_bids, series
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
 from nodes.ledger.servicing import coupons, days, redemption
-from nodes.ledger.settlement import cash, transfer
-from nodes.ledger.settlement import dvp
+from nodes.ledger.settlement import dvp, payments, restraint
 from nodes.ledger.transactions import KeyRotate, Transaction, decode
 
-HANDLERS: Final[dict[str, Callable[[Act, Any], None]]] = {
+HANDLERS: Final[dict[str, Callable[[TxContext, Any], None]]] = {
     "PARTY_REGISTER": parties.register,
     "KEY_ROTATE": parties.rotate_key,
     "REGULATIONS_COMMENCE": licensing.commence_regulations,
@@ -117,15 +109,15 @@ def execute(
     sender, number = request.sender, request.number
     window = parties.numbers_of(block, sender)
     try:
-        act = open_envelope(block, replies, window, request, transaction)
+        ctx = open_envelope(block, replies, window, request, transaction)
         body = transaction.body  # type: ignore[union-attr]  # E_SCHEMA was refused
-        access.check(act, type_name, body)
-        HANDLERS[type_name](act, body)
+        access.check(ctx, type_name, body)
+        HANDLERS[type_name](ctx, body)
     except Refused as refusal:
         code = refusal.code
         receipt = Receipt(block.height, index, sender, number, type_name, code, refusal.detail)
     else:
-        act.commit()
+        ctx.commit()
         code = OK
         receipt = Receipt(
             block.height,
@@ -135,9 +127,9 @@ def execute(
             type_name,
             OK,
             "",
-            tuple(item for item in act.minted.items() if item[1]),
-            tuple(act.postings),
-            tuple(act.data),
+            tuple(item for item in ctx.minted.items() if item[1]),
+            tuple(ctx.postings),
+            tuple(ctx.data),
         )
     if code in (E_SIG, E_CHAIN):
         return receipt, None
@@ -155,7 +147,7 @@ def open_envelope(
     window: str,
     request: Request,
     transaction: Transaction | None,
-) -> Act:
+) -> TxContext:
     """Return the request's transaction context, or refuse with E_CHAIN, E_SIG, E_NONCE, E_SCHEMA or
     E_EXPIRED, checked in that order.
 
@@ -176,7 +168,7 @@ def open_envelope(
     cosigners: tuple[Party, ...] = ()
     if request.cosignatures:
         cosigners = _cosigners(block, sender, request, transaction)
-    return Act(block, sender, cosigners)
+    return TxContext(block, sender, cosigners)
 
 
 def _cosigners(

@@ -58,7 +58,7 @@ LIVE: Final = ("PROPOSED", "ACCEPTED")
 """Status of DvP instructions that may still settle."""
 
 
-def is_nothing(value: Any) -> bool:
+def is_deletion(value: Any) -> bool:
     """Whether writing ``value`` deletes its key: true for None and a zero balance."""
     return value is None or value == NO_BALANCE
 
@@ -92,7 +92,7 @@ def is_indexed(value: Any) -> bool:
     """Whether an entry belongs in its indexes; false for deletions and finished trades."""
     if type(value) is Instruction:
         return value.status in LIVE
-    return not is_nothing(value)
+    return not is_deletion(value)
 
 
 class State:
@@ -126,7 +126,7 @@ class State:
         """The hash tree with ``changes`` applied; the state itself is unchanged."""
         updates: list[tuple[bytes, bytes | None]] = []
         for key, value in changes.items():
-            if not is_nothing(value):
+            if not is_deletion(value):
                 updates.append((key_bytes(key), encode(value)))
             elif key in self.values:
                 updates.append((key_bytes(key), None))
@@ -136,7 +136,7 @@ class State:
         """Commit a block's changes together with their ``rehashed`` tree."""
         values = self.values
         for key, value in changes.items():
-            deleted = is_nothing(value)
+            deleted = is_deletion(value)
             if key[0] in _GROUPED and (
                 deleted or key not in values or type(value) is Instruction
             ):  # other updates leave the indexes unchanged

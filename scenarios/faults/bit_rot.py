@@ -15,7 +15,7 @@ class BitRot(NodeFault, frozen=True, kw_only=True, tag="bit-rot"):
     reveals it at the next boot, unless the records were rewritten by then.
 
     Damage in the vote log is amnesia: the validator stays down and says why (rule 25), and counts
-    as Byzantine. Damaged blocks, and those after them, are fetched from the others; such a validator
+    as Byzantine. Damaged blocks, and those after them, are fetched from peers; such a validator
     keeps its key and counts as honest. But a block that is damaged at every validator that held it
     is lost.
     """

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from scenarios.files import table
+from scenarios.files.formats import Dates, Unclear
 from scenarios.files.sheets import Cell, FileError, Sheet
-from scenarios.files.spelling import Dates, Unclear
 from scenarios.files.table import Column, FileTable, Header
 
 LONGEST: Final = 60

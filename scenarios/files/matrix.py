@@ -10,8 +10,8 @@ from typing import Any, Final
 import msgspec
 
 from scenarios.files import table
+from scenarios.files.formats import written
 from scenarios.files.sheets import FileError, Row, Sheet
-from scenarios.files.spelling import written
 from scenarios.files.table import Column, Entry, FileTable, Header, Table, words
 
 MEASURED: Final = {

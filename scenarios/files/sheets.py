@@ -17,12 +17,12 @@ from typing import Final
 
 import msgspec
 
-MOST_BYTES: Final = 32_000_000
+MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
 EXPANSION: Final = 10
-MOST_ROWS: Final = 50_000
-MOST_COLUMNS: Final = 2_000
-MOST_CELLS: Final = 2_000_000
+MAX_ROWS: Final = 50_000
+MAX_COLUMNS: Final = 2_000
+MAX_CELLS: Final = 2_000_000
 """The maximum number of cells in a sheet, including empty ones."""
 
 WORKBOOK: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
@@ -71,8 +71,8 @@ def file_bytes(path: Path) -> bytes:
         if not path.is_file():
             raise FileError("is no file" if path.exists() else "there is no such file")
         size = path.stat().st_size
-        if size > MOST_BYTES:
-            raise FileError(f"{size:,} bytes is too large (at most {MOST_BYTES:,})")
+        if size > MAX_BYTES:
+            raise FileError(f"{size:,} bytes is too large (at most {MAX_BYTES:,})")
         return path.read_bytes()
     except (OSError, ValueError) as error:
         raise FileError(f"can't be read: {getattr(error, 'strerror', None) or error}") from None
@@ -190,8 +190,8 @@ def _rows(text: str, separator: str) -> Iterator[Row]:
             row = Row(line, tuple(map(trimmed, cells)), unclosed=reader.line_num > len(lines))
             line = reader.line_num + 1
             count += len(cells)
-            if count > MOST_CELLS:
-                raise FileError(f"has more than {MOST_CELLS:,} cells", row.line)
+            if count > MAX_CELLS:
+                raise FileError(f"has more than {MAX_CELLS:,} cells", row.line)
             if _has_content(row) and not _SEPARATOR_LINE.fullmatch(separator.join(cells)):
                 yield _bounded(row)
     except csv.Error as error:
@@ -199,10 +199,10 @@ def _rows(text: str, separator: str) -> Iterator[Row]:
 
 
 def _bounded(row: Row) -> Row:
-    if row.line > 2 * MOST_ROWS:
-        raise FileError(f"has more than {MOST_ROWS:,} rows", row.line)
-    if len(row.cells) > MOST_COLUMNS:
-        raise FileError(f"has more than {MOST_COLUMNS:,} columns", row.line)
+    if row.line > 2 * MAX_ROWS:
+        raise FileError(f"has more than {MAX_ROWS:,} rows", row.line)
+    if len(row.cells) > MAX_COLUMNS:
+        raise FileError(f"has more than {MAX_COLUMNS:,} columns", row.line)
     return row
 
 
@@ -226,7 +226,7 @@ def _workbook(data: bytes) -> list[Sheet]:
         if data.startswith(b"PK"):
             with zipfile.ZipFile(BytesIO(data)) as packed:
                 size = sum(part.file_size for part in packed.infolist())
-            if size > EXPANSION * MOST_BYTES:
+            if size > EXPANSION * MAX_BYTES:
                 raise FileError(f"unpacks to {size:,} bytes, which is too large")
         with calamine.CalamineWorkbook.from_filelike(BytesIO(data)) as book:
             return [_worksheet(book.get_sheet_by_name(name), name) for name in book.sheet_names]
@@ -239,7 +239,7 @@ def _worksheet(sheet: object, name: str) -> Sheet:
 
     assert isinstance(sheet, calamine.CalamineSheet)
     height, width = (last + 1 for last in sheet.end or (-1, -1))
-    if height > 2 * MOST_ROWS or width > MOST_COLUMNS or height * width > MOST_CELLS:
+    if height > 2 * MAX_ROWS or width > MAX_COLUMNS or height * width > MAX_CELLS:
         raise FileError(f'sheet "{name}" has {height:,} rows and {width:,} columns: too many')
     rows = []
     for number, cells in enumerate(sheet.to_python(skip_empty_area=False), start=1):

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from scenarios.calendars import shipped_calendars, shipped_holidays
+from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError
 from scenarios.files.icalendar import ICALENDAR, from_icalendar
 from scenarios.files.kinds import KINDS, Content, Place

@@ -11,8 +11,8 @@ from typing import Final, Literal
 import msgspec
 
 from scenarios.errors import nearest
-from scenarios.files.sheets import MOST_ROWS, Cell, FileError, Row, Sheet
-from scenarios.files.spelling import DateOrder, Dates, DecimalMark, Numbers, Unclear, written
+from scenarios.files.formats import DateOrder, Dates, DecimalMark, Numbers, Unclear, written
+from scenarios.files.sheets import MAX_ROWS, Cell, FileError, Row, Sheet
 
 DEEPEST_HEADER: Final = 60
 """The number of leading rows searched for a header."""
@@ -226,8 +226,8 @@ def read(header: Header, columns: tuple[Column, ...], options: FileTable) -> Tab
             if sheet.separator == "," and any(row.cells[len(title) :]):
                 _refuse_split(row, (cells[c.key] for c in columns if c.numeric and c.key in cells))
             records.append(Record(row.line, cells))
-    if len(records) > MOST_ROWS:
-        raise FileError(f"has more than {MOST_ROWS:,} rows")
+    if len(records) > MAX_ROWS:
+        raise FileError(f"has more than {MAX_ROWS:,} rows")
     if not records:
         raise FileError("has a header and no rows")
     return Table(tuple(records), units, _numbers(records, rows, columns, options, sheet),
@@ -250,8 +250,7 @@ def _numbers(
     options: FileTable,
     sheet: Sheet,
 ) -> Numbers:
-    """Infer the number format from the numeric columns, or from all cells if those are ambiguous.
-    """
+    """Infer the number format from the numeric columns or, failing that, from all cells."""
     keys = [column.key for column in columns if column.numeric]
     wanted = [str(r.cells[k].value) for r in records for k in keys if k in r.cells]
     own = Numbers(wanted, options.decimal, sheet.separator)

@@ -17,7 +17,7 @@ import msgspec
 from msgspec import inspect
 
 from scenarios.errors import ScenarioError, did_you_mean, join, kind_of, nearest, quoted
-from scenarios.syntax.wording import CHOICES, bounds, wanted
+from scenarios.syntax.type_names import CHOICES, bounds, wanted
 from scenarios.units import UNITS, UnitError
 
 Families = Mapping[type, Mapping[str, type]]

@@ -8,7 +8,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from nodes.ledger.genesis import Genesis
-from scenarios.calendars import shipped_calendars
+from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis import KEYS, NOTHING, POLICY_AMOUNTS, make_genesis, merged, shipped_geneses
 from scenarios.genesis_spec import (
@@ -23,8 +23,7 @@ from scenarios.genesis_spec import (
 from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
-from scenarios.units import UnitError, parse_amount
-from scenarios.workload.bodies import ten_thousandths
+from scenarios.units import UnitError, parse_amount, ten_thousandths
 
 _PLACE: Final = re.compile(r"(parties|accounts|series|balances)\[([0-9]+)\](.*)", re.DOTALL)
 

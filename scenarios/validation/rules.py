@@ -19,10 +19,10 @@ from scenarios.errors import ScenarioError, did_you_mean, nearest, unknown
 from scenarios.faults import Fault
 from scenarios.faults.proactive_recovery import ProactiveRecovery
 from scenarios.genesis_spec import PartySpec
-from scenarios.hostile_parties import busy_problems, client_parties, client_problems
 from scenarios.keys import Keys
-from scenarios.licences import revocation_problems
-from scenarios.membership import council_secretary
+from scenarios.plan.attackers import busy_problems, client_parties, client_problems
+from scenarios.plan.membership import council_secretary
+from scenarios.plan.submissions import revocation_problems, submissions
 from scenarios.schema import (
     MatrixLatency,
     Scenario,
@@ -39,16 +39,14 @@ from scenarios.validation.genesis import cheap_keys, checked_genesis
 from scenarios.validation.observers import observer_problems
 from scenarios.validation.protocol import protocol_problems
 from scenarios.workload import Workload
-from scenarios.workload.context import Context
+from scenarios.workload.base import Context
 from scenarios.workload.evidence import EvidenceDesk
-from scenarios.workload.plan import submissions
 
 _ENDLESS_US: Final = 10**18
 
 
 def problems(scenario: Scenario) -> list[ScenarioError]:
-    """All cross-field errors of a scenario. Checks that need a valid genesis are skipped without.
-    """
+    """All cross-field errors of a scenario. An invalid genesis skips the checks that need it."""
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
     genesis, genesis_problems = checked_genesis(scenario, keys)

@@ -21,10 +21,8 @@ from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Duration, Money, UnitError, parse_amount, takes_file
-from scenarios.workload.base import Submission, Workload
-from scenarios.workload.bodies import ten_thousandths
-from scenarios.workload.context import Context
+from scenarios.units import Duration, Money, UnitError, parse_amount, takes_file, ten_thousandths
+from scenarios.workload.base import Context, Submission, Workload
 
 _MILLION_PAISA = 100_000_000
 _HIGHEST_PRICE_E4 = 10_000_000

@@ -2,18 +2,59 @@
 
 from __future__ import annotations
 
+import datetime
 from collections.abc import Iterator
 from typing import Final
 
 import msgspec
 
+from nodes.ledger.calendar import next_business_day
+from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
 from scenarios.errors import ScenarioError
+from scenarios.keys import Keys
+from scenarios.rng import Stream
 from scenarios.units import show_rate
-from scenarios.workload.context import Context
+
+
+class Context(msgspec.Struct, frozen=True):
+    """The inputs from which a workload generates submissions: genesis, keys, seed and durations.
+
+    ``index``, the workload's position in the file, names its random stream, so that appending a
+    workload doesn't change the others' draws.
+    """
+
+    genesis: Genesis
+    keys: Keys
+    seed: int
+    duration_us: int
+    day_us: int
+    index: int = 0
+
+    def stream(self, purpose: str) -> Stream:
+        """The random stream of this workload for one purpose."""
+        return Stream(self.seed, f"workload/{self.index}/{purpose}")
+
+    def days(self, start_us: int) -> Iterator[tuple[int, datetime.date]]:
+        """Yield (start time, date) for each business day of the run."""
+        at_us, day = start_us, self.genesis.first_business_day
+        while at_us < self.duration_us:
+            yield at_us, day
+            at_us, day = at_us + self.day_us, next_business_day(day, self.genesis.closed)
+
+    def sender(self, role: str) -> str:
+        """The first party with a ledger role; empty if there is none."""
+        return next((party.id for party in self.genesis.parties if party.role == role), "")
+
+    def role_problems(self, *roles: str) -> Iterator[ScenarioError]:
+        """Report each of ``roles`` that no genesis party has."""
+        for role in roles:
+            if not self.sender(role):
+                yield ScenarioError("", f"needs a party with the role {role} in genesis")
+
 
 HOUR_US: Final = 3_600_000_000
-MOST_SUBMISSIONS: Final = 10_000_000
+MAX_SUBMISSIONS: Final = 10_000_000
 """The limit per workload: the plan is kept in memory, at about 1 kB per submission."""
 
 
@@ -64,8 +105,8 @@ def steady_problems(
 ) -> Iterator[ScenarioError]:
     """Report a rate (per hour, of ``each`` submissions) that would exceed the submission limit."""
     count = each * rate * (stop_us - start_us) // HOUR_US
-    if count > MOST_SUBMISSIONS:
+    if count > MAX_SUBMISSIONS:
         planned = f"{show_rate(rate)} until stop comes to {count:,} submissions"
         yield ScenarioError(
-            "rate", f"{planned}, wanted at most {MOST_SUBMISSIONS:,}: lower it, or stop earlier"
+            "rate", f"{planned}, wanted at most {MAX_SUBMISSIONS:,}: lower it, or stop earlier"
         )

@@ -22,7 +22,7 @@ from nodes.ledger.transactions import BODIES, Body, Money, body_of
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
-from scenarios.units import UnitError, parse_amount, parse_duration
+from scenarios.units import UnitError, parse_amount, parse_duration, ten_thousandths
 
 CODES: Final = tuple(
     sorted(name for name, value in vars(codes).items() if isinstance(value, str) and name == value)
@@ -38,8 +38,7 @@ Report = Callable[[str, str], None]
 
 
 def read_body(type_name: str, fields: dict[str, Any], keys: Keys, report: Report) -> Body | None:
-    """Build a transaction body from ``fields``, or pass the errors to ``report`` and return None.
-    """
+    """Build a transaction body from ``fields``, or ``report`` the errors and return None."""
     if type_name not in BODIES:
         report("tx", f"unknown transaction {quoted(type_name)}{did_you_mean(type_name, BODIES)}")
         return None
@@ -133,20 +132,6 @@ def _integer(name: str, value: Any) -> Any:
     if isinstance(value, Decimal):
         raise UnitError('wanted a whole number, or an amount like "1000000.00 PKR"')
     return value
-
-
-def ten_thousandths(value: str | int | Decimal) -> int:
-    """Convert a number to units of 10^-4. Raises ``UnitError`` unless that is exact."""
-    try:
-        number = Decimal(value)
-    except InvalidOperation as error:
-        raise UnitError("wanted a number") from error
-    if not number.is_finite() or number.copy_abs() > 10**12:
-        raise UnitError("wanted a number of sensible size")
-    scaled = number.scaleb(4)
-    if scaled != scaled.to_integral_value():
-        raise UnitError("wanted at most four decimals")
-    return int(scaled)
 
 
 def from_cells(type_name: str, cells: dict[str, Any]) -> dict[str, Any]:

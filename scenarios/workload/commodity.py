@@ -12,10 +12,8 @@ import msgspec
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
-from scenarios.units import Duration, UnitError
-from scenarios.workload.base import Submission, Workload
-from scenarios.workload.bodies import ten_thousandths
-from scenarios.workload.context import Context
+from scenarios.units import Duration, UnitError, ten_thousandths
+from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("sbp", "mof", "vault")
 """The ledger roles needed to fix the price, mint and attest."""

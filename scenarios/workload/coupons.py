@@ -14,15 +14,14 @@ from nodes.ledger.instruments.schedule import payment_day, schedule
 from nodes.ledger.records import Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.units import Duration
-from scenarios.workload.base import Submission, Workload
-from scenarios.workload.context import Context
+from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("sbp", "mof")
 """The ledger roles needed: the paying agent and the issuer."""
 
 _Step = tuple[int, tx.CouponDeclare | tx.CouponPay | tx.Redeem]
 
-MOST_DAYS: Final = 10_000
+MAX_DAYS: Final = 10_000
 """The limit on business days in a run (forty years), because planning visits each one."""
 
 
@@ -104,8 +103,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         if self.redeem_after >= context.day_us:
             yield ScenarioError("redeem_after", "wanted less than calendar.day")
             return
-        if context.duration_us // context.day_us > MOST_DAYS:
-            message = f"the run would have more than {MOST_DAYS} business days"
+        if context.duration_us // context.day_us > MAX_DAYS:
+            message = f"the run would have more than {MAX_DAYS} business days"
             yield ScenarioError("", f"{message}: make calendar.day longer or duration shorter")
             return
         if not any(self._steps(context)):

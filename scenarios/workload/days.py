@@ -11,10 +11,8 @@ import msgspec
 
 from nodes.ledger.transactions import DayOpen, FxFixing
 from scenarios.errors import ScenarioError
-from scenarios.units import Duration, UnitError
-from scenarios.workload.base import Submission, Workload
-from scenarios.workload.bodies import ten_thousandths
-from scenarios.workload.context import Context
+from scenarios.units import Duration, UnitError, ten_thousandths
+from scenarios.workload.base import Context, Submission, Workload
 
 
 class Days(Workload, frozen=True, kw_only=True, tag="days"):

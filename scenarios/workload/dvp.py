@@ -9,10 +9,8 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.rng import Stream
-from scenarios.units import Duration, Rate, UnitError
-from scenarios.workload.base import HOUR_US, Submission, Workload, steady_problems
-from scenarios.workload.bodies import ten_thousandths
-from scenarios.workload.context import Context
+from scenarios.units import Duration, Rate, UnitError, ten_thousandths
+from scenarios.workload.base import HOUR_US, Context, Submission, Workload, steady_problems
 
 _PER_100_E4 = 1_000_000
 

@@ -17,8 +17,7 @@ from nodes.ledger.transactions import Evidence, Transaction
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.units import Duration
-from scenarios.workload.base import Submission, Workload
-from scenarios.workload.context import Context
+from scenarios.workload.base import Context, Submission, Workload
 
 
 class EvidenceDesk(Workload, frozen=True, kw_only=True, tag="evidence", rename={"from_": "from"}):

@@ -11,8 +11,7 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.units import Duration
-from scenarios.workload.base import Submission, Workload
-from scenarios.workload.context import Context
+from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("mof", "pvara", "secp")
 STARTS = ("NONE", "NOC_GRANTED")

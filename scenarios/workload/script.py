@@ -13,9 +13,8 @@ from scenarios.genesis_spec import PartyId
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Duration, takes_file
-from scenarios.workload.base import Submission, Workload
+from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.bodies import CODES, read_body
-from scenarios.workload.context import Context
 
 
 class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):

@@ -11,8 +11,7 @@ from nodes.ledger.transactions import Transfer
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
 from scenarios.units import Duration, Money, Rate, parse_amount
-from scenarios.workload.base import HOUR_US, Submission, Workload, steady_problems
-from scenarios.workload.context import Context
+from scenarios.workload.base import HOUR_US, Context, Submission, Workload, steady_problems
 
 _SENDERS = ("dealer", "sbp")
 """Roles that may always transfer; a VASP may while it is licensed."""

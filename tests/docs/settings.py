@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from chainsim.runs.build import build
 from chainsim.text.quantities import seconds
 from scenarios import loader
-from scenarios.syntax.json_schema import json_schema
+from scenarios.json_schema import json_schema
 
 MEASURED = {
     "consensus.request_timeout": ("primary-crash", ("100ms", "250ms", "1s", "4s")),

@@ -16,7 +16,7 @@ from consensus.pbft.timeouts import Timeouts
 from consensus.pbft.view_change import ViewChanger
 from consensus.pbft.view_entrance import Entrance
 from nodes.client import Client
-from nodes.ledger.compliance import validators
+from nodes.ledger.governance import validators
 from nodes.mempool import Mempool
 from nodes.responder import Responder
 from tests.mutants.edits import Row, table

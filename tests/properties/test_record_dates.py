@@ -7,8 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from chainsim.simulation.swaps import swapped
-from nodes.ledger.compliance import restraint
-from nodes.ledger.servicing import days, entitlement
+from nodes.ledger.servicing import days
+from nodes.ledger.settlement import entitlement, restraint
 from scenarios.rng import Stream
 from tests.properties.record_dates import RecordDates
 from tests.simulation.broken_guards import Patch, claims_forgotten, late_issues_lose
@@ -46,7 +46,7 @@ def test_they_agree_on_trades_that_outlive_their_series() -> None:
 
 
 def no_claims() -> Patch:
-    return swapped((days, "close", lambda act, day: None))
+    return swapped((days, "close_day", lambda act, day: None))
 
 
 def frozen_now() -> Patch:

@@ -7,11 +7,12 @@ from typing import Any
 import pytest
 
 from chainsim.simulation.swaps import swapped
-from nodes.ledger.compliance import claims, restraint
+from nodes.ledger.compliance import claims
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.context import Act
 from nodes.ledger.records import Claim, Claims
 from nodes.ledger.settlement import dvp as settlement
+from nodes.ledger.settlement import restraint
 from scenarios.rng import Stream
 from tests.properties.two_orders import TwoOrders
 

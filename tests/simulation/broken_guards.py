@@ -12,14 +12,16 @@ from msgspec.structs import replace
 
 from chainsim.simulation.swaps import swapped
 from nodes.ledger import request_execution
-from nodes.ledger.compliance import claims, evidence, restraint, validators
+from nodes.ledger.compliance import claims
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.context import Act
+from nodes.ledger.governance import evidence, validators
 from nodes.ledger.instruments import pricing
 from nodes.ledger.issuance import auction_book, auction_outcome, commodity, sealed_bids, series
 from nodes.ledger.records import Order, Programme
-from nodes.ledger.servicing import coupons, entitlement, redemption
+from nodes.ledger.servicing import coupons, redemption
 from nodes.ledger.settlement import dvp as settlement
+from nodes.ledger.settlement import entitlement, restraint
 from nodes.ledger.state import PROGRAMME
 from nodes.ledger.transactions import AuctionAllot, CouponPay, ForcedTransfer, Redeem
 from tests.mutants.money import paid_again
@@ -80,7 +82,7 @@ def no_cap() -> Patch:
         used = act.get(PROGRAMME) or Programme()
         act.put(PROGRAMME, Programme(used.locked_cents + cents))
 
-    return swapped((auction_outcome, "take", count))
+    return swapped((auction_outcome, "reserve", count))
 
 
 def locked_rounded_down() -> Patch:
@@ -172,7 +174,7 @@ def frozen_goes_first() -> Patch:
         asset, left = body.amount.asset, body.amount.amount
         for order in restraint.orders_on(act, body.source, asset):
             part = min(order.amount, left)
-            restraint.order_more(act, body.source, asset, Order(order.by, order.order, -part))
+            restraint.adjust_freeze(act, body.source, asset, Order(order.by, order.order, -part))
             act.move(asset, part, (body.source, "frozen"), (body.target, "free"))
             left -= part
         act.move(asset, left, (body.source, "free"), (body.target, "free"))

@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from chainsim.processes.deployed import deploy, keys, monitoring
 from chainsim.trace.records import Executed
 from scenarios.loader import load, resolved_toml
-from scenarios.workload.plan import submissions
+from scenarios.plan.submissions import submissions
 from tests.unit.processes.network import VALIDATORS, Network
 
 SAMPLES = {

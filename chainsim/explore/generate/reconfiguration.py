@@ -18,7 +18,7 @@ from scenarios.faults.membership import AddValidator
 from scenarios.faults.revoke_licence import RevokeLicence
 from scenarios.genesis import merged
 from scenarios.genesis_spec import PARTY_ROLES, PartySpec
-from scenarios.licences import LICENSOR
+from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
 from scenarios.validation.fault_budget import FEWEST
 

@@ -17,9 +17,9 @@ from nodes.ledger.transactions import Transfer, decode
 from scenarios.faults import Fault
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.units import Amount, show_amount
-from scenarios.workload.plan import submissions
 from scenarios.workload.script import Script, Step
 from scenarios.workload.transfers import Transfers
 

@@ -11,7 +11,7 @@ from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.faults.primitives import LyingDisk, Mangle, Priorities
 from scenarios.schema import Scenario, ledger_nodes
-from scenarios.validation.clock_drift import is_foreseen
+from scenarios.validation.fault_budget import is_foreseen
 
 MOST_VALIDATORS: Final = 32
 """Each is a process of some 60 MB, and all share the cores of one machine."""

@@ -18,7 +18,7 @@ from chainsim.trace.records import FaultChanged
 from consensus.encoding import encode
 from consensus.types import NodeId
 from scenarios.faults import Fault
-from scenarios.validation.clock_drift import is_foreseen
+from scenarios.validation.fault_budget import is_foreseen
 
 if TYPE_CHECKING:
     from chainsim.simulation.host import Host

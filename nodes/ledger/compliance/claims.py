@@ -18,7 +18,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger.codes import E_DATE, E_ISSUER, E_TOPIC, E_UNVERIFIED, Refused
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.records import Claim, Claims, Day, Party
 from nodes.ledger.state import DAY, Key
 from nodes.ledger.transactions import ClaimAdd, ClaimRevoke
@@ -27,116 +27,116 @@ IDENTITY: Final = "identity"
 APPROVAL: Final = "approval"
 
 
-def add(act: Act, body: ClaimAdd) -> None:
+def add(ctx: TxContext, body: ClaimAdd) -> None:
     """CLAIM_ADD: renews a claim of the same issuer, subject, topic and scope. Approvals aren't
     renewed; each is a claim of its own."""
-    _check_trusted(act, body.topic)
-    if act.party(body.subject) is None:
+    _check_trusted(ctx, body.topic)
+    if ctx.party(body.subject) is None:
         raise Refused(E_UNVERIFIED, f"no party {body.subject}")
-    if body.buyer and act.party(body.buyer) is None:
+    if body.buyer and ctx.party(body.buyer) is None:
         raise Refused(E_UNVERIFIED, f"no party {body.buyer}")
-    if body.expires is not None and _expired(act, body.expires):
+    if body.expires is not None and _expired(ctx, body.expires):
         raise Refused(E_DATE, f"{body.expires} has passed")
     key = _key(body.subject, body.topic, body.scope)
     others = [
         claim
-        for claim in _claims(act, key)
-        if claim.issuer != act.sender.id or (body.topic == APPROVAL and not _lapsed(act, claim))
+        for claim in _claims(ctx, key)
+        if claim.issuer != ctx.sender.id or (body.topic == APPROVAL and not _lapsed(ctx, claim))
     ]
     claim = Claim(
-        issuer=act.sender.id, expires=body.expires, amount=body.amount or 0, buyer=body.buyer
+        issuer=ctx.sender.id, expires=body.expires, amount=body.amount or 0, buyer=body.buyer
     )
-    act.put(key, Claims((*others, claim)))
+    ctx.put(key, Claims((*others, claim)))
 
 
-def revoke(act: Act, body: ClaimRevoke) -> None:
+def revoke(ctx: TxContext, body: ClaimRevoke) -> None:
     """CLAIM_REVOKE: revokes a claim of the sender, also one that it made by registering a party."""
     key = _key(body.subject, body.topic, body.scope)
-    claims = _claims(act, key)
-    left = tuple(claim for claim in claims if claim.issuer != act.sender.id)
-    subject = act.party(body.subject)
-    registered = body.topic == IDENTITY and subject is not None and _registrar_of(act, subject)
+    claims = _claims(ctx, key)
+    left = tuple(claim for claim in claims if claim.issuer != ctx.sender.id)
+    subject = ctx.party(body.subject)
+    registered = body.topic == IDENTITY and subject is not None and _registrar_of(ctx, subject)
     if len(left) == len(claims) and not registered:
-        raise Refused(E_ISSUER, f"{act.sender.id} made no such claim")
-    act.put(key, Claims(left) if left else None)
+        raise Refused(E_ISSUER, f"{ctx.sender.id} made no such claim")
+    ctx.put(key, Claims(left) if left else None)
     if registered:
         assert subject is not None
-        act.put(("party", subject.id), replace(subject, verified=False))
+        ctx.put(("party", subject.id), replace(subject, verified=False))
 
 
-def _registrar_of(act: Act, subject: Party) -> bool:
+def _registrar_of(ctx: TxContext, subject: Party) -> bool:
     """Whether the sender verified ``subject`` by registering it (PVARA did for parties of
     genesis)."""
     if not subject.verified:
         return False
-    return act.sender.id == subject.custodian or (
-        act.sender.role == "pvara" and not subject.custodian
+    return ctx.sender.id == subject.custodian or (
+        ctx.sender.role == "pvara" and not subject.custodian
     )
 
 
-def _check_trusted(act: Act, topic: str) -> None:
+def _check_trusted(ctx: TxContext, topic: str) -> None:
     """Raise E_ISSUER if the sender is trusted for no topic, E_TOPIC if not for this one."""
-    names = (act.sender.role, act.sender.id)
+    names = (ctx.sender.role, ctx.sender.id)
     trusted = [
         entry.topic
-        for entry in act.genesis.policies.claim_topics
+        for entry in ctx.genesis.policies.claim_topics
         if any(name in entry.issuers for name in names)
     ]
     if not trusted:
-        raise Refused(E_ISSUER, f"{act.sender.id} is trusted for no topic")
+        raise Refused(E_ISSUER, f"{ctx.sender.id} is trusted for no topic")
     if topic not in trusted:
-        raise Refused(E_TOPIC, f"{act.sender.id} is not trusted for {topic}")
+        raise Refused(E_TOPIC, f"{ctx.sender.id} is not trusted for {topic}")
 
 
-def is_verified(act: Act, party: Party) -> bool:
+def is_verified(ctx: TxContext, party: Party) -> bool:
     """Whether a trusted issuer has verified the party's identity, today, and the party isn't
     barred."""
-    if act.get(("barred", party.id)) is not None:
+    if ctx.get(("barred", party.id)) is not None:
         return False
-    return party.verified or has_claim(act, party.id, IDENTITY)
+    return party.verified or has_claim(ctx, party.id, IDENTITY)
 
 
-def has_claim(act: Act, party: str, topic: str) -> bool:
+def has_claim(ctx: TxContext, party: str, topic: str) -> bool:
     """Whether the party has an unexpired claim on the topic."""
-    return any(not _lapsed(act, claim) for claim in _claims(act, _key(party, topic, "")))
+    return any(not _lapsed(ctx, claim) for claim in _claims(ctx, _key(party, topic, "")))
 
 
-def find_approval(act: Act, party: str, series: str, amount: int, buyer: str) -> Claim | None:
+def find_approval(ctx: TxContext, party: str, series: str, amount: int, buyer: str) -> Claim | None:
     """An unexpired approval for a transfer of ``amount`` to ``buyer``. If there are several, take
     the least useful one for other transfers: one that names the buyer, then the smallest, then the
     oldest."""
     good = [
         claim
-        for claim in _claims(act, _key(party, APPROVAL, series))
+        for claim in _claims(ctx, _key(party, APPROVAL, series))
         if claim.amount >= amount
         and (not claim.buyer or claim.buyer == buyer)
-        and not _lapsed(act, claim)
+        and not _lapsed(ctx, claim)
     ]
     return min(good, key=lambda claim: (not claim.buyer, claim.amount), default=None)
 
 
-def consume_approval(act: Act, party: str, series: str, claim: Claim) -> None:
+def consume_approval(ctx: TxContext, party: str, series: str, claim: Claim) -> None:
     """Remove an approval, because it is good for one transfer only."""
     key = _key(party, APPROVAL, series)
-    left = list(_claims(act, key))
+    left = list(_claims(ctx, key))
     left.remove(claim)  # one of several that may be equal
-    act.put(key, Claims(tuple(left)) if left else None)
+    ctx.put(key, Claims(tuple(left)) if left else None)
 
 
 def _key(subject: str, topic: str, scope: str) -> Key:
     return ("claim", subject, topic, scope)
 
 
-def _claims(act: Act, key: Key) -> tuple[Claim, ...]:
-    found: Claims | None = act.get(key)
+def _claims(ctx: TxContext, key: Key) -> tuple[Claim, ...]:
+    found: Claims | None = ctx.get(key)
     return () if found is None else found.claims
 
 
-def _lapsed(act: Act, claim: Claim) -> bool:
-    return claim.expires is not None and _expired(act, claim.expires)
+def _lapsed(ctx: TxContext, claim: Claim) -> bool:
+    return claim.expires is not None and _expired(ctx, claim.expires)
 
 
-def _expired(act: Act, last_day: date) -> bool:
+def _expired(ctx: TxContext, last_day: date) -> bool:
     """Whether the business date is past ``last_day``; False before the first DAY_OPEN."""
-    today: Day | None = act.get(DAY)
+    today: Day | None = ctx.get(DAY)
     return today is not None and today.date > last_day

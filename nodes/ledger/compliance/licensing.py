@@ -20,8 +20,8 @@ from nodes.ledger.codes import (
     E_NOT_INCORPORATED,
     Refused,
 )
-from nodes.ledger.compliance import validators
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
+from nodes.ledger.governance import validators
 from nodes.ledger.records import Flag, Licence, Party
 from nodes.ledger.state import REGULATIONS
 from nodes.ledger.transactions import (
@@ -42,47 +42,47 @@ EDGES: Final[dict[Licence, tuple[Licence, ...]]] = {
 }
 
 
-def commence_regulations(act: Act, body: RegulationsCommence) -> None:
+def commence_regulations(ctx: TxContext, body: RegulationsCommence) -> None:
     """REGULATIONS_COMMENCE: put the regulations in force; E_DUP if they already are."""
-    if act.get(REGULATIONS) is not None:
+    if ctx.get(REGULATIONS) is not None:
         raise Refused(E_DUP, "regulations are in force already")
-    act.put(REGULATIONS, Flag(by=(act.sender.id, *(party.id for party in act.cosigners))))
+    ctx.put(REGULATIONS, Flag(by=(ctx.sender.id, *(party.id for party in ctx.cosigners))))
 
 
-def set_licence(act: Act, body: LicenceSet) -> None:
+def set_licence(ctx: TxContext, body: LicenceSet) -> None:
     """LICENCE_SET: move a licence along ``EDGES``. APPLIED requires regulations in force, goAML
     registration and incorporation."""
-    party = act.party(body.party)
+    party = ctx.party(body.party)
     if party is None or party.role != "vasp":
         raise Refused(E_EDGE, f"{body.party} is not a VASP")
     if body.state not in EDGES[party.licence]:
         raise Refused(E_EDGE, f"{party.licence} doesn't lead to {body.state}")
     if body.state == "APPLIED":
-        if act.get(REGULATIONS) is None:
+        if ctx.get(REGULATIONS) is None:
             raise Refused(E_NO_REGULATION)
         if not party.incorporated:
             raise Refused(E_NOT_INCORPORATED, party.id)
         if not party.goaml:
             raise Refused(E_EDGE, f"{party.id} is not registered with goAML")
-    act.put(("party", party.id), replace(party, licence=body.state))
-    act.note("from", party.licence)
-    act.note("to", body.state)
-    if body.state == "REVOKED" and validators.queue_removal(act, party.id):
-        act.note("seat", "removal queued")
+    ctx.put(("party", party.id), replace(party, licence=body.state))
+    ctx.note("from", party.licence)
+    ctx.note("to", body.state)
+    if body.state == "REVOKED" and validators.queue_removal(ctx, party.id):
+        ctx.note("seat", "removal queued")
 
 
-def attest_goaml(act: Act, body: GoamlAttest) -> None:
+def attest_goaml(ctx: TxContext, body: GoamlAttest) -> None:
     """GOAML_ATTEST: record the goAML registration of a firm with a no-objection certificate."""
-    act.put(("party", body.party), replace(_noc_holder(act, body.party), goaml=True))
+    ctx.put(("party", body.party), replace(_noc_holder(ctx, body.party), goaml=True))
 
 
-def incorporate(act: Act, body: SecpIncorporate) -> None:
+def incorporate(ctx: TxContext, body: SecpIncorporate) -> None:
     """SECP_INCORPORATE: record the incorporation of a firm with a no-objection certificate."""
-    act.put(("party", body.party), replace(_noc_holder(act, body.party), incorporated=True))
+    ctx.put(("party", body.party), replace(_noc_holder(ctx, body.party), incorporated=True))
 
 
-def _noc_holder(act: Act, id_: str) -> Party:
-    party = act.party(id_)
+def _noc_holder(ctx: TxContext, id_: str) -> Party:
+    party = ctx.party(id_)
     if party is None or party.licence != "NOC_GRANTED":
         raise Refused(E_NO_NOC, f"{id_} holds no NOC")
     return party

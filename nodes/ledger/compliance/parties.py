@@ -21,8 +21,8 @@ from nodes.ledger.codes import (
     Refused,
 )
 from nodes.ledger.compliance.claims import is_verified
-from nodes.ledger.compliance.identifiers import valid_lei
-from nodes.ledger.context import Act, BlockScope
+from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.records import Account, Party
 from nodes.ledger.transactions import (
     AccountOpen,
@@ -39,41 +39,41 @@ SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
 """Roles that are never barred: the market runs through their accounts."""
 
 
-def register(act: Act, body: PartyRegister) -> None:
+def register(ctx: TxContext, body: PartyRegister) -> None:
     """PARTY_REGISTER: custodians register investors; PVARA and SBP register all other roles."""
-    is_custodian = act.sender.role in CUSTODIANS
+    is_custodian = ctx.sender.role in CUSTODIANS
     if is_custodian != (body.role == "investor"):
-        raise Refused(E_ROLE, f"{act.sender.role} may not register a party of role {body.role}")
+        raise Refused(E_ROLE, f"{ctx.sender.role} may not register a party of role {body.role}")
     key: tuple[str, ...] = ("key", body.public_key.hex())
-    if act.party(body.id) is not None or act.get(key) is not None:
+    if ctx.party(body.id) is not None or ctx.get(key) is not None:
         raise Refused(E_DUP, f"{body.id} or its key is registered already")
     if body.lei and not valid_lei(body.lei):
         raise Refused(E_LEI, body.lei)
     entity: tuple[str, ...] = ("lei", body.lei)
-    if body.lei and act.get(entity) is not None:
+    if body.lei and ctx.get(entity) is not None:
         raise Refused(E_DUP, f"{body.lei} is registered already")
     party = Party(
         id=body.id,
         role=body.role,
         public_key=body.public_key,
-        custodian=act.sender.id if is_custodian else "",
+        custodian=ctx.sender.id if is_custodian else "",
         lei=body.lei,
         name=body.name,
         country=body.country,
         verified=body.verified,
     )
-    act.put(("party", body.id), party)
-    act.put(key, body.id)
+    ctx.put(("party", body.id), party)
+    ctx.put(key, body.id)
     if body.lei:
-        act.put(entity, body.id)
+        ctx.put(entity, body.id)
 
 
-def rotate_key(act: Act, body: KeyRotate) -> None:
+def rotate_key(ctx: TxContext, body: KeyRotate) -> None:
     """KEY_ROTATE: replace the sender's key. The old key signs and the new key co-signs."""
-    _change_key(act, act.sender, body.new_public_key)
+    _change_key(ctx, ctx.sender, body.new_public_key)
 
 
-def recover_key(act: Act, body: KeyRecover) -> None:
+def recover_key(ctx: TxContext, body: KeyRecover) -> None:
     """KEY_RECOVER: replace a lost key. The custodian and PVARA sign, or two authorities.
 
     Accounts, orders, claims and LEI are stored under the party's id, so they stay with it. Requests
@@ -83,77 +83,77 @@ def recover_key(act: Act, body: KeyRecover) -> None:
     up the highest one. With a key that it had before they continue, because otherwise all requests
     once signed with that key could be replayed.
     """
-    party = _known(act, body.party)
-    if act.sender.role in CUSTODIANS and party.custodian != act.sender.id:
-        raise Refused(E_CUSTODY, f"{act.sender.id} is not the custodian of {party.id}")
-    _change_key(act, party, body.public_key)
-    had: str | None = act.get(("old-key", party.id, body.public_key.hex()))
+    party = _known(ctx, body.party)
+    if ctx.sender.role in CUSTODIANS and party.custodian != ctx.sender.id:
+        raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {party.id}")
+    _change_key(ctx, party, body.public_key)
+    had: str | None = ctx.get(("old-key", party.id, body.public_key.hex()))
     window = had or f"{party.id}#{body.public_key.hex()}"
-    act.put(("numbers", party.id), None if window == party.id else window)
+    ctx.put(("numbers", party.id), None if window == party.id else window)
 
 
-def _change_key(act: Act, party: Party, public_key: bytes) -> None:
+def _change_key(ctx: TxContext, party: Party, public_key: bytes) -> None:
     new: tuple[str, ...] = ("key", public_key.hex())
-    if act.get(new) is not None:
+    if ctx.get(new) is not None:
         raise Refused(E_KEY, "that key is in use")
-    act.put(("key", party.public_key.hex()), None)
-    act.put(("old-key", party.id, party.public_key.hex()), numbers_of(act, party.id))
-    act.put(new, party.id)
-    act.put(("party", party.id), replace(party, public_key=public_key))
+    ctx.put(("key", party.public_key.hex()), None)
+    ctx.put(("old-key", party.id, party.public_key.hex()), numbers_of(ctx, party.id))
+    ctx.put(new, party.id)
+    ctx.put(("party", party.id), replace(party, public_key=public_key))
 
 
-def numbers_of(scope: BlockScope | Act, party: str) -> str:
+def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
     """The party's key in the reply table: its id, unless KEY_RECOVER restarted its numbering."""
     return scope.get(("numbers", party)) or party
 
 
-def bar(act: Act, body: PartyBar) -> None:
+def bar(ctx: TxContext, body: PartyBar) -> None:
     """PARTY_BAR: treat the party as unverified, regardless of its claims."""
-    party = _known(act, body.party)
+    party = _known(ctx, body.party)
     if party.role in SUPERVISORS:
         raise Refused(E_ROLE, f"{party.id} supervises the market")
     if not body.order:
         raise Refused(E_NO_ORDER, "an order reference is needed")
-    if act.get(("barred", party.id)) is not None:
+    if ctx.get(("barred", party.id)) is not None:
         raise Refused(E_DUP, f"{party.id} is barred")
-    act.put(("barred", party.id), body.order)
+    ctx.put(("barred", party.id), body.order)
 
 
-def readmit(act: Act, body: PartyReadmit) -> None:
+def readmit(ctx: TxContext, body: PartyReadmit) -> None:
     """PARTY_READMIT: lift a bar, so that the party's claims count again."""
     if not body.order:
         raise Refused(E_NO_ORDER, "an order reference is needed")
-    if act.get(("barred", body.party)) is None:
+    if ctx.get(("barred", body.party)) is None:
         raise Refused(E_STATE, f"{body.party} is not barred")
-    act.put(("barred", body.party), None)
+    ctx.put(("barred", body.party), None)
 
 
-def _known(act: Act, id_: str) -> Party:
-    party = act.party(id_)
+def _known(ctx: TxContext, id_: str) -> Party:
+    party = ctx.party(id_)
     if party is None:
         raise Refused(E_UNVERIFIED, f"no party {id_}")
     return party
 
 
-def open_account(act: Act, body: AccountOpen) -> None:
+def open_account(ctx: TxContext, body: AccountOpen) -> None:
     """ACCOUNT_OPEN: open an account for the sender, its client, or a co-signing new client."""
-    owner = act.party(body.owner)
-    if owner is None or not is_verified(act, owner):
+    owner = ctx.party(body.owner)
+    if owner is None or not is_verified(ctx, owner):
         raise Refused(E_UNVERIFIED, f"{body.owner} is not a verified party")
-    own = owner.id == act.sender.id
-    if not own and owner.custodian != act.sender.id:
-        _change_custodian(act, owner)
-    if act.account(body.id) is not None:
+    own = owner.id == ctx.sender.id
+    if not own and owner.custodian != ctx.sender.id:
+        _change_custodian(ctx, owner)
+    if ctx.account(body.id) is not None:
         raise Refused(E_DUP, f"account {body.id} exists")
-    custodian = "" if own else act.sender.id
-    act.put(("account", body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
+    custodian = "" if own else ctx.sender.id
+    ctx.put(("account", body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
 
 
-def _change_custodian(act: Act, client: Party) -> None:
+def _change_custodian(ctx: TxContext, client: Party) -> None:
     """Make the sender the investor's custodian. The investor keeps its existing accounts."""
-    if client.role != "investor" or act.sender.role not in CUSTODIANS:
-        raise Refused(E_CUSTODY, f"{act.sender.id} is not the custodian of {client.id}")
-    if client not in act.cosigners:
-        raise Refused(E_CUSTODY, f"{client.id} must co-sign to move to {act.sender.id}")
-    act.put(("party", client.id), replace(client, custodian=act.sender.id))
-    act.note("moved_from", client.custodian)
+    if client.role != "investor" or ctx.sender.role not in CUSTODIANS:
+        raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {client.id}")
+    if client not in ctx.cosigners:
+        raise Refused(E_CUSTODY, f"{client.id} must co-sign to move to {ctx.sender.id}")
+    ctx.put(("party", client.id), replace(client, custodian=ctx.sender.id))
+    ctx.note("moved_from", client.custodian)

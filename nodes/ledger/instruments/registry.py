@@ -8,7 +8,7 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Final, Protocol
 
-from nodes.ledger.compliance.identifiers import valid_isin
+from nodes.ledger.identifiers import valid_isin
 from nodes.ledger.instruments import bills, bonds, metals, sukuk
 from nodes.ledger.instruments.pricing import AuctionRules
 from nodes.ledger.records import Series

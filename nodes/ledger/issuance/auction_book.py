@@ -5,7 +5,7 @@ from __future__ import annotations
 from decimal import Decimal
 
 from nodes.ledger.codes import E_STATE, Refused
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.registry import instrument_of
 from nodes.ledger.issuance.allotment import Offer
 from nodes.ledger.market_records import Auction, BidEntry
@@ -13,15 +13,15 @@ from nodes.ledger.records import Series
 from nodes.ledger.transactions import Bid, BidReveal
 
 
-def find(act: Act, id_: str) -> Auction | None:
+def find(ctx: TxContext, id_: str) -> Auction | None:
     """The auction, if there is one."""
-    auction: Auction | None = act.get(("auction", id_))
+    auction: Auction | None = ctx.get(("auction", id_))
     return auction
 
 
-def in_state(act: Act, id_: str, wanted: str) -> Auction:
+def in_state(ctx: TxContext, id_: str, wanted: str) -> Auction:
     """The auction ``id_``; E_STATE unless it exists and its status is ``wanted``."""
-    auction = find(act, id_)
+    auction = find(ctx, id_)
     if auction is None or auction.status != wanted:
         found = "unknown" if auction is None else auction.status
         raise Refused(E_STATE, f"auction {id_} is {found}, not {wanted}")
@@ -33,9 +33,9 @@ def bid_key(auction: Auction, number: int) -> tuple[str, ...]:
     return ("bid", auction.id, f"{number:06d}")
 
 
-def bids_of(act: Act, auction: Auction) -> list[BidEntry]:
+def bids_of(ctx: TxContext, auction: Auction) -> list[BidEntry]:
     """All bids in order of arrival."""
-    return [act.get(bid_key(auction, number)) for number in range(1, auction.bids + 1)]
+    return [ctx.get(bid_key(auction, number)) for number in range(1, auction.bids + 1)]
 
 
 def is_competitive(bid: Bid | BidReveal | BidEntry) -> bool:
@@ -43,9 +43,9 @@ def is_competitive(bid: Bid | BidReveal | BidEntry) -> bool:
     return bid.price_e4 is not None or bid.rate_e4 is not None
 
 
-def series_of(act: Act, auction: Auction) -> Series:
+def series_of(ctx: TxContext, auction: Auction) -> Series:
     """The series on offer."""
-    series = act.series(auction.series)
+    series = ctx.series(auction.series)
     assert series is not None, "an auction's series exists"
     return series
 
@@ -74,7 +74,7 @@ def yield_of_bid(series: Series, auction: Auction, price_e4: int) -> Decimal:
     return instrument_of(series).yield_of(series, auction.settlement_date, price)
 
 
-def note(act: Act, **results: object) -> None:
+def note(ctx: TxContext, **results: object) -> None:
     """Add named results to the transaction's receipt."""
     for name, value in results.items():
-        act.note(name, value)
+        ctx.note(name, value)

@@ -14,7 +14,8 @@ from nodes.ledger.compliance.conditions import (
     check_supply,
     verified_account,
 )
-from nodes.ledger.context import Act
+from nodes.ledger.compliance.programme import reserve
+from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.pricing import (
     CONTEXT,
     PER_100_E4,
@@ -38,45 +39,44 @@ from nodes.ledger.issuance.auction_book import (
     worth,
     yield_of_bid,
 )
-from nodes.ledger.issuance.federal_assets import check_backing
-from nodes.ledger.issuance.programme import reserve
+from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.market_records import Auction, BidEntry
 from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import current_fx
-from nodes.ledger.servicing.entitlement import owe_since
+from nodes.ledger.settlement.entitlement import owe_since
 from nodes.ledger.transactions import AuctionAllot, AuctionSettle
 
 
-def allot(act: Act, body: AuctionAllot) -> None:
+def allot(ctx: TxContext, body: AuctionAllot) -> None:
     """AUCTION_ALLOT: record the allotment if it equals the one recomputed from bids and cut-off."""
-    auction = in_state(act, body.auction, "CLOSED")
-    bids = bids_of(act, auction)
-    shares, ncb_price_e4 = _allotments(act, auction, bids)
+    auction = in_state(ctx, body.auction, "CLOSED")
+    bids = bids_of(ctx, auction)
+    shares, ncb_price_e4 = _allotments(ctx, auction, bids)
     by_name = {(bid.dealer, bid.reference): shares.get(bid.number, 0) for bid in bids}
     expected = {name: share for name, share in by_name.items() if share}
     stated = {(item.dealer, item.reference): item.amount for item in body.allotments}
     if stated != expected or len(stated) != len(body.allotments):
         raise Refused(E_ALLOT_MISMATCH, _first_difference(stated, expected))
-    note(act, auction=auction.id)
+    note(ctx, auction=auction.id)
     for bid in bids:
         share = shares.get(bid.number, 0)
         if share:
-            act.put(bid_key(auction, bid.number), replace(bid, allotted=share, status="ALLOTTED"))
-            act.note(f"bid.{bid.number}", share)
+            ctx.put(bid_key(auction, bid.number), replace(bid, allotted=share, status="ALLOTTED"))
+            ctx.note(f"bid.{bid.number}", share)
     sold = sum(shares.get(bid.number, 0) for bid in bids if is_competitive(bid))
-    note(act, unsold=auction.amount - sold, ncb_price_e4=ncb_price_e4)
+    note(ctx, unsold=auction.amount - sold, ncb_price_e4=ncb_price_e4)
     if auction.by_rate and sold:
-        _set_rental(act, auction)
-    act.put(("auction", auction.id), replace(auction, status="ALLOTTED", ncb_price_e4=ncb_price_e4))
+        _set_rental(ctx, auction)
+    ctx.put(("auction", auction.id), replace(auction, status="ALLOTTED", ncb_price_e4=ncb_price_e4))
 
 
-def _set_rental(act: Act, auction: Auction) -> None:
+def _set_rental(ctx: TxContext, auction: Auction) -> None:
     """Set a new sukuk's rental to the cut-off rate. E_STATE if another auction already set it."""
-    series = series_of(act, auction)
+    series = series_of(ctx, auction)
     if series.coupon_e4:
         raise Refused(E_STATE, f"the rental rate of {series.id} is set")
-    act.put(("series", series.id), replace(series, coupon_e4=auction.cutoff_e4))
-    note(act, coupon_e4=auction.cutoff_e4)
+    ctx.put(("series", series.id), replace(series, coupon_e4=auction.cutoff_e4))
+    note(ctx, coupon_e4=auction.cutoff_e4)
 
 
 def _first_difference(
@@ -90,7 +90,9 @@ def _first_difference(
     return "a bid is named twice"
 
 
-def _allotments(act: Act, auction: Auction, bids: list[BidEntry]) -> tuple[dict[int, int], int]:
+def _allotments(
+    ctx: TxContext, auction: Auction, bids: list[BidEntry]
+) -> tuple[dict[int, int], int]:
     """Face value by bid number, and the price of non-competitive bids (0 if they get nothing).
 
     If no competitive bid gets anything (all rejected, or rounded to nothing at the cut-off), there
@@ -98,17 +100,17 @@ def _allotments(act: Act, auction: Auction, bids: list[BidEntry]) -> tuple[dict[
     """
     if not auction.amount:
         return {}, 0
-    step = act.genesis.policies.pro_rata_step
+    step = ctx.genesis.policies.pro_rata_step
     priced = [bid for bid in bids if is_competitive(bid)]
     cutoff = cutoff_worth(auction, auction.cutoff_e4)
     shares = allot_competitive(offers(bids), cutoff, auction.amount, step)
     if not shares:
         return {}, 0
-    others = [bid for bid in bids if not is_competitive(bid) and not _void(act, auction, bid)]
+    others = [bid for bid in bids if not is_competitive(bid) and not _void(ctx, auction, bid)]
     if not others:
         return shares, 0
     numbers = {bid.number: bid.amount for bid in others}
-    series = series_of(act, auction)
+    series = series_of(ctx, auction)
     if auction_rules(series).uniform_price:
         return shares | numbers, _uniform_price(auction)
     with localcontext(CONTEXT):
@@ -133,51 +135,51 @@ def _price(auction: Auction, series: Series, bid: BidEntry) -> int:
     return auction.ncb_price_e4 if bid.price_e4 is None else bid.price_e4
 
 
-def settle(act: Act, body: AuctionSettle) -> None:
+def settle(ctx: TxContext, body: AuctionSettle) -> None:
     """AUCTION_SETTLE: mint each allotment against its price plus accrued interest, or lapse it."""
-    auction = in_state(act, body.auction, "ALLOTTED")
-    if act.today() < auction.settlement_date:
+    auction = in_state(ctx, body.auction, "ALLOTTED")
+    if ctx.today() < auction.settlement_date:
         raise Refused(E_DATE, f"settles on {auction.settlement_date}")
-    series = series_of(act, auction)
-    if act.get(("redeemed", series.id)) is not None:
+    series = series_of(ctx, auction)
+    if ctx.get(("redeemed", series.id)) is not None:
         raise Refused(E_STATE, f"{series.id} is redeemed")
-    fix = current_fx(act)
+    fix = current_fx(ctx)
     accrued_e4 = instrument_of(series).accrued_e4(series, auction.settlement_date)
     minted = paid = cents = 0
-    note(act, auction=auction.id)
-    for bid in _settlement_order(bids_of(act, auction)):
+    note(ctx, auction=auction.id)
+    for bid in _settlement_order(bids_of(ctx, auction)):
         clean_e4 = _price(auction, series, bid)
         cost = round_half_up(share_of_face(bid.allotted, clean_e4 + accrued_e4))
-        lapsed = _lapse_code(act, series, bid, cost)
+        lapsed = _lapse_code(ctx, series, bid, cost)
         if not lapsed:
-            act.move(
+            ctx.move(
                 series.currency, cost, (bid.cash_account, "free"), (series.issuer_account, "free")
             )
             locked = locked_value_cents(bid.allotted, fix.rate_e4)
-            act.mint(bid.securities_account, series.id, bid.allotted, locked)
+            ctx.mint(bid.securities_account, series.id, bid.allotted, locked)
             due = auction.settlement_date
-            owe_since(act, series, due, bid.securities_account, bid.allotted)
+            owe_since(ctx, series, due, bid.securities_account, bid.allotted)
             cents += locked
             minted += bid.allotted
             paid += cost
         status = "LAPSED" if lapsed else "SETTLED"
-        act.put(bid_key(auction, bid.number), replace(bid, status=status))
-        act.note(f"bid.{bid.number}", lapsed or cost)
-    note(act, fx_e4=fix.rate_e4)
-    reserve(act, cents)
-    note(act, settled=minted, paid=paid)
-    act.put(("auction", auction.id), replace(auction, status="SETTLED"))
+        ctx.put(bid_key(auction, bid.number), replace(bid, status=status))
+        ctx.note(f"bid.{bid.number}", lapsed or cost)
+    note(ctx, fx_e4=fix.rate_e4)
+    reserve(ctx, cents)
+    note(ctx, settled=minted, paid=paid)
+    ctx.put(("auction", auction.id), replace(auction, status="SETTLED"))
 
 
-def _lapse_code(act: Act, series: Series, bid: BidEntry, cost: int) -> str:
+def _lapse_code(ctx: TxContext, series: Series, bid: BidEntry, cost: int) -> str:
     """The code that keeps an allotment from settling; empty if it can settle."""
     try:
-        check_covered(act, bid.cash_account, series.currency, cost, E_FUNDS)
-        account = verified_account(act, bid.securities_account)
-        check_inflow(act, account)
-        check_holder(act, series, account, bid.allotted)
-        check_supply(act, series, bid.allotted)
-        check_backing(act, series, bid.allotted)
+        check_covered(ctx, bid.cash_account, series.currency, cost, E_FUNDS)
+        account = verified_account(ctx, bid.securities_account)
+        check_inflow(ctx, account)
+        check_holder(ctx, series, account, bid.allotted)
+        check_supply(ctx, series, bid.allotted)
+        check_backing(ctx, series, bid.allotted)
     except Refused as refusal:
         return refusal.code
     return ""
@@ -191,5 +193,5 @@ def _settlement_order(bids: list[BidEntry]) -> list[BidEntry]:
     return priced + [bid for bid in allotted if not is_competitive(bid)]
 
 
-def _void(act: Act, auction: Auction, bid: BidEntry) -> bool:
-    return bool(act.get(("non-competitive", auction.id, bid.investor)) != "1")
+def _void(ctx: TxContext, auction: Auction, bid: BidEntry) -> bool:
+    return bool(ctx.get(("non-competitive", auction.id, bid.investor)) != "1")

@@ -177,7 +177,7 @@ _STATUS: Final = {
     "AUCTION_ALLOT": "ALLOTTED",
     "AUCTION_SETTLE": "SETTLED",
 }
-TELLING: Final = frozenset(("AUCTION_OPEN", *_BIDS, *_STATUS))
+AUCTION_RECEIPT_TYPES: Final = frozenset(("AUCTION_OPEN", *_BIDS, *_STATUS))
 """Receipt types from which auction reports are built."""
 
 

@@ -27,91 +27,90 @@ from nodes.ledger.compliance.conditions import (
     check_supply,
     verified_account,
 )
-from nodes.ledger.context import Act
+from nodes.ledger.compliance.programme import release, reserve
+from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.metals import value_cents
-from nodes.ledger.issuance.programme import release, reserve
 from nodes.ledger.records import Attestation, Series
 from nodes.ledger.servicing.days import current_fx, current_price
 from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest
 
 
-def attest(act: Act, body: VaultAttest) -> None:
+def attest(ctx: TxContext, body: VaultAttest) -> None:
     """VAULT_ATTEST: replace a series' bar inventory, which must cover the outstanding tokens."""
-    series = _commodity(act, body.series)
-    before: Attestation | None = act.get(("attestation", series.id))
-    if before is not None and before.vault != act.sender.id:
+    series = _commodity(ctx, body.series)
+    before: Attestation | None = ctx.get(("attestation", series.id))
+    if before is not None and before.vault != ctx.sender.id:
         raise Refused(E_BACKING, f"{before.vault} keeps the metal of {series.id}")
     serials = tuple(bar.serial for bar in body.bars)
     if len(dict.fromkeys(serials)) != len(serials):
         raise Refused(E_DUP, "a bar is listed twice")
     for serial in serials:
-        backed: str | None = act.get(("bar", serial))
+        backed: str | None = ctx.get(("bar", serial))
         if backed not in (None, series.id):
             raise Refused(E_BACKING, f"bar {serial} backs {backed}")
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
-    outstanding = act.outstanding(series.id)
+    outstanding = ctx.outstanding(series.id)
     if weight < outstanding:
         raise Refused(E_BACKING, f"{weight} units don't cover {outstanding} outstanding")
     for serial in before.bars if before is not None else ():
-        act.put(("bar", serial), None)
+        ctx.put(("bar", serial), None)
     for serial in serials:
-        act.put(("bar", serial), series.id)
+        ctx.put(("bar", serial), series.id)
     attestation = Attestation(
-        vault=act.sender.id, date=act.today(), bars=serials, fine_units=weight
+        vault=ctx.sender.id, date=ctx.today(), bars=serials, fine_units=weight
     )
-    act.put(("attestation", series.id), attestation)
-    act.note("series", series.id)
-    act.note("fine_units", weight)
+    ctx.put(("attestation", series.id), attestation)
+    ctx.note("series", series.id)
+    ctx.note("fine_units", weight)
 
 
-def mint(act: Act, body: CommodityMint) -> None:
+def mint(ctx: TxContext, body: CommodityMint) -> None:
     """COMMODITY_MINT: mint against attested metal, within the supply limit and programme cap."""
-    series = _commodity(act, body.series)
-    account = verified_account(act, body.account)
-    check_inflow(act, account)
-    check_holder(act, series, account, body.amount)
-    attestation = _fresh_attestation(act, series)
-    if act.outstanding(series.id) + body.amount > attestation.fine_units:
+    series = _commodity(ctx, body.series)
+    account = verified_account(ctx, body.account)
+    check_inflow(ctx, account)
+    check_holder(ctx, series, account, body.amount)
+    attestation = _fresh_attestation(ctx, series)
+    if ctx.outstanding(series.id) + body.amount > attestation.fine_units:
         raise Refused(E_BACKING, f"{attestation.fine_units} units are attested")
-    check_supply(act, series, body.amount)
-    price, fix = current_price(act, series.metal), current_fx(act)
+    check_supply(ctx, series, body.amount)
+    price, fix = current_price(ctx, series.metal), current_fx(ctx)
     cents = value_cents(body.amount, price.price_e4, fix.rate_e4)
-    act.mint(account.id, series.id, body.amount, cents)
-    act.note("price_e4", price.price_e4)
-    act.note("fx_e4", fix.rate_e4)
-    reserve(act, cents)
+    ctx.mint(account.id, series.id, body.amount, cents)
+    ctx.note("price_e4", price.price_e4)
+    ctx.note("fx_e4", fix.rate_e4)
+    reserve(ctx, cents)
 
 
-def redeem(act: Act, body: CommodityRedeem) -> None:
-    """COMMODITY_REDEEM: burn the sender's tokens; the vault co-signs that it delivered the metal.
-    """
-    series = _commodity(act, body.series)
-    account = act.account(body.account)
-    if account is None or account.owner != act.sender.id:
-        raise Refused(E_ROLE, f"{act.sender.id} doesn't own {body.account}")
-    attestation: Attestation | None = act.get(("attestation", series.id))
-    if attestation is None or attestation.vault not in [party.id for party in act.cosigners]:
+def redeem(ctx: TxContext, body: CommodityRedeem) -> None:
+    """COMMODITY_REDEEM: burn the sender's tokens; the vault co-signs the delivery of metal."""
+    series = _commodity(ctx, body.series)
+    account = ctx.account(body.account)
+    if account is None or account.owner != ctx.sender.id:
+        raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {body.account}")
+    attestation: Attestation | None = ctx.get(("attestation", series.id))
+    if attestation is None or attestation.vault not in [party.id for party in ctx.cosigners]:
         raise Refused(E_ROLE, f"the vault that keeps {series.id} must co-sign")
-    check_covered(act, account.id, series.id, body.amount, E_FREE_BAL)
-    cents = act.burn(account.id, series.id, body.amount)
+    check_covered(ctx, account.id, series.id, body.amount, E_FREE_BAL)
+    cents = ctx.burn(account.id, series.id, body.amount)
     left = attestation.fine_units - body.amount
-    act.put(("attestation", series.id), replace(attestation, fine_units=left))
-    act.note("fine_units", left)
-    release(act, cents)
+    ctx.put(("attestation", series.id), replace(attestation, fine_units=left))
+    ctx.note("fine_units", left)
+    release(ctx, cents)
 
 
-def _commodity(act: Act, id_: str) -> Series:
-    series = act.series(id_)
+def _commodity(ctx: TxContext, id_: str) -> Series:
+    series = ctx.series(id_)
     if series is None or not series.metal:
         raise Refused(E_BACKING, f"no commodity {id_}")
     return series
 
 
-def _fresh_attestation(act: Act, series: Series) -> Attestation:
+def _fresh_attestation(ctx: TxContext, series: Series) -> Attestation:
     """The latest vault attestation; E_STALE_ATTEST if it is missing or too old."""
-    days = act.genesis.policies.attestation_max_age_business_days
-    oldest = business_days_before(act.today(), days, act.genesis.closed)
-    attestation: Attestation | None = act.get(("attestation", series.id))
+    days = ctx.genesis.policies.attestation_max_age_business_days
+    oldest = business_days_before(ctx.today(), days, ctx.genesis.closed)
+    attestation: Attestation | None = ctx.get(("attestation", series.id))
     if attestation is None or attestation.date < oldest:
         raise Refused(E_STALE_ATTEST, f"nothing attested for {series.id} since {oldest}")
     return attestation

@@ -10,7 +10,7 @@ from hashlib import sha256
 
 from consensus.encoding import encode
 from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, Refused
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.issuance.auction import check_window, enter_bid, for_bids
 from nodes.ledger.issuance.auction_book import note
 from nodes.ledger.market_records import Auction
@@ -26,30 +26,30 @@ def commitment_to(dealer: str, body: BidReveal) -> bytes:
     return sha256(encode((DOMAIN, dealer, *fields))).digest()
 
 
-def commit(act: Act, body: BidCommit) -> None:
+def commit(ctx: TxContext, body: BidCommit) -> None:
     """BID_COMMIT: store the hash of a sealed bid while the bidding window is open."""
-    auction = for_bids(act, body.auction, sealed=True)
-    check_window(act, auction)
-    key = _key(act, auction, body.reference)
-    if act.get(key) is not None:
-        raise Refused(E_DUP, f"bid {body.reference} of {act.sender.id} exists")
-    act.put(key, body.commitment.hex())
-    note(act, auction=auction.id, reference=body.reference)
+    auction = for_bids(ctx, body.auction, sealed=True)
+    check_window(ctx, auction)
+    key = _key(ctx, auction, body.reference)
+    if ctx.get(key) is not None:
+        raise Refused(E_DUP, f"bid {body.reference} of {ctx.sender.id} exists")
+    ctx.put(key, body.commitment.hex())
+    note(ctx, auction=auction.id, reference=body.reference)
 
 
-def reveal(act: Act, body: BidReveal) -> None:
+def reveal(ctx: TxContext, body: BidReveal) -> None:
     """BID_REVEAL: enter a bid that matches its hash, between ``closes_at`` and AUCTION_CLOSE."""
-    auction = for_bids(act, body.auction, sealed=True)
+    auction = for_bids(ctx, body.auction, sealed=True)
     assert auction.closes_at_us is not None, "a sealed auction has a time"
     if auction.status != "OPEN":
         raise Refused(E_LATE, "the auction is closed")
-    if not act.has_passed(auction.closes_at_us, auction.stopped_us):
+    if not ctx.has_passed(auction.closes_at_us, auction.stopped_us):
         raise Refused(E_REVEAL, "bids are still sealed")
-    committed: str | None = act.get(_key(act, auction, body.reference))
-    if committed != commitment_to(act.sender.id, body).hex():
-        raise Refused(E_REVEAL, f"not what {act.sender.id} committed to as {body.reference}")
-    enter_bid(act, auction, body)
+    committed: str | None = ctx.get(_key(ctx, auction, body.reference))
+    if committed != commitment_to(ctx.sender.id, body).hex():
+        raise Refused(E_REVEAL, f"not what {ctx.sender.id} committed to as {body.reference}")
+    enter_bid(ctx, auction, body)
 
 
-def _key(act: Act, auction: Auction, reference: int) -> Key:
-    return ("commitment", auction.id, act.sender.id, str(reference))
+def _key(ctx: TxContext, auction: Auction, reference: int) -> Key:
+    return ("commitment", auction.id, ctx.sender.id, str(reference))

@@ -15,24 +15,24 @@ from msgspec.structs import replace
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import E_DUP, E_FUNDS, E_NOT_DUE, Refused
 from nodes.ledger.compliance.conditions import check_covered
-from nodes.ledger.compliance.restraint import order_more
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.market_records import Coupon, Upcoming
 from nodes.ledger.records import Order, Series
-from nodes.ledger.servicing.entitlement import Income
+from nodes.ledger.settlement.entitlement import Income
+from nodes.ledger.settlement.restraint import adjust_freeze
 from nodes.ledger.transactions import CouponDeclare, CouponPay
 
 
-def declare(act: Act, body: CouponDeclare) -> None:
+def declare(ctx: TxContext, body: CouponDeclare) -> None:
     """COUPON_DECLARE: declares the next coupon, on its payment date or later."""
-    series, upcoming = _next_coupon(act, body.series, body.number)
-    if act.get(coupon_key(series.id, body.number)) is not None:
+    series, upcoming = _next_coupon(ctx, body.series, body.number)
+    if ctx.get(coupon_key(series.id, body.number)) is not None:
         raise Refused(E_DUP, f"coupon {body.number} of {series.id} is declared")
-    dates = schedule(series, act.genesis.closed)[upcoming.number - 1]
-    if act.today() < dates.payment_date:
+    dates = schedule(series, ctx.genesis.closed)[upcoming.number - 1]
+    if ctx.today() < dates.payment_date:
         raise Refused(E_NOT_DUE, f"it is paid on {dates.payment_date}")
-    owed = [amount for _, amount in Income(act, series, body.number).entitled()]
+    owed = [amount for _, amount in Income(ctx, series, body.number).entitled()]
     coupon = Coupon(
         series=series.id,
         number=body.number,
@@ -41,40 +41,40 @@ def declare(act: Act, body: CouponDeclare) -> None:
         total=sum(owed),
         holders=len(owed),
     )
-    act.put(coupon_key(series.id, body.number), coupon)
-    act.note("series", series.id)
-    act.note("coupon", body.number)
-    act.note("payment_date", coupon.payment_date)
-    act.note("record_date", coupon.record_date)
-    act.note("holders", coupon.holders)
-    act.note("total", coupon.total)
+    ctx.put(coupon_key(series.id, body.number), coupon)
+    ctx.note("series", series.id)
+    ctx.note("coupon", body.number)
+    ctx.note("payment_date", coupon.payment_date)
+    ctx.note("record_date", coupon.record_date)
+    ctx.note("holders", coupon.holders)
+    ctx.note("total", coupon.total)
 
 
-def pay(act: Act, body: CouponPay) -> None:
+def pay(ctx: TxContext, body: CouponPay) -> None:
     """COUPON_PAY: pays the accounts after the last one that was paid."""
-    series, _ = _next_coupon(act, body.series, body.number)
-    coupon: Coupon | None = act.get(coupon_key(series.id, body.number))
+    series, _ = _next_coupon(ctx, body.series, body.number)
+    coupon: Coupon | None = ctx.get(coupon_key(series.id, body.number))
     if coupon is None:
         raise Refused(E_NOT_DUE, f"coupon {body.number} of {series.id} is not declared")
-    income = Income(act, series, body.number)
+    income = Income(ctx, series, body.number)
     entitled = income.entitled(coupon.last)
     page = list(islice(entitled, body.limit))
     is_over = next(entitled, None) is None
     total = sum(amount for _, amount in page)
-    check_covered(act, series.issuer_account, series.currency, total, E_FUNDS)
+    check_covered(ctx, series.issuer_account, series.currency, total, E_FUNDS)
     if total:
-        act.post(series.issuer_account, series.currency, "free", -total)
+        ctx.post(series.issuer_account, series.currency, "free", -total)
     for account, amount in page:
-        credit(act, series, account, amount, *income.frozen(account))
+        credit(ctx, series, account, amount, *income.frozen(account))
         income.forget(account)
     coupon = replace(coupon, paid=coupon.paid + total, last=page[-1][0] if page else coupon.last)
-    act.note("series", series.id)
-    act.note("coupon", coupon.number)
-    act.note("paid", total)
-    act.note("holders", len(page))
+    ctx.note("series", series.id)
+    ctx.note("coupon", coupon.number)
+    ctx.note("paid", total)
+    ctx.note("holders", len(page))
     if is_over:
-        coupon = _finish(act, income, coupon)
-    act.put(coupon_key(series.id, coupon.number), coupon)
+        coupon = _finish(ctx, income, coupon)
+    ctx.put(coupon_key(series.id, coupon.number), coupon)
 
 
 def coupon_key(series: str, number: int) -> tuple[str, ...]:
@@ -82,13 +82,13 @@ def coupon_key(series: str, number: int) -> tuple[str, ...]:
     return ("coupon", series, str(number))
 
 
-def _next_coupon(act: Act, id_: str, number: int) -> tuple[Series, Upcoming]:
+def _next_coupon(ctx: TxContext, id_: str, number: int) -> tuple[Series, Upcoming]:
     """The series and its first unpaid coupon, which must be ``number``."""
-    series = act.series(id_)
+    series = ctx.series(id_)
     if series is None:
         raise Refused(E_NOT_DUE, f"no series {id_}")
-    upcoming: Upcoming | None = act.get(("upcoming", id_))
-    last = len(schedule(series, act.genesis.closed))
+    upcoming: Upcoming | None = ctx.get(("upcoming", id_))
+    last = len(schedule(series, ctx.genesis.closed))
     if number <= last and (upcoming is None or number < upcoming.number):
         raise Refused(E_DUP, f"coupon {number} of {id_} has been paid")
     if upcoming is None or number > upcoming.number:
@@ -98,35 +98,40 @@ def _next_coupon(act: Act, id_: str, number: int) -> tuple[Series, Upcoming]:
 
 
 def credit(
-    act: Act, series: Series, account: str, amount: int, frozen: int, orders: tuple[Order, ...]
+    ctx: TxContext,
+    series: Series,
+    account: str,
+    amount: int,
+    frozen: int,
+    orders: tuple[Order, ...],
 ) -> None:
     """Pay ``amount`` into an account, ``frozen`` of it under the orders on the series. The orders
     share it in proportion to what each keeps (or kept) frozen; the oldest takes the remainder of
     the rounding."""
     if amount - frozen:
-        act.post(account, series.currency, "free", amount - frozen)
+        ctx.post(account, series.currency, "free", amount - frozen)
     if not frozen:
         return
-    act.post(account, series.currency, "frozen", frozen)
+    ctx.post(account, series.currency, "frozen", frozen)
     total = sum(order.amount for order in orders)
     shares = [frozen * order.amount // total for order in orders]
     shares[0] += frozen - sum(shares)
     for order, share in zip(orders, shares, strict=True):
         if share:
-            order_more(act, account, series.currency, Order(order.by, order.order, share))
+            adjust_freeze(ctx, account, series.currency, Order(order.by, order.order, share))
 
 
-def _finish(act: Act, income: Income, coupon: Coupon) -> Coupon:
+def _finish(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:
     """Mark a fully paid coupon as complete and advance the series to its next coupon."""
     series = income.series
     assert coupon.paid == coupon.total, "holdings at a record date don't change any more"
-    for account in list(act.group("recorded", series.id, str(coupon.number))):
+    for account in list(ctx.group("recorded", series.id, str(coupon.number))):
         income.forget(account)
-    following = schedule(series, act.genesis.closed)[coupon.number :]
+    following = schedule(series, ctx.genesis.closed)[coupon.number :]
     later = Upcoming(following[0].number, following[0].record_date) if following else None
-    act.put(("upcoming", series.id), later)
-    today = act.today()
-    act.note("days_late", days_late(coupon.payment_date, today, act.genesis.closed))
+    ctx.put(("upcoming", series.id), later)
+    today = ctx.today()
+    ctx.note("days_late", days_late(coupon.payment_date, today, ctx.genesis.closed))
     return replace(coupon, paid_on=today)
 
 

@@ -32,140 +32,140 @@ from nodes.ledger.compliance.conditions import (
     firm_of,
     verified_account,
 )
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.market_records import Instruction, Lot
 from nodes.ledger.records import Series
-from nodes.ledger.servicing.entitlement import drop_claims, pass_on
+from nodes.ledger.settlement.entitlement import drop_claims, pass_on
 from nodes.ledger.state import LIVE
 from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle, Leg
 
 
-def propose(act: Act, body: DvpPropose) -> None:
+def propose(ctx: TxContext, body: DvpPropose) -> None:
     """DVP_PROPOSE: record a trade of securities against cash with one counterparty."""
-    if act.get(("dvp", body.id)) is not None:
+    if ctx.get(("dvp", body.id)) is not None:
         raise Refused(E_DUP, f"instruction {body.id} exists")
-    if body.deadline_us < act.block.time_us:
+    if body.deadline_us < ctx.block.time_us:
         raise Refused(E_DEADLINE, "the deadline has passed")
     delivery, payment = _lot(body.delivery), _lot(body.payment)
-    if act.series(delivery.asset) is None or payment.asset not in act.genesis.currencies:
+    if ctx.series(delivery.asset) is None or payment.asset not in ctx.genesis.currencies:
         raise Refused(E_STATE, "the delivery is of a series, the payment of a currency")
-    check_denomination(act, delivery.asset, delivery.amount)
-    seller = verified_account(act, delivery.source).owner
-    buyer = verified_account(act, payment.source).owner
-    takes, gets_paid = (verified_account(act, lot.target) for lot in (delivery, payment))
+    check_denomination(ctx, delivery.asset, delivery.amount)
+    seller = verified_account(ctx, delivery.source).owner
+    buyer = verified_account(ctx, payment.source).owner
+    takes, gets_paid = (verified_account(ctx, lot.target) for lot in (delivery, payment))
     if (takes.owner, gets_paid.owner) != (buyer, seller) or seller == buyer:
         raise Refused(E_ROLE, "each leg goes from one side to the other")
-    if {act.sender.id, body.counterparty} != {seller, buyer}:
+    if {ctx.sender.id, body.counterparty} != {seller, buyer}:
         raise Refused(E_ROLE, "the sides are the sender and the counterparty")
-    check_inflow(act, takes)
-    check_inflow(act, gets_paid)
-    act.put(
+    check_inflow(ctx, takes)
+    check_inflow(ctx, gets_paid)
+    ctx.put(
         ("dvp", body.id),
         Instruction(
             id=body.id,
-            proposer=act.sender.id,
+            proposer=ctx.sender.id,
             counterparty=body.counterparty,
             delivery=delivery,
             payment=payment,
             deadline_us=body.deadline_us,
             settlement_date=body.settlement_date,
-            stopped_us=act.stopped_us or msgspec.UNSET,
+            stopped_us=ctx.stopped_us or msgspec.UNSET,
         ),
     )
 
 
-def accept(act: Act, body: DvpAccept) -> None:
+def accept(ctx: TxContext, body: DvpAccept) -> None:
     """DVP_ACCEPT: reserve both legs; only the counterparty may send it."""
-    instruction = _live(act, body.id, ("PROPOSED",))
-    if act.sender.id != instruction.counterparty:
+    instruction = _live(ctx, body.id, ("PROPOSED",))
+    if ctx.sender.id != instruction.counterparty:
         raise Refused(E_ROLE, f"{instruction.counterparty} accepts")
     for lot, shortfall in (
         (instruction.delivery, E_FREE_BAL),
         (instruction.payment, E_FUNDS),
     ):
-        target = verified_account(act, lot.target)
-        check_inflow(act, target)
-        source = verified_account(act, lot.source)
-        check_rules(act, lot.asset, source, target, lot.amount, consume=False)
-        check_covered(act, lot.source, lot.asset, lot.amount, shortfall)
-        act.move(lot.asset, lot.amount, (lot.source, "free"), (lot.source, "reserved"))
-    act.put(("dvp", body.id), replace(instruction, status="ACCEPTED"))
+        target = verified_account(ctx, lot.target)
+        check_inflow(ctx, target)
+        source = verified_account(ctx, lot.source)
+        check_rules(ctx, lot.asset, source, target, lot.amount, consume=False)
+        check_covered(ctx, lot.source, lot.asset, lot.amount, shortfall)
+        ctx.move(lot.asset, lot.amount, (lot.source, "free"), (lot.source, "reserved"))
+    ctx.put(("dvp", body.id), replace(instruction, status="ACCEPTED"))
 
 
-def settle(act: Act, body: DvpSettle) -> None:
+def settle(ctx: TxContext, body: DvpSettle) -> None:
     """DVP_SETTLE: move both legs. Firms must be licensed, or suspended if policy allows it."""
-    instruction = _live(act, body.id, ("ACCEPTED",))
-    _check_side(act, instruction)
+    instruction = _live(ctx, body.id, ("ACCEPTED",))
+    _check_side(ctx, instruction)
     due = instruction.settlement_date
-    if due and act.today() < due:
+    if due and ctx.today() < due:
         raise Refused(E_DATE, f"{body.id} settles on {due}")
     allowed = ["LICENSED"]
-    if act.genesis.policies.suspended_settlement == "settle":
+    if ctx.genesis.policies.suspended_settlement == "settle":
         allowed.append("SUSPENDED")
     legs = instruction.legs
     for account in [id_ for lot in legs for id_ in (lot.source, lot.target)]:
-        firm = firm_of(act, verified_account(act, account))
+        firm = firm_of(ctx, verified_account(ctx, account))
         if firm is not None and firm.licence not in allowed:
             raise Refused(E_LICENCE, f"licence of {firm.id} is {firm.licence}")
     for lot in legs:
-        source, target = verified_account(act, lot.source), verified_account(act, lot.target)
-        check_not_frozen(act, source)
-        check_rules(act, lot.asset, source, target, lot.amount)
-        act.move(lot.asset, lot.amount, (lot.source, "reserved"), (lot.target, "free"))
-    pass_on(act, instruction)
-    act.put(("dvp", body.id), replace(instruction, status="SETTLED"))
+        source, target = verified_account(ctx, lot.source), verified_account(ctx, lot.target)
+        check_not_frozen(ctx, source)
+        check_rules(ctx, lot.asset, source, target, lot.amount)
+        ctx.move(lot.asset, lot.amount, (lot.source, "reserved"), (lot.target, "free"))
+    pass_on(ctx, instruction)
+    ctx.put(("dvp", body.id), replace(instruction, status="SETTLED"))
 
 
-def cancel(act: Act, body: DvpCancel) -> None:
+def cancel(ctx: TxContext, body: DvpCancel) -> None:
     """DVP_CANCEL: cancel an unsettled trade; either side may send it."""
-    instruction = _live(act, body.id, LIVE)
-    _check_side(act, instruction)
-    _withdraw(act, instruction)
+    instruction = _live(ctx, body.id, LIVE)
+    _check_side(ctx, instruction)
+    _withdraw(ctx, instruction)
 
 
-def expire(act: Act, id_: str) -> bool:
+def expire(ctx: TxContext, id_: str) -> bool:
     """Expire a trade past its deadline and release its legs; False if it had already ended."""
-    instruction: Instruction = act.get(("dvp", id_))
+    instruction: Instruction = ctx.get(("dvp", id_))
     if instruction.status not in LIVE:
         return False
-    _release(act, instruction)
-    act.put(("dvp", id_), replace(instruction, status="EXPIRED"))
-    act.note("dvp", id_)
+    _release(ctx, instruction)
+    ctx.put(("dvp", id_), replace(instruction, status="EXPIRED"))
+    ctx.note("dvp", id_)
     return True
 
 
-def end_proposals(act: Act, series: str) -> None:
+def end_proposals(ctx: TxContext, series: str) -> None:
     """Cancel the unaccepted trades in a series that is being redeemed."""
-    for id_ in list(act.group("live", series)):
-        instruction: Instruction = act.get(("dvp", id_))
+    for id_ in list(ctx.group("live", series)):
+        instruction: Instruction = ctx.get(("dvp", id_))
         if instruction.status == "PROPOSED":
-            _withdraw(act, instruction)
-            act.note("dvp", id_)
+            _withdraw(ctx, instruction)
+            ctx.note("dvp", id_)
 
 
-def deliver_proceeds(act: Act, account: str, series: Series) -> None:
+def deliver_proceeds(ctx: TxContext, account: str, series: Series) -> None:
     """Convert an account's pending deliveries of a redeemed series into deliveries of cash.
 
     The caller reserves as much cash as there were securities reserved.
     """
-    for id_ in list(act.group("gives", account)):
-        instruction: Instruction = act.get(("dvp", id_))
+    for id_ in list(ctx.group("gives", account)):
+        instruction: Instruction = ctx.get(("dvp", id_))
         lot = instruction.delivery
         if instruction.status == "ACCEPTED" and (lot.source, lot.asset) == (account, series.id):
             proceeds = replace(lot, asset=series.currency)
-            act.put(("dvp", id_), replace(instruction, delivery=proceeds, redeemed=series.id))
-            act.note("transformed", id_)
+            ctx.put(("dvp", id_), replace(instruction, delivery=proceeds, redeemed=series.id))
+            ctx.note("transformed", id_)
 
 
-def release_for_order(act: Act, account: str, asset: str, wanted: int) -> None:
+def release_for_order(ctx: TxContext, account: str, asset: str, wanted: int) -> None:
     """Cancel an account's trades, latest deadline first, until ``wanted`` is free for an
     authority's order. Refuses with E_AMOUNT if the trades reserve less than that."""
-    given = [act.get(("dvp", id_)) for id_ in act.group("gives", account)]
+    given = [ctx.get(("dvp", id_)) for id_ in ctx.group("gives", account)]
     for instruction in sorted(given, key=lambda it: (it.clock_us, it.id), reverse=True):
         lot = next(lot for lot in instruction.legs if lot.source == account)
         if wanted > 0 and instruction.status == "ACCEPTED" and lot.asset == asset:
-            _withdraw(act, instruction)
-            act.note("dvp", instruction.id)
+            _withdraw(ctx, instruction)
+            ctx.note("dvp", instruction.id)
             wanted -= lot.amount
     if wanted > 0:
         raise Refused(E_AMOUNT, f"{account} lacks {wanted} {asset}")
@@ -175,8 +175,8 @@ def _lot(leg: Leg) -> Lot:
     return Lot(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
 
 
-def _live(act: Act, id_: str, wanted: tuple[str, ...]) -> Instruction:
-    instruction: Instruction | None = act.get(("dvp", id_))
+def _live(ctx: TxContext, id_: str, wanted: tuple[str, ...]) -> Instruction:
+    instruction: Instruction | None = ctx.get(("dvp", id_))
     if instruction is None:
         raise Refused(E_STATE, f"no instruction {id_}")
     if instruction.status == "EXPIRED":
@@ -186,18 +186,18 @@ def _live(act: Act, id_: str, wanted: tuple[str, ...]) -> Instruction:
     return instruction
 
 
-def _check_side(act: Act, instruction: Instruction) -> None:
-    if act.sender.id not in instruction.parties:
-        raise Refused(E_ROLE, f"{act.sender.id} is not a side of {instruction.id}")
+def _check_side(ctx: TxContext, instruction: Instruction) -> None:
+    if ctx.sender.id not in instruction.parties:
+        raise Refused(E_ROLE, f"{ctx.sender.id} is not a side of {instruction.id}")
 
 
-def _withdraw(act: Act, instruction: Instruction) -> None:
-    _release(act, instruction)
-    act.put(("dvp", instruction.id), replace(instruction, status="CANCELLED"))
+def _withdraw(ctx: TxContext, instruction: Instruction) -> None:
+    _release(ctx, instruction)
+    ctx.put(("dvp", instruction.id), replace(instruction, status="CANCELLED"))
 
 
-def _release(act: Act, instruction: Instruction) -> None:
-    drop_claims(act, instruction.id)
+def _release(ctx: TxContext, instruction: Instruction) -> None:
+    drop_claims(ctx, instruction.id)
     if instruction.status == "ACCEPTED":
         for lot in instruction.legs:
-            act.move(lot.asset, lot.amount, (lot.source, "reserved"), (lot.source, "free"))
+            ctx.move(lot.asset, lot.amount, (lot.source, "reserved"), (lot.source, "free"))

@@ -12,7 +12,7 @@ import nodes.ledger
 
 FOLDER = Path(nodes.ledger.__file__).parent
 MODULES = [
-    *sorted(FOLDER.glob("*.py")),
+    *sorted(FOLDER.rglob("*.py")),
     FOLDER.parent / "merkle.py",
     FOLDER.parent / "state_tree.py",
 ]
@@ -66,7 +66,7 @@ def test_the_search_finds_them(source: str) -> None:
 def test_allowed_divisions_exist() -> None:
     """An entry that no longer names a function is a hole."""
     for name, functions in MAY_DIVIDE.items():
-        tree = ast.parse((FOLDER / name).read_text(encoding="utf-8"))
+        tree = ast.parse(next(FOLDER.rglob(name)).read_text(encoding="utf-8"))
         defined = {node.name for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
         assert functions <= defined
         assert list(floats_in(tree, set())) or not functions

@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.encoding import digest_of, encode
-from nodes.ledger.genesis import SINCE, Policies
+from nodes.ledger.genesis import _HASHED_IF_SET, Policies
 from nodes.ledger.records import Rules
 from nodes.ledger.transactions import body_of
 from tests.unit.ledger.samples import DEADLINE_US, bid_body, dvp_body, settle_auction
@@ -304,7 +304,7 @@ class TestPolicies:
 
     def test_the_defaults_leave_the_chain_id(self) -> None:
         """As of a ledger that didn't know these policies."""
-        known = [name for name in Policies.__struct_fields__ if name not in SINCE]
+        known = [name for name in Policies.__struct_fields__ if name not in _HASHED_IF_SET]
         older = {name: getattr(GENESIS.policies, name) for name in known}
         fields = {name: getattr(GENESIS, name) for name in GENESIS.__struct_fields__}
         Older = msgspec.defstruct("Older", known)  # noqa: N806

@@ -7,7 +7,7 @@ import pytest
 from chainsim.runs.build import build
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
-from scenarios.validation.clock_drift import clocks_apart
+from scenarios.validation.fault_budget import clocks_apart
 
 BASE = """
 schema = 1

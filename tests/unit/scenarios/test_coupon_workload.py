@@ -8,7 +8,7 @@ from nodes.ledger.transactions import CouponDeclare, CouponPay, Redeem, decode
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load_text
-from scenarios.workload.plan import submissions
+from scenarios.plan.submissions import submissions
 
 TEXT = """
 name = "c"

@@ -161,13 +161,13 @@ def test_a_workbook(tmp_path: Path) -> None:
 def test_files_that_nobody_needs_are_refused_at_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reading, "MOST_BYTES", 50)
+    monkeypatch.setattr(reading, "MAX_BYTES", 50)
     assert "is too large (at most 50)" in problem(tmp_path, PLAIN)
     monkeypatch.undo()
-    monkeypatch.setattr(reading, "MOST_ROWS", 1)
+    monkeypatch.setattr(reading, "MAX_ROWS", 1)
     assert "more than 1 rows" in problem(tmp_path, PLAIN)
     monkeypatch.undo()
-    monkeypatch.setattr(reading, "MOST_CELLS", 12)
+    monkeypatch.setattr(reading, "MAX_CELLS", 12)
     assert "line 4: has more than 12 cells" in problem(tmp_path, PLAIN)
     write_workbook(tmp_path / "bids.csv", far=[*([[1] * 6] * 2), [7] * 6])
     assert "3 rows and 6 columns" in problem(tmp_path, (tmp_path / "bids.csv").read_bytes())

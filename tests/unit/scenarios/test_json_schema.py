@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from scenarios.faults import FAULTS
-from scenarios.syntax.json_schema import json_schema
+from scenarios.json_schema import json_schema
 from scenarios.workload import WORKLOADS
 
 SCHEMA = json_schema()
@@ -65,4 +65,4 @@ def test_every_setting_is_explained() -> None:
 
 def test_an_explanation_says_what_the_type_wants_too() -> None:
     node = DEFS["Crash"]["properties"]["node"]["description"]
-    assert node.startswith("The node that it affects. Wanted: an id, primary, random:f")
+    assert node.startswith("The affected node. Wanted: an id, primary, random:f")

@@ -9,7 +9,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load_text
-from scenarios.workload.plan import submissions
+from scenarios.plan.submissions import submissions
 
 TEXT = """
 schema = 1

@@ -12,9 +12,9 @@ from nodes.ledger.transactions import DvpPropose, decode
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
-from scenarios.workload.plan import submissions
 
 BASE = """
 name = "m"

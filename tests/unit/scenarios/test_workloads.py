@@ -23,11 +23,11 @@ from nodes.ledger.transactions import (
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text, shipped
+from scenarios.plan.submissions import number, submissions
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.auction import Auction, bid_log
 from scenarios.workload.bodies import read_body
-from scenarios.workload.plan import number, submissions
 
 DATA = Path(__file__).parents[3] / "scenarios" / "data"
 

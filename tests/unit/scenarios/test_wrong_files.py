@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.loader import MOST_BYTES, ScenarioErrors, load
+from scenarios.loader import MAX_BYTES, ScenarioErrors, load
 
 FOLDER = Path(__file__).parents[2] / "wrong_scenarios"
 FILES = sorted(FOLDER.glob("*.toml"))
@@ -63,7 +63,7 @@ def test_wrong_shipped_name() -> None:
 
 def test_a_file_that_is_far_too_large(tmp_path: Path) -> None:
     file = tmp_path / "large.toml"
-    file.write_bytes(b"#" * (MOST_BYTES + 1))
+    file.write_bytes(b"#" * (MAX_BYTES + 1))
     with pytest.raises(ScenarioErrors, match="too large for a scenario"):
         load(str(file))
 

@@ -8,27 +8,27 @@ Rounding therefore never lets the cap be exceeded.
 from __future__ import annotations
 
 from nodes.ledger.codes import E_CAP, Refused
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.records import Programme
 from nodes.ledger.state import PROGRAMME
 
 
-def reserve(act: Act, cents: int) -> None:
+def reserve(ctx: TxContext, cents: int) -> None:
     """Count ``cents`` (USD) against the programme cap; E_CAP if that exceeds it."""
-    used: Programme = act.get(PROGRAMME) or Programme()
+    used: Programme = ctx.get(PROGRAMME) or Programme()
     locked_cents = used.locked_cents + cents
-    cap_cents = act.genesis.policies.programme_cap_cents
+    cap_cents = ctx.genesis.policies.programme_cap_cents
     if locked_cents > cap_cents:
         raise Refused(E_CAP, f"{locked_cents} of {cap_cents} US cents would be outstanding")
-    act.put(PROGRAMME, Programme(locked_cents))
-    act.note("programme_cents", locked_cents)
+    ctx.put(PROGRAMME, Programme(locked_cents))
+    ctx.note("programme_cents", locked_cents)
 
 
-def release(act: Act, cents: int) -> None:
+def release(ctx: TxContext, cents: int) -> None:
     """Free the share of the programme cap, in US cents, that burned holdings used."""
     if not cents:
         return
-    used: Programme = act.get(PROGRAMME) or Programme()
+    used: Programme = ctx.get(PROGRAMME) or Programme()
     assert used.locked_cents >= cents, "no holding takes more than the programme counts"
-    act.put(PROGRAMME, Programme(used.locked_cents - cents))
-    act.note("programme_cents", used.locked_cents - cents)
+    ctx.put(PROGRAMME, Programme(used.locked_cents - cents))
+    ctx.note("programme_cents", used.locked_cents - cents)

@@ -6,7 +6,7 @@ import datetime
 
 import msgspec
 
-from nodes.ledger.bodies import Body, Digest, Money, Name, NewName, Text, TimeUs
+from nodes.ledger.transactions.base import Body, Digest, Money, Name, NewName, Text, TimeUs
 
 
 class CashMint(Body, frozen=True, kw_only=True, tag="CASH_MINT"):

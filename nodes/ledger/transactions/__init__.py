@@ -20,8 +20,39 @@ from typing import Annotated, Any, Final, TypeAlias, cast, get_args
 import msgspec
 
 from consensus.encoding import encode
-from nodes.ledger.bodies import Body, Money
-from nodes.ledger.bodies_issue import (
+from nodes.ledger.transactions.base import Body, Money
+from nodes.ledger.transactions.parties import (
+    AccountOpen,
+    ClaimAdd,
+    ClaimRevoke,
+    Evidence,
+    GoamlAttest,
+    KeyRecover,
+    KeyRotate,
+    LicenceSet,
+    PartyBar,
+    PartyReadmit,
+    PartyRegister,
+    Pause,
+    RegulationsCommence,
+    SecpIncorporate,
+    Unpause,
+    ValidatorUpdate,
+)
+from nodes.ledger.transactions.payments import (
+    CashBurn,
+    CashMint,
+    DvpAccept,
+    DvpCancel,
+    DvpPropose,
+    DvpSettle,
+    ForcedTransfer,
+    FreezeOrder,
+    Leg,
+    Transfer,
+    UnfreezeOrder,
+)
+from nodes.ledger.transactions.securities import (
     Allotment,
     AssetRegister,
     AuctionAllot,
@@ -43,37 +74,6 @@ from nodes.ledger.bodies_issue import (
     SecuritiesCancel,
     SeriesDefine,
     VaultAttest,
-)
-from nodes.ledger.bodies_money import (
-    CashBurn,
-    CashMint,
-    DvpAccept,
-    DvpCancel,
-    DvpPropose,
-    DvpSettle,
-    ForcedTransfer,
-    FreezeOrder,
-    Leg,
-    Transfer,
-    UnfreezeOrder,
-)
-from nodes.ledger.bodies_standing import (
-    AccountOpen,
-    ClaimAdd,
-    ClaimRevoke,
-    Evidence,
-    GoamlAttest,
-    KeyRecover,
-    KeyRotate,
-    LicenceSet,
-    PartyBar,
-    PartyReadmit,
-    PartyRegister,
-    Pause,
-    RegulationsCommence,
-    SecpIncorporate,
-    Unpause,
-    ValidatorUpdate,
 )
 
 AnyBody: TypeAlias = (

@@ -17,43 +17,43 @@ from consensus.evidence import public_rules, verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee
 from nodes.ledger.codes import E_DUP, E_EVIDENCE, Refused
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.records import Configuration, Flagged
 from nodes.ledger.transactions import Evidence
 
 
-def submit(act: Act, body: Evidence) -> None:
+def submit(ctx: TxContext, body: Evidence) -> None:
     """EVIDENCE: verify the proof and flag the validator, once per kind of misbehaviour."""
-    found = _decoded(body.misbehaviour, act.block.protocol)
-    committee = _committee(act, found.first.epoch)
+    found = _decoded(body.misbehaviour, ctx.block.protocol)
+    committee = _committee(ctx, found.first.epoch)
     if committee is None:
         raise Refused(E_EVIDENCE, f"there was no epoch {found.first.epoch}")
-    if act.block.verifier is None:
+    if ctx.block.verifier is None:
         raise Refused(E_EVIDENCE, "this ledger can't check signatures")
     rules = public_rules(
-        act.genesis.hash,
+        ctx.genesis.hash,
         committee,
-        _committee(act, committee.epoch - 1),
-        act.genesis.window,
-        act.block.verifier,
-        act.block.protocol.evidence,
+        _committee(ctx, committee.epoch - 1),
+        ctx.genesis.window,
+        ctx.block.verifier,
+        ctx.block.protocol.evidence,
     )
     verdict = verify(found, rules)
     if not verdict.holds:
         raise Refused(E_EVIDENCE, verdict.why)
     key = ("flagged", found.culprit, found.kind)
-    if act.get(key) is not None:
+    if ctx.get(key) is not None:
         raise Refused(E_DUP, f"{found.culprit} is flagged for {found.kind}")
     flag = Flagged(
-        by=act.sender.id,
+        by=ctx.sender.id,
         epoch=committee.epoch,
-        height=act.block.height,
+        height=ctx.block.height,
         removal_proposed=body.propose_removal,
     )
-    act.put(key, flag)
-    act.note("culprit", found.culprit)
-    act.note("kind", found.kind)
-    act.note("proven", verdict.why)
+    ctx.put(key, flag)
+    ctx.note("culprit", found.culprit)
+    ctx.note("kind", found.kind)
+    ctx.note("proven", verdict.why)
 
 
 def _decoded(content: bytes, protocol: Declaration) -> Misbehaviour:
@@ -68,7 +68,7 @@ def _decoder(message: Any) -> msgspec.msgpack.Decoder[Misbehaviour]:
     return msgspec.msgpack.Decoder(Misbehaviour[message])
 
 
-def _committee(act: Act, epoch: int) -> Committee | None:
+def _committee(ctx: TxContext, epoch: int) -> Committee | None:
     """The committee of an epoch; None if there was no such epoch."""
-    found: Configuration | None = act.get(("committee", str(epoch)))
+    found: Configuration | None = ctx.get(("committee", str(epoch)))
     return None if found is None else Committee(epoch, found.members)

@@ -73,8 +73,7 @@ class Numbers:
     """A number parser that infers the decimal mark from a table's cells."""
 
     def __init__(self, texts: Iterable[str], setting: str | None, separator: str) -> None:
-        """Infer the mark from ``texts`` and the column ``separator``, unless ``setting`` gives it.
-        """
+        """Infer the mark from ``texts`` and the column ``separator``, or use ``setting``."""
         found: dict[str, str] = {}
         for text in texts if setting is None else ():
             number = written(text)

@@ -16,9 +16,9 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.codes import E_KEY, E_LICENCE, E_PAUSED, E_ROLE, Refused
-from nodes.ledger.compliance import validators
-from nodes.ledger.context import Act
-from nodes.ledger.records import Party
+from nodes.ledger.compliance.conditions import licence_holder
+from nodes.ledger.context import TxContext
+from nodes.ledger.governance import validators
 from nodes.ledger.state import PAUSED
 from nodes.ledger.transactions import Body, CashBurn, KeyRotate
 
@@ -69,80 +69,72 @@ def row_for(type_name: str, role: str) -> Row | None:
     return _BY_INITIATOR.get((type_name, role)) or _BY_INITIATOR.get((type_name, ANY))
 
 
-def check(act: Act, type_name: str, body: Body) -> None:
+def check(ctx: TxContext, type_name: str, body: Body) -> None:
     """Raise E_ROLE, E_PAUSED, E_LICENCE, E_KEY or E_QUORUM if roles.csv forbids the transaction."""
-    sender = act.sender
+    sender = ctx.sender
     row = row_for(type_name, sender.role)
-    if row is None and validators.is_member(act, sender.id):
+    if row is None and validators.is_member(ctx, sender.id):
         row = row_for(type_name, "validator")
     if row is None:
         raise Refused(E_ROLE, f"{sender.role} may not send {type_name}")
-    if not row.while_paused and act.get(PAUSED) is not None and not _overrides_pause(act, type_name):
+    if (
+        not row.while_paused
+        and ctx.get(PAUSED) is not None
+        and not _overrides_pause(ctx, type_name)
+    ):
         raise Refused(E_PAUSED)
     if row.licence_states:
-        holder = licence_holder(act, sender)
+        holder = licence_holder(ctx, sender)
         if holder is not None and holder.licence not in row.licence_states:
             raise Refused(E_LICENCE, f"licence of {holder.id} is {holder.licence}")
     if row.co_signers:
-        CO_SIGNERS[row.co_signers](act, body)
+        CO_SIGNERS[row.co_signers](ctx, body)
 
 
-def _overrides_pause(act: Act, type_name: str) -> bool:
+def _overrides_pause(ctx: TxContext, type_name: str) -> bool:
     """Whether this is a FORCED_TRANSFER and policy allows those during a pause."""
-    policies = act.genesis.policies
+    policies = ctx.genesis.policies
     return type_name == "FORCED_TRANSFER" and "pause" in policies.forced_transfer_exceeds
 
 
-def licence_holder(act: Act, party: Party) -> Party | None:
-    """The VASP whose licence applies to ``party``: itself, or its custodian; None if there is
-    none."""
-    if party.role == "vasp":
-        return party
-    if party.role == "investor":
-        custodian = act.party(party.custodian)
-        if custodian is not None and custodian.role == "vasp":
-            return custodian
-    return None
-
-
-def _role_signs(role: str) -> Callable[[Act, Body], None]:
-    def rule(act: Act, body: Body) -> None:
-        if all(party.role != role for party in act.cosigners):
+def _role_signs(role: str) -> Callable[[TxContext, Body], None]:
+    def rule(ctx: TxContext, body: Body) -> None:
+        if all(party.role != role for party in ctx.cosigners):
             raise Refused(E_ROLE, f"{role} must co-sign")
 
     return rule
 
 
-def _another_authority(act: Act, body: Body) -> None:
-    for party in act.cosigners:
-        if party.role in AUTHORITIES and party.role != act.sender.role:
+def _another_authority(ctx: TxContext, body: Body) -> None:
+    for party in ctx.cosigners:
+        if party.role in AUTHORITIES and party.role != ctx.sender.role:
             return
     raise Refused(E_ROLE, "another of mof, sbp, pvara must co-sign")
 
 
-def _account_owner(act: Act, body: Body) -> None:
+def _account_owner(ctx: TxContext, body: Body) -> None:
     assert isinstance(body, CashBurn)
-    account = act.account(body.account)
+    account = ctx.account(body.account)
     if account is None:
         raise Refused(E_ROLE, f"no account {body.account}")
-    if account.owner != act.sender.id and account.owner not in [p.id for p in act.cosigners]:
+    if account.owner != ctx.sender.id and account.owner not in [p.id for p in ctx.cosigners]:
         raise Refused(E_ROLE, f"{account.owner} must co-sign")
 
 
-def _own_new_key(act: Act, body: Body) -> None:
+def _own_new_key(ctx: TxContext, body: Body) -> None:
     # The envelope check accepts the sender's own co-signature only under the new key.
     assert isinstance(body, KeyRotate)
-    if act.sender not in act.cosigners:
+    if ctx.sender not in ctx.cosigners:
         raise Refused(E_KEY, "the new key must co-sign")
 
 
-CO_SIGNERS: Final[dict[str, Callable[[Act, Body], None]]] = {
+CO_SIGNERS: Final[dict[str, Callable[[TxContext, Body], None]]] = {
     "pvara": _role_signs("pvara"),
     "sbp": _role_signs("sbp"),
     "vault": _role_signs("vault"),
     "another of the three": _another_authority,
     "account owner": _account_owner,
     "own new key": _own_new_key,
-    "a quorum of validators": validators.check_carried,
+    "a quorum of validators": validators.check_quorum,
 }
 """The co-signature check for each value of the ``co_signers`` column."""

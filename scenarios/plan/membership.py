@@ -24,8 +24,7 @@ from scenarios.workload.base import Submission
 
 
 def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
-    """Yield the planned VALIDATOR_UPDATEs in time order, each assuming that earlier ones succeed.
-    """
+    """Yield the planned VALIDATOR_UPDATEs in time order, assuming that each succeeds."""
     members = list(genesis.committee.ids)
     served = set(members)
     newest: dict[str, int] = {}

@@ -9,13 +9,13 @@ creates a market claim: the buyer receives the coupon as if it had settled on ti
   never settles, the seller keeps the coupon.
 - An issue is due on its auction's settlement date, up to which the buyer pays accrued interest. The
   issuer owes the buyer the coupons recorded since (``owe_since``).
-- A forced transfer moves recorded coupons only if the order says so (``take_along``).
+- A forced transfer moves recorded coupons only if the order says so (``move_coupons``).
 
 Until either side is paid, a claim adjusts their entitlements; afterwards it moves cash between
 them. Securities frozen at the record date earn cash that is frozen under the orders of that date.
 
 Holdings are not copied at the record date. Each is saved when it first changes afterwards
-(``Act.post``); for all others the current balance is the record-date balance.
+(``TxContext.post``); for all others the current balance is the record-date balance.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.codes import E_FUNDS, E_STATE, Refused
 from nodes.ledger.compliance.conditions import check_covered
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.pricing import round_half_up, share_of_face
 from nodes.ledger.instruments.registry import instrument_of
 from nodes.ledger.instruments.schedule import CouponDate, recorded_by, schedule
@@ -53,19 +53,19 @@ NO_NOTE: Final = IncomeNote()
 class Income:
     """The accounts' entitlements to one coupon of a series."""
 
-    __slots__ = ("_act", "_issuer", "_key", "_rate_e4", "series")
+    __slots__ = ("_ctx", "_issuer", "_key", "_rate_e4", "series")
 
-    def __init__(self, act: Act, series: Series, number: int) -> None:
-        self._act: Final = act
+    def __init__(self, ctx: TxContext, series: Series, number: int) -> None:
+        self._ctx: Final = ctx
         self._key: Final = (series.id, str(number))
         self._rate_e4: Final = instrument_of(series).coupon_e4(series, number)
-        self._issuer: Final = _owner(act, series.issuer_account)
+        self._issuer: Final = _owner(ctx, series.issuer_account)
         self.series: Final = series
 
     def entitled(self, after: str = "") -> Iterator[tuple[str, int]]:
         """Yield (account, amount) for non-zero entitlements, in id order after ``after``."""
-        recorded = self._act.group("recorded", *self._key, after=after)
-        holders = self._act.group("holders", self.series.id, after=after)
+        recorded = self._ctx.group("recorded", *self._key, after=after)
+        holders = self._ctx.group("holders", self.series.id, after=after)
         for account, _ in groupby(merge(recorded, holders)):
             amount = self.owed(account)
             if amount:
@@ -73,7 +73,7 @@ class Income:
 
     def owed(self, account: str) -> int:
         """An account's entitlement in minor units, with market claims; 0 for the issuer."""
-        if _owner(self._act, account) == self._issuer:
+        if _owner(self._ctx, account) == self._issuer:
             return 0
         return self.earned_by(self._held(account)) + self._note(account).claims
 
@@ -90,7 +90,7 @@ class Income:
         """The frozen part of an account's entitlement, and the orders that freeze it."""
         orders = self._note(account).orders
         if self._recorded(account) is None:
-            freeze: Freeze | None = self._act.get(("freeze", account, self.series.id))
+            freeze: Freeze | None = self._ctx.get(("freeze", account, self.series.id))
             orders = () if freeze is None else freeze.orders
         if not orders:
             return 0, ()
@@ -102,147 +102,149 @@ class Income:
     def promised(self, seller: str) -> int:
         """The part of a seller's coupon that pending trades claim."""
         claims: list[MarketClaim] = []
-        for id_ in self._act.group("live", self.series.id):
-            if self._act.get(("dvp", id_)).delivery.source == seller:
-                claims += (self._act.get(("market-claims", id_)) or MarketClaims(())).claims
+        for id_ in self._ctx.group("live", self.series.id):
+            if self._ctx.get(("dvp", id_)).delivery.source == seller:
+                claims += (self._ctx.get(("market-claims", id_)) or MarketClaims(())).claims
         return sum(claim.amount for claim in claims if str(claim.number) == self._key[1])
 
     def forget(self, account: str) -> None:
         """Delete the record-date entries of an account that has been paid."""
         for kind in ("recorded", "income"):
-            self._act.put((kind, *self._key, account), None)
+            self._ctx.put((kind, *self._key, account), None)
 
     def is_paid(self, account: str) -> bool:
         """Whether payment of this coupon is complete or has already passed ``account``."""
-        upcoming: Upcoming | None = self._act.get(("upcoming", self.series.id))
+        upcoming: Upcoming | None = self._ctx.get(("upcoming", self.series.id))
         if upcoming is None or int(self._key[1]) < upcoming.number:
             return True
-        coupon: Coupon | None = self._act.get(("coupon", *self._key))
+        coupon: Coupon | None = self._ctx.get(("coupon", *self._key))
         return coupon is not None and account <= coupon.last
 
     def change(self, changes: dict[str, int]) -> None:
         """Add ``changes`` to unpaid accounts' entitlements and update the declared total."""
-        act = self._act
+        ctx = self._ctx
         before = [self.owed(account) for account in changes]
         for account, amount in changes.items():
             note = self._note(account)
             note = replace(note, claims=note.claims + amount)
-            act.put(("income", *self._key, account), None if note == NO_NOTE else note)
-        coupon: Coupon | None = act.get(("coupon", *self._key))
+            ctx.put(("income", *self._key, account), None if note == NO_NOTE else note)
+        coupon: Coupon | None = ctx.get(("coupon", *self._key))
         if coupon is not None:
             after = [self.owed(account) for account in changes]
             total = coupon.total + sum(after) - sum(before)
             holders = coupon.holders + sum(map(bool, after)) - sum(map(bool, before))
-            act.put(("coupon", *self._key), replace(coupon, total=total, holders=holders))
+            ctx.put(("coupon", *self._key), replace(coupon, total=total, holders=holders))
 
     def _recorded(self, account: str) -> Recorded | None:
-        recorded: Recorded | None = self._act.get(("recorded", *self._key, account))
+        recorded: Recorded | None = self._ctx.get(("recorded", *self._key, account))
         return recorded
 
     def _held(self, account: str) -> int:
         """The account's holding at the record date."""
         recorded = self._recorded(account)
         if recorded is None:
-            return self._act.balance(account, self.series.id).total
+            return self._ctx.balance(account, self.series.id).total
         return recorded.quantity
 
     def _note(self, account: str) -> IncomeNote:
-        return self._act.get(("income", *self._key, account)) or NO_NOTE
+        return self._ctx.get(("income", *self._key, account)) or NO_NOTE
 
 
-def is_issuers(act: Act, series: Series, account: str) -> bool:
+def is_issuers(ctx: TxContext, series: Series, account: str) -> bool:
     """Whether the account belongs to the issuer of the series."""
-    return _owner(act, account) == _owner(act, series.issuer_account)
+    return _owner(ctx, account) == _owner(ctx, series.issuer_account)
 
 
-def _owner(act: Act, id_: str) -> str:
-    account = act.account(id_)
+def _owner(ctx: TxContext, id_: str) -> str:
+    account = ctx.account(id_)
     return "" if account is None else account.owner
 
 
-def close_day(act: Act, day: date) -> None:
+def close_day(ctx: TxContext, day: date) -> None:
     """Create the market claims of pending trades for coupons whose record date is ``day``."""
-    for id_ in list(act.group("paying")):
-        series = act.series(id_)
+    for id_ in list(ctx.group("paying")):
+        series = ctx.series(id_)
         assert series is not None, "only a series has coupons"
-        for coupon in schedule(series, act.genesis.closed):
+        for coupon in schedule(series, ctx.genesis.closed):
             if coupon.record_date == day:
-                _claim_for_pending(act, series, coupon)
+                _claim_for_pending(ctx, series, coupon)
 
 
-def _claim_for_pending(act: Act, series: Series, coupon: CouponDate) -> None:
+def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> None:
     """Give each due trade, in id order, a claim to the coupon on the quantity sold."""
-    income = Income(act, series, coupon.number)
+    income = Income(ctx, series, coupon.number)
     left: dict[str, int] = {}
-    for id_ in list(act.group("live", series.id)):
-        instruction: Instruction = act.get(("dvp", id_))
+    for id_ in list(ctx.group("live", series.id)):
+        instruction: Instruction = ctx.get(("dvp", id_))
         due = instruction.settlement_date
         if instruction.status != "ACCEPTED" or (due and due > coupon.record_date):
             continue
         lot = instruction.delivery
-        before = left.get(lot.source, act.balance(lot.source, series.id).total)
+        before = left.get(lot.source, ctx.balance(lot.source, series.id).total)
         left[lot.source] = before - lot.amount
         amount = income.earned_by(before) - income.earned_by(left[lot.source])
         if amount:
-            earlier: MarketClaims = act.get(("market-claims", id_)) or MarketClaims(())
+            earlier: MarketClaims = ctx.get(("market-claims", id_)) or MarketClaims(())
             claims = (*earlier.claims, MarketClaim(coupon.number, amount))
-            act.put(("market-claims", id_), MarketClaims(claims))
+            ctx.put(("market-claims", id_), MarketClaims(claims))
 
 
-def drop_claims(act: Act, id_: str) -> MarketClaims | None:
+def drop_claims(ctx: TxContext, id_: str) -> MarketClaims | None:
     """Remove and return the market claims of a trade that has ended."""
-    claims: MarketClaims | None = act.get(("market-claims", id_))
+    claims: MarketClaims | None = ctx.get(("market-claims", id_))
     if claims is not None:
-        act.put(("market-claims", id_), None)
+        ctx.put(("market-claims", id_), None)
     return claims
 
 
-def pass_on(act: Act, instruction: Instruction) -> None:
+def pass_on(ctx: TxContext, instruction: Instruction) -> None:
     """Pass a settled trade's market claims from the seller to the buyer."""
-    pending = drop_claims(act, instruction.id)
+    pending = drop_claims(ctx, instruction.id)
     if pending is None:
         return
     seller, buyer = instruction.delivery.source, instruction.delivery.target
-    series = act.series(instruction.series)
+    series = ctx.series(instruction.series)
     assert series is not None, "securities were delivered"
     for claim in pending.claims:
-        income = Income(act, series, claim.number)
+        income = Income(ctx, series, claim.number)
         if income.is_paid(seller) or income.is_paid(buyer):
             # Pay from the account that received the coupon, or else from the sale proceeds.
-            seller_can_pay = act.balance(seller, series.currency).free >= claim.amount
-            _pay(act, series, claim, seller if seller_can_pay else instruction.payment.target, buyer)
+            seller_can_pay = ctx.balance(seller, series.currency).free >= claim.amount
+            _pay(
+                ctx, series, claim, seller if seller_can_pay else instruction.payment.target, buyer
+            )
         else:
             income.change({seller: -claim.amount, buyer: claim.amount})
-            act.note(f"claim.{claim.number}", claim.amount)
+            ctx.note(f"claim.{claim.number}", claim.amount)
 
 
-def owe_since(act: Act, series: Series, due: date, account: str, quantity: int) -> None:
+def owe_since(ctx: TxContext, series: Series, due: date, account: str, quantity: int) -> None:
     """Grant the buyer of a late-settled issue the coupons recorded since ``due``."""
-    if is_issuers(act, series, account):
+    if is_issuers(ctx, series, account):
         return
-    for coupon in schedule(series, act.genesis.closed):
-        if not due <= coupon.record_date < act.today():
+    for coupon in schedule(series, ctx.genesis.closed):
+        if not due <= coupon.record_date < ctx.today():
             continue
-        income = Income(act, series, coupon.number)
+        income = Income(ctx, series, coupon.number)
         claim = MarketClaim(coupon.number, income.earned_by(quantity))
         if income.is_paid(account):
-            _pay(act, series, claim, series.issuer_account, account)
+            _pay(ctx, series, claim, series.issuer_account, account)
         else:
             income.change({account: claim.amount})
-            act.note(f"claim.{claim.number}", claim.amount)
+            ctx.note(f"claim.{claim.number}", claim.amount)
 
 
-def take_along(act: Act, asset: str, quantity: int, source: str, target: str) -> None:
+def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target: str) -> None:
     """Move the recorded, unpaid coupons on ``quantity`` along with a forced transfer.
 
     Refuses with E_STATE if a paged payment has passed the target but not the source.
     """
-    series, upcoming, day = act.series(asset), act.get(("upcoming", asset)), act.get(DAY)
+    series, upcoming, day = ctx.series(asset), ctx.get(("upcoming", asset)), ctx.get(DAY)
     if series is None or upcoming is None or day is None:
         return
-    closed = act.genesis.closed
+    closed = ctx.genesis.closed
     for coupon in list(recorded_by(series, closed, upcoming.number, day.date)):
-        income = Income(act, series, coupon.number)
+        income = Income(ctx, series, coupon.number)
         left = income.owed(source) - income.promised(source)
         amount = min(left, income.earned_on(source, quantity))
         if income.is_paid(source) or amount <= 0:
@@ -250,11 +252,11 @@ def take_along(act: Act, asset: str, quantity: int, source: str, target: str) ->
         if income.is_paid(target):
             raise Refused(E_STATE, f"coupon {coupon.number} is being paid: take the cash")
         income.change({source: -amount, target: amount})
-        act.note(f"claim.{coupon.number}", amount)
+        ctx.note(f"claim.{coupon.number}", amount)
 
 
-def _pay(act: Act, series: Series, claim: MarketClaim, payer: str, payee: str) -> None:
+def _pay(ctx: TxContext, series: Series, claim: MarketClaim, payer: str, payee: str) -> None:
     """Settle a market claim in cash, because the coupon has already been paid out."""
-    check_covered(act, payer, series.currency, claim.amount, E_FUNDS)
-    act.move(series.currency, claim.amount, (payer, "free"), (payee, "free"))
-    act.note(f"claim_paid.{claim.number}", claim.amount)
+    check_covered(ctx, payer, series.currency, claim.amount, E_FUNDS)
+    ctx.move(series.currency, claim.amount, (payer, "free"), (payee, "free"))
+    ctx.note(f"claim_paid.{claim.number}", claim.amount)

@@ -7,7 +7,15 @@ from typing import Annotated
 
 import msgspec
 
-from nodes.ledger.bodies import (
+from nodes.ledger.records import (
+    MAX_AMOUNT,
+    MAX_RATE_E4,
+    NO_RULES,
+    OPEN_ENDED,
+    InstrumentName,
+    Rules,
+)
+from nodes.ledger.transactions.base import (
     Amount,
     Body,
     Digest,
@@ -18,14 +26,6 @@ from nodes.ledger.bodies import (
     Price,
     Text,
     TimeUs,
-)
-from nodes.ledger.records import (
-    MAX_AMOUNT,
-    MAX_RATE_E4,
-    NO_RULES,
-    OPEN_ENDED,
-    InstrumentName,
-    Rules,
 )
 
 

@@ -7,8 +7,8 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from nodes.ledger.bodies import Amount, Body, Key, Name, NewName, Text
 from nodes.ledger.records import Licence, Role
+from nodes.ledger.transactions.base import Amount, Body, Key, Name, NewName, Text
 
 
 class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):

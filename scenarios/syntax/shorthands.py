@@ -9,7 +9,7 @@ import msgspec
 
 from scenarios.errors import ScenarioError, quoted
 
-MOST_VALIDATORS: Final = 1000
+MAX_VALIDATORS: Final = 1000
 
 _CITY: Final = re.compile(r"validators\[([0-9]+)\]\.city")
 
@@ -17,7 +17,7 @@ _CITY: Final = re.compile(r"validators\[([0-9]+)\]\.city")
 def expand_validator_count(document: dict[str, Any]) -> None:
     """Expand ``validators = 7`` into the validators v0 to v6."""
     count = document.get("validators")
-    if isinstance(count, int) and not isinstance(count, bool) and 0 < count <= MOST_VALIDATORS:
+    if isinstance(count, int) and not isinstance(count, bool) and 0 < count <= MAX_VALIDATORS:
         document["validators"] = [{"id": f"v{index}"} for index in range(count)]
 
 
@@ -70,5 +70,5 @@ class CityPlacement:
             return msgspec.structs.replace(error, path=f"cities[{place}]")
         if error.path != "validators" or isinstance(self._given, list | None):
             return error
-        wanted = f"wanted [[validators]], or how many from 1 to {MOST_VALIDATORS}"
+        wanted = f"wanted [[validators]], or how many from 1 to {MAX_VALIDATORS}"
         return ScenarioError(error.path, f"{wanted}, got {quoted(self._given)}")

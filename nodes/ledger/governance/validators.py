@@ -27,7 +27,7 @@ from nodes.ledger.codes import (
     E_UNVERIFIED,
     Refused,
 )
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.records import Configuration, Removals
 from nodes.ledger.state import CONFIGURATION, REMOVALS
 from nodes.ledger.transactions import Body, ValidatorUpdate
@@ -36,75 +36,77 @@ FEWEST: Final = 4
 """A smaller committee tolerates no Byzantine member (PBFT rule 28)."""
 
 
-def configuration(act: Act) -> Configuration:
+def configuration(ctx: TxContext) -> Configuration:
     """The committee in force in this block."""
-    found: Configuration = act.get(CONFIGURATION)
+    found: Configuration = ctx.get(CONFIGURATION)
     return found
 
 
-def is_member(act: Act, id_: str) -> bool:
+def is_member(ctx: TxContext, id_: str) -> bool:
     """Whether ``id_`` is a member of the committee in this block."""
-    return any(member.id == id_ for member in configuration(act).members)
+    return any(member.id == id_ for member in configuration(ctx).members)
 
 
-def check_carried(act: Act, body: Body) -> None:
+def check_quorum(ctx: TxContext, body: Body) -> None:
     """Raise E_ROLE or E_QUORUM unless a validator proposed the change and a quorum signed it."""
-    if not is_member(act, act.sender.id):
-        raise Refused(E_ROLE, f"{act.sender.id} is no validator")
-    signers = {act.sender.id, *(p.id for p in act.cosigners if is_member(act, p.id))}
-    wanted = quorum_size(len(configuration(act).members))
+    if not is_member(ctx, ctx.sender.id):
+        raise Refused(E_ROLE, f"{ctx.sender.id} is no validator")
+    signers = {ctx.sender.id, *(p.id for p in ctx.cosigners if is_member(ctx, p.id))}
+    wanted = quorum_size(len(configuration(ctx).members))
     if len(signers) < wanted:
         raise Refused(E_QUORUM, f"{len(signers)} validators signed, {wanted} are needed")
 
 
-def update(act: Act, body: ValidatorUpdate) -> None:
+def update(ctx: TxContext, body: ValidatorUpdate) -> None:
     """VALIDATOR_UPDATE: schedule the next committee."""
-    current = configuration(act)
+    current = configuration(ctx)
     if current.scheduled is not None:
         raise Refused(E_STATE, f"a change takes effect after block {current.scheduled.effective}")
-    members = _changed(act, current.members, body)
+    members = _changed(ctx, current.members, body)
     if len(members) < FEWEST:
         raise Refused(E_QUORUM, f"{len(members)} validators would remain, {FEWEST} are needed")
-    _schedule(act, current, members)
+    _schedule(ctx, current, members)
 
 
-def _schedule(act: Act, current: Configuration, members: tuple[Member, ...]) -> None:
+def _schedule(ctx: TxContext, current: Configuration, members: tuple[Member, ...]) -> None:
     effective = boundary_after(
-        act.block.height, act.genesis.checkpoint_interval, act.genesis.window
+        ctx.block.height, ctx.genesis.checkpoint_interval, ctx.genesis.window
     )
-    act.put(CONFIGURATION, replace(current, scheduled=ScheduledChange(effective, members)))
-    act.note("effective", effective)
+    ctx.put(CONFIGURATION, replace(current, scheduled=ScheduledChange(effective, members)))
+    ctx.note("effective", effective)
 
 
-def queue_removal(act: Act, id_: str) -> bool:
+def queue_removal(ctx: TxContext, id_: str) -> bool:
     """Queue a validator's removal. False if it is in neither the current nor the next committee."""
-    current = configuration(act)
+    current = configuration(ctx)
     coming = () if current.scheduled is None else current.scheduled.members
     if all(member.id != id_ for member in (*current.members, *coming)):
         return False
-    queue: Removals = act.get(REMOVALS) or Removals(())
-    act.put(REMOVALS, Removals((*queue.validators, id_)))
+    queue: Removals = ctx.get(REMOVALS) or Removals(())
+    ctx.put(REMOVALS, Removals((*queue.validators, id_)))
     return True
 
 
-def remove_queued(act: Act) -> bool:
+def remove_queued(ctx: TxContext) -> bool:
     """Schedule the first queued removal. False if there is none, or if it must wait. Don't call
     this in the last block of an epoch: the new committee's first block is the earliest in which it
     can change again."""
-    queue: Removals | None = act.get(REMOVALS)
+    queue: Removals | None = ctx.get(REMOVALS)
     if queue is None:
         return False
-    current = configuration(act)
+    current = configuration(ctx)
     if current.scheduled is not None or len(current.members) <= FEWEST:
         return False
     first, *rest = queue.validators
-    act.note("validator", first)
-    _schedule(act, current, tuple(m for m in current.members if m.id != first))
-    act.put(REMOVALS, Removals(tuple(rest)) if rest else None)
+    ctx.note("validator", first)
+    _schedule(ctx, current, tuple(m for m in current.members if m.id != first))
+    ctx.put(REMOVALS, Removals(tuple(rest)) if rest else None)
     return True
 
 
-def _changed(act: Act, members: tuple[Member, ...], body: ValidatorUpdate) -> tuple[Member, ...]:
+def _changed(
+    ctx: TxContext, members: tuple[Member, ...], body: ValidatorUpdate
+) -> tuple[Member, ...]:
     """The members after the change. A validator with a new key keeps its place in the order of
     primaries."""
     known = any(member.id == body.validator for member in members)
@@ -116,47 +118,47 @@ def _changed(act: Act, members: tuple[Member, ...], body: ValidatorUpdate) -> tu
         if body.public_key is not None:
             raise Refused(E_KEY, "who is removed gets no key")
         return tuple(member for member in members if member.id != body.validator)
-    party = act.party(body.validator)
+    party = ctx.party(body.validator)
     if party is None:
         raise Refused(E_UNVERIFIED, f"{body.validator} is not a registered party")
     if body.change == "add" and party.licence == "REVOKED":
         raise Refused(E_LICENCE, f"{body.validator}'s licence is revoked: it gets no seat again")
-    new = Member(body.validator, _fresh_key(act, body))
+    new = Member(body.validator, _fresh_key(ctx, body))
     if body.change == "add":
         return (*members, new)
     return tuple(new if member.id == body.validator else member for member in members)
 
 
-def _fresh_key(act: Act, body: ValidatorUpdate) -> bytes:
+def _fresh_key(ctx: TxContext, body: ValidatorUpdate) -> bytes:
     """The new key, which must never have voted before: an erased key must not return (PBFT rule
     29)."""
     key = body.public_key
     if key is None:
         raise Refused(E_KEY, "the new key is missing")
     place: tuple[str, ...] = ("validator-key", key.hex())
-    if act.get(place) is not None:
+    if ctx.get(place) is not None:
         raise Refused(E_KEY, "that key was a validator's before")
-    act.put(place, body.validator)
+    ctx.put(place, body.validator)
     return key
 
 
-def end_epoch(act: Act) -> bool:
+def end_epoch(ctx: TxContext) -> bool:
     """If this block ends the epoch, activate the scheduled committee and return True. Queued
     removals of validators that are no longer members are dropped."""
-    current = configuration(act)
+    current = configuration(ctx)
     scheduled = current.scheduled
-    if scheduled is None or scheduled.effective != act.block.height:
+    if scheduled is None or scheduled.effective != ctx.block.height:
         return False
     epoch = current.epoch + 1
     new = Configuration(epoch=epoch, members=scheduled.members)
-    act.put(CONFIGURATION, new)
-    act.put(("committee", str(epoch)), new)
-    act.note("epoch", epoch)
+    ctx.put(CONFIGURATION, new)
+    ctx.put(("committee", str(epoch)), new)
+    ctx.note("epoch", epoch)
     for member in scheduled.members:
-        act.note(member.id, member.public_key.hex())
-    queue: Removals | None = act.get(REMOVALS)
+        ctx.note(member.id, member.public_key.hex())
+    queue: Removals | None = ctx.get(REMOVALS)
     if queue is not None:
         member_ids = {member.id for member in new.members}
         left = tuple(id_ for id_ in queue.validators if id_ in member_ids)
-        act.put(REMOVALS, Removals(left) if left else None)
+        ctx.put(REMOVALS, Removals(left) if left else None)
     return True

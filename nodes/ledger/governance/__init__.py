@@ -1,0 +1,1 @@
+"""Changes of the validator set, and evidence against validators."""

@@ -1,0 +1,51 @@
+"""CASH_MINT and CASH_BURN of central-bank money, and TRANSFER of any asset."""
+
+from __future__ import annotations
+
+from nodes.ledger.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
+from nodes.ledger.compliance.conditions import (
+    check_covered,
+    check_denomination,
+    check_inflow,
+    check_rules,
+    check_travel_rule,
+    verified_account,
+)
+from nodes.ledger.context import TxContext
+from nodes.ledger.transactions import CashBurn, CashMint, Transfer
+
+
+def mint_cash(ctx: TxContext, body: CashMint) -> None:
+    """CASH_MINT: credit a verified account, whose custodian must be allowed to accept assets."""
+    _check_currency(ctx, body.amount.asset)
+    account = verified_account(ctx, body.account)
+    if account.custodian:
+        check_inflow(ctx, account)
+    ctx.mint(account.id, body.amount.asset, body.amount.amount)
+
+
+def burn_cash(ctx: TxContext, body: CashBurn) -> None:
+    """CASH_BURN: destroy free cash; the account's owner co-signs."""
+    _check_currency(ctx, body.amount.asset)
+    check_covered(ctx, body.account, body.amount.asset, body.amount.amount, E_FUNDS)
+    ctx.burn(body.account, body.amount.asset, body.amount.amount)
+
+
+def _check_currency(ctx: TxContext, asset: str) -> None:
+    if asset not in ctx.genesis.currencies:
+        raise Refused(E_FUNDS, f"{asset} is not a currency of this chain")
+
+
+def transfer(ctx: TxContext, body: Transfer) -> None:
+    """TRANSFER: move a free amount between verified accounts, subject to compliance rules."""
+    asset, amount = body.amount.asset, body.amount.amount
+    source = verified_account(ctx, body.source)
+    if source.owner != ctx.sender.id:
+        raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {source.id}")
+    target = verified_account(ctx, body.target)
+    check_inflow(ctx, target)
+    check_denomination(ctx, asset, amount)
+    check_covered(ctx, source.id, asset, amount, E_FREE_BAL)
+    check_rules(ctx, asset, source, target, amount)
+    check_travel_rule(ctx, source, target, asset, amount, body.travel_hash)
+    ctx.move(asset, amount, (source.id, "free"), (target.id, "free"))

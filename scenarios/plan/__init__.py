@@ -1,0 +1,1 @@
+"""The plan of a run: transactions of workloads and faults, and the parties that send them."""
