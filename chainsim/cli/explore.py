@@ -111,11 +111,11 @@ def command(
     Failures are grouped, and the first of each group is saved as a run, for replay and shrink. Seed
     i gives the same run whatever the number of jobs. Exits with 3 or 4 if a run fails.
     """
+    from chainsim.explore.generate.guided import COVERAGE
     from chainsim.explore.generate.model import model_of
     from chainsim.explore.sweep.chunks import Job
-    from chainsim.explore.sweep.guided import COVERAGE
     from chainsim.explore.sweep.journal import as_begun
-    from chainsim.explore.sweep.judges import judges
+    from chainsim.explore.sweep.outcome import judges
 
     first, last = seed_range(seeds)
     rows = combinations(vary)
@@ -168,7 +168,7 @@ def _executor(where: str, jobs: int, *, twice: bool) -> Iterator[tuple[Executor,
 
 def specified(base: Scenario) -> tuple[str, ...]:
     """The further check that ``--spec`` asks for. Raises ``Refused`` for another protocol."""
-    from chainsim.explore.sweep.judges import judges
+    from chainsim.explore.sweep.outcome import judges
 
     found = judges(base)
     if not found:

@@ -15,8 +15,8 @@ from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
+    from chainsim.explore.mutants import Mutant
     from chainsim.explore.mutation.campaign import HuntJournal, Plan
-    from chainsim.explore.mutation.mutants import Mutant
     from chainsim.explore.mutation.search import Hunt
     from chainsim.explore.mutation.table import BugTable
 
@@ -92,8 +92,8 @@ def command(
     needs. --full keeps its results, and the same command continues. Exits with 1 if a bug isn't
     found.
     """
+    from chainsim.explore import mutants as planting
     from chainsim.explore.generate.model import model_of
-    from chainsim.explore.mutation import mutants as planting
     from chainsim.explore.mutation.campaign import (
         NAME,
         Base,

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, Final
 
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.mutation.mutants import Planted
+from chainsim.explore.mutants import Planted
 from chainsim.explore.mutation.search import hunt, shrunk
 from chainsim.explore.sweep.runner import executor_for
 from chainsim.selftest.goals import SEEDS_PER_CORE_S

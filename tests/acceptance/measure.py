@@ -18,8 +18,8 @@ from chainsim import wall_clock
 from chainsim.checks import CHECKS, ON_REQUEST
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.explore.mutation.mutants import MODULE, Planted, planted
-from chainsim.explore.mutation.mutants import load as load_mutants
+from chainsim.explore.mutants import MODULE, Planted, planted
+from chainsim.explore.mutants import load as load_mutants
 from chainsim.explore.mutation.search import hunt, shrunk
 from chainsim.explore.shrink.passes import size_of
 from chainsim.explore.sweep.chunks import Job

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import Any, Final
 
-from chainsim.explore.mutation.mutants import Mutant
+from chainsim.explore.mutants import Mutant
 from tests.acceptance.command import CORES, Scale, chainsim_json
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.mutants import MUTANTS

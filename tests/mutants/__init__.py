@@ -6,7 +6,7 @@ planted yet says why. To add one, write a context manager that swaps what it bre
 
 from __future__ import annotations
 
-from chainsim.explore.mutation.mutants import Mutant
+from chainsim.explore.mutants import Mutant
 from tests.mutants import client_and_disk, log, money, transfer, views, votes
 
 MONEY = "explore-money"

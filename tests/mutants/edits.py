@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager
 from textwrap import dedent
 from typing import Any
 
-from chainsim.explore.mutation.mutants import Mutant
+from chainsim.explore.mutants import Mutant
 from chainsim.simulation.swaps import swapped
 
 Edit = tuple[Any, str, str, str]

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager
 
 import pytest
 
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.simulation.swaps import swapped

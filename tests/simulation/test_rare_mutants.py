@@ -9,7 +9,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

@@ -6,9 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.explore.mutation.mutants import Planted, planted
-from chainsim.explore.sweep.judges import judges
-from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.mutants import Planted, planted
+from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.runs.regressions import FOLDER, keep
 from scenarios.loader import load
 from tests.unit.explore.support import quick_base

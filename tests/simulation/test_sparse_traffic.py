@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from tests.simulation.runs import Run
 
 SPARSE = ("duration=200s", "workload[0].rate=4/m", "workload[0].stop=170s")

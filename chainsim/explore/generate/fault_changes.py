@@ -19,7 +19,6 @@ from chainsim.explore.generate.reconfiguration import (
     with_joiner,
     without_idle_observers,
 )
-from chainsim.explore.shrink.passes import with_changed_fault
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ONE_FIELD, ByzantineFault
 from scenarios.faults.membership import LASTING
@@ -57,6 +56,23 @@ def within_budget(scenario: Scenario) -> bool:
     """Whether at most f validators are hostile, even in the smallest committee that is possible."""
     leaving = sum(fault.kind in LEAVING for fault in scenario.faults)
     return len(hostile_in(scenario)) <= tolerated(len(scenario.validators), leaving)
+
+
+def with_changed_fault(scenario: Scenario, index: int, changes: dict[str, Any]) -> Scenario:
+    """The scenario with a changed fault; unchanged if the new fault is invalid."""
+    fault = changed_fault(scenario.faults[index], changes)
+    if fault is None:
+        return scenario
+    faults = (*scenario.faults[:index], fault, *scenario.faults[index + 1 :])
+    return msgspec.structs.replace(scenario, faults=faults)
+
+
+def changed_fault(fault: Fault, changes: dict[str, Any]) -> Fault | None:
+    """Return a copy of the fault with new field values, or None if they are invalid."""
+    try:
+        return msgspec.structs.replace(fault, **changes)
+    except ValueError:
+        return None
 
 
 def _drop(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:

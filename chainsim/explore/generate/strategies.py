@@ -12,11 +12,11 @@ import msgspec
 
 from chainsim.explore.generate.byzantine import draw_hostile, with_single_lies
 from chainsim.explore.generate.byzzfuzz import byzzfuzz
-from chainsim.explore.generate.departures import draw_departures
 from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.environment import ground, with_faults, with_steady_traffic
+from chainsim.explore.generate.guided import COVERAGE, Parents, guided
 from chainsim.explore.generate.model import BYZANTINE, UNCOMMON, FaultModel, behaviours_of, cast_of
-from chainsim.explore.generate.outages import OFTEN, draw_outages
+from chainsim.explore.generate.patterns import OFTEN, draw_departures, draw_outages, draw_rounds
 from chainsim.explore.generate.priorities import other_kinds, pct
 from chainsim.explore.generate.rare_faults import (
     draw_rare,
@@ -25,9 +25,7 @@ from chainsim.explore.generate.rare_faults import (
     with_own_stream,
 )
 from chainsim.explore.generate.reconfiguration import with_joiner, with_licences
-from chainsim.explore.generate.rounds import draw_rounds
 from chainsim.explore.generate.twin_rounds import twins
-from chainsim.explore.sweep.guided import COVERAGE, Parents, guided
 from scenarios.faults import Fault
 from scenarios.loader import load_text
 from scenarios.rng import PPM, Stream

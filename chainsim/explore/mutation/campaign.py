@@ -18,11 +18,11 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.mutation.mutants import Mutant, Planted
+from chainsim.explore.mutants import Mutant, Planted
 from chainsim.explore.mutation.search import Hunt, Small, hunt, shrunk
 from chainsim.explore.mutation.table import BugTable, Row, row_of
 from chainsim.explore.sweep.journal import WrongJournal, whole_lines
-from chainsim.explore.sweep.judges import judges
+from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.runner import Tell
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario

@@ -14,12 +14,11 @@ import msgspec
 from chainsim.checks import SPECIFICATION
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies import scenario_of_find
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.shrinker import LIMIT_S, shrink
 from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.failures import Group
-from chainsim.explore.sweep.judges import judges
-from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.explore.sweep.runner import Tell, sweep
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario

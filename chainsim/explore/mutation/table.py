@@ -10,9 +10,9 @@ from collections.abc import Iterable, Sequence
 
 import msgspec
 
-from chainsim.explore.mutation.mutants import BASE, Mutant
+from chainsim.explore.mutants import BASE, Mutant
 from chainsim.explore.mutation.search import Hunt, Small
-from chainsim.explore.mutation.statistics import median_seeds, wilson
+from chainsim.explore.statistics import median_seeds, wilson
 
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):

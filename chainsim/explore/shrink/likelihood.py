@@ -16,10 +16,9 @@ from typing import Final
 import msgspec
 
 from chainsim.exit_codes import Interrupted
-from chainsim.explore.mutation.mutants import Planted, planted
-from chainsim.explore.mutation.statistics import wilson
-from chainsim.explore.sweep.judges import judges_of
-from chainsim.explore.sweep.outcome import Found, Outcome, run_scenario
+from chainsim.explore.mutants import Planted, planted
+from chainsim.explore.statistics import wilson
+from chainsim.explore.sweep.outcome import Found, Outcome, judges_of, run_scenario
 from chainsim.runs.build import Simulation
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Violation

@@ -11,6 +11,7 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
+from chainsim.explore.generate.fault_changes import changed_fault, with_changed_fault
 from chainsim.explore.generate.rare_faults import without_idle_intruder
 from chainsim.explore.generate.reconfiguration import without_idle_observers
 from nodes.ledger.transactions import Transfer, decode
@@ -215,22 +216,6 @@ def _rounded(time_us: int) -> int:
     return max(ROUND_US, time_us // ROUND_US * ROUND_US)
 
 
-def with_changed_fault(scenario: Scenario, index: int, changes: dict[str, Any]) -> Scenario:
-    """The scenario with a changed fault; unchanged if the new fault is invalid."""
-    fault = _changed(scenario.faults[index], changes)
-    if fault is None:
-        return scenario
-    faults = (*scenario.faults[:index], fault, *scenario.faults[index + 1 :])
-    return msgspec.structs.replace(scenario, faults=faults)
-
-
-def _changed(fault: Fault, changes: dict[str, Any]) -> Fault | None:
-    try:
-        return msgspec.structs.replace(fault, **changes)
-    except ValueError:
-        return None
-
-
 def _without_node(fault: Fault, gone: str) -> Fault | None:
     """The fault without a validator that was removed; None if it hits nobody any more."""
     changes: dict[str, Any] = {}
@@ -246,7 +231,7 @@ def _without_node(fault: Fault, gone: str) -> Fault | None:
         changes[name] = left
     if fault.when is not None and fault.when.node == gone:
         changes["when"] = msgspec.structs.replace(fault.when, node=None)
-    return _changed(fault, changes) if changes else fault
+    return changed_fault(fault, changes) if changes else fault
 
 
 def _without(value: Any, gone: str) -> Any:

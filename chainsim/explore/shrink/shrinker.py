@@ -15,8 +15,7 @@ import msgspec
 from chainsim import wall_clock
 from chainsim.explore.generate.model import hostile_in
 from chainsim.explore.shrink.passes import PASSES, size_of, spelt_out
-from chainsim.explore.sweep.judges import judges_of
-from chainsim.explore.sweep.outcome import Found, Outcome, Runner, run_scenario
+from chainsim.explore.sweep.outcome import Found, Outcome, Runner, judges_of, run_scenario
 from consensus.types import max_faulty
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems

@@ -14,10 +14,10 @@ from typing import Final
 import msgspec
 
 from chainsim import wall_clock
+from chainsim.explore.generate.guided import COVERAGE, Parents
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies import drawn
-from chainsim.explore.mutation.mutants import Planted, planted
-from chainsim.explore.sweep.guided import COVERAGE, Parents
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.states import ProtocolStates
 from chainsim.simulation.scheduler import resting_collector

@@ -15,8 +15,8 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
+from chainsim.explore.generate.guided import COVERAGE
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job
-from chainsim.explore.sweep.guided import COVERAGE
 from scenarios.loader import resolved_toml
 
 T = TypeVar("T")

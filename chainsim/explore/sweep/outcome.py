@@ -9,13 +9,14 @@ from typing import Final
 
 import msgspec
 
-from chainsim.checks import CheckResult
+from chainsim.checks import SPECIFICATION, CheckResult
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.results.expectations import tolerated
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
+from consensus.protocol import declaration_of
 from scenarios.schema import Scenario
 
 BROKEN: Final = "internal-error"
@@ -169,3 +170,13 @@ def _where(error: Exception) -> str:
     last = frames[-1]
     place = f"{last.name} ({last.filename.rpartition('/')[2]}:{last.lineno})"
     return f"{type(error).__name__} in {place}"
+
+
+def judges(scenario: Scenario) -> tuple[str, ...]:
+    """The further checks for runs of ``scenario``."""
+    return (SPECIFICATION,) if declaration_of(scenario.consensus.protocol).specified else ()
+
+
+def judges_of(scenario: Scenario, check: str) -> tuple[str, ...]:
+    """Those that a run needs which is repeated for ``check`` alone (empty: for whatever fails)."""
+    return tuple(name for name in judges(scenario) if check in ("", name))

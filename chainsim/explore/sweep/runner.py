@@ -26,10 +26,10 @@ from typing import Any, Final
 
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
+from chainsim.explore.generate.guided import COVERAGE, Corpus, Parents
 from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job, run_chunk
 from chainsim.explore.sweep.failures import Findings
-from chainsim.explore.sweep.guided import COVERAGE, Corpus, Parents
 from chainsim.explore.sweep.journal import Journal
 from scenarios.schema import Scenario
 

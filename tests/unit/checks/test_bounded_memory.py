@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckResult
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from consensus.messages import Prepare
 from consensus.pbft.future import FutureMessages

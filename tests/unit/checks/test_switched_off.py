@@ -12,7 +12,7 @@ from contextlib import AbstractContextManager
 import pytest
 
 from chainsim.checks import CHECKS, CheckContext, CheckSuite
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs import build
 from chainsim.simulation.swaps import swapped

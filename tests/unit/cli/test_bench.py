@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from chainsim.cli.bench import command
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.selftest.bench import ledger, network, others, replicas, runner, table
 from chainsim.selftest.bench.catalogue import ENTRIES
 from chainsim.selftest.bench.ledger import Alone

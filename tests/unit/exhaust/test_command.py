@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from chainsim.cli.group import cli
-from chainsim.explore.mutation.mutants import MODULE, Planted, planted
+from chainsim.explore.mutants import MODULE, Planted, planted
 
 EXAMPLE = Path(__file__).parents[3] / "docs" / "examples" / "equivocator.toml"
 

@@ -12,7 +12,7 @@ import consensus.types
 from chainsim.exhaust.bound import Bound, NotExplorable, bound_of, setting_of
 from chainsim.exhaust.schedule import BadSchedule, Move, Schedule, play, read, schedule_of, write
 from chainsim.exhaust.search import Coverage, Search, Stop
-from chainsim.explore.mutation.mutants import MODULE, Planted, planted
+from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.simulation.swaps import swapped
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 
-from chainsim.explore.mutation.mutants import Mutant
+from chainsim.explore.mutants import Mutant
 from chainsim.simulation.swaps import swapped
 from consensus.messages import Request
 from nodes.mempool import Mempool

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.mutation.mutants import Planted
+from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.chunks import Job
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario

@@ -8,11 +8,10 @@ import msgspec
 import pytest
 
 from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.mutants import BASE, Mutant
 from chainsim.explore.mutation.campaign import Base, HuntJournal, Line, Plan, hunt_all, table_of
-from chainsim.explore.mutation.mutants import BASE, Mutant
 from chainsim.explore.mutation.report import numbers, rate_of, seeds_of, verdict
 from chainsim.explore.mutation.search import Hunt
-from chainsim.explore.mutation.statistics import median_seeds, wilson
 from chainsim.explore.mutation.table import (
     BugTable,
     Row,
@@ -22,6 +21,7 @@ from chainsim.explore.mutation.table import (
     row_of,
     shares,
 )
+from chainsim.explore.statistics import median_seeds, wilson
 from chainsim.explore.sweep.runner import Here
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base

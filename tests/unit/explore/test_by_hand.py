@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.mutation.search import Hunt, shrunk
 from chainsim.explore.shrink.passes import size_of
 from chainsim.explore.sweep.outcome import run_scenario

@@ -15,7 +15,7 @@ import pytest
 from chainsim import wall_clock
 from chainsim.cli.explore import combinations, seed_range
 from chainsim.exit_codes import Refused
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim, environment
 from tests.unit.explore.support import QUICK

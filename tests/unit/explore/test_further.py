@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks import SPECIFICATION
-from chainsim.explore.mutation.mutants import Planted, load, planted
+from chainsim.explore.mutants import Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_scenario, run_seed
 from scenarios.loader import load_text
 from tests.mutants import MUTANTS, by_hand, further

@@ -8,7 +8,7 @@ import pytest
 from chainsim.explore.generate.drawing import Draw
 from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_us, model_of
 from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_seed
 from scenarios.faults import FAULTS
 from scenarios.loader import load

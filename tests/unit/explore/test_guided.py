@@ -10,12 +10,13 @@ import msgspec
 import pytest
 
 from chainsim.exit_codes import Interrupted
+from chainsim.explore.generate import guided
 from chainsim.explore.generate.fault_changes import mutated, within_budget
+from chainsim.explore.generate.guided import COVERAGE, Corpus
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, model_of
 from chainsim.explore.generate.strategies import STRATEGIES, drawn
-from chainsim.explore.mutation.mutants import Planted, planted
-from chainsim.explore.sweep import guided, runner
-from chainsim.explore.sweep.guided import COVERAGE, Corpus
+from chainsim.explore.mutants import Planted, planted
+from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.journal import Journal, folder_of, job_digest
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.runner import Here, Sweep, sweep

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from chainsim.checks import SPECIFICATION
-from chainsim.explore.mutation.mutants import Planted, planted
-from chainsim.explore.sweep.judges import judges, judges_of
+from chainsim.explore.mutants import Planted, planted
+from chainsim.explore.sweep.outcome import judges, judges_of
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK

@@ -14,7 +14,7 @@ from chainsim.cli import output, when
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.likelihood import (
     Likelihood,
     Point,

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from chainsim.explore.generate.model import FaultModel, model_of
-from chainsim.explore.generate.outages import OFTEN
+from chainsim.explore.generate.patterns import OFTEN
 from chainsim.explore.generate.strategies import random
 from chainsim.runs.build import build
 from chainsim.simulation.disk import Disk

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.mutation.mutants import Planted, load, planted
+from chainsim.explore.mutants import Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_seed
 from scenarios import loader
 from tests.mutants import MUTANTS, further, qbft

@@ -19,7 +19,7 @@ from chainsim.explore.generate.model import (
 from chainsim.explore.generate.priorities import DEPTH, MOST_OTHERS
 from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.generate.twin_rounds import ROUNDS
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario, run_seed
 from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults.byzantine import ByzantineFault

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.runs.build import build
 from chainsim.simulation import world
 from chainsim.simulation.inbox import Inbox

@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.explore.generate.model import FaultModel, hostile_in
 from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.explore.mutation.mutants import Planted, planted
+from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.passes import PASSES, spelt_out, without_parts
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep.outcome import (

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.explore.mutation.mutants import Planted
+from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job, run_chunk
 from chainsim.explore.sweep.determinism import CHECK, Twice, compared
 from chainsim.explore.sweep.executors import opened

@@ -2,6 +2,6 @@
 
 from __future__ import annotations
 
-from chainsim.explore.mutation.mutants import Mutant
+from chainsim.explore.mutants import Mutant
 
 MUTANTS = {1: Mutant(number=1, name="later", breaks="nothing", note="nothing to break yet")}

@@ -9,7 +9,7 @@ from chainsim.checks import SPECIFICATION, CheckResult
 from chainsim.checks.conformance.specification import FollowsSpecification
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.explore.mutation.mutants import MODULE, Planted, planted
+from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.testing import cluster

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import SPECIFICATION
-from chainsim.explore.mutation.mutants import MODULE, Planted, planted
+from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.specification import Facts
 from chainsim.specification.facts import Statement

@@ -1,0 +1,140 @@
+"""Draws power cuts while disks rewrite their files.
+
+At a stable checkpoint a validator replaces two files, one after the other. A power cut between the
+two must do no harm, nor must a second cut after the following boot. A fault drawn by time hardly
+ever hits the first of these moments, let alone both.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from chainsim.explore.generate.drawing import Draw, drawn_kinds
+from chainsim.explore.generate.model import Cast, FaultModel, last_beginning_us
+from chainsim.explore.generate.reconfiguration import (
+    JOINER,
+    LEAVING,
+    leave,
+    may_change,
+    removable,
+    sitting,
+)
+from consensus.declaration import Declaration
+from scenarios.faults import FAULTS, Fault, When
+from scenarios.faults.mangle import Mangle
+from scenarios.rng import PPM, Stream
+from scenarios.validation.fault_budget import FEWEST
+
+OFTEN: Final = 1
+"""The ``disk.rewrite_after`` of such runs: files are rewritten at every checkpoint if that saves
+anything."""
+OUTAGE_CHANCE: Final = 60_000
+"""The chance (ppm) that a run has such power cuts."""
+_CHECKPOINTS: Final = 4
+"""The last checkpoint that a power cut may wait for, in a run of explore-base."""
+_TIMEOUTS: Final = 8
+"""For so many time-outs after the last fault may begin, crashes tear writes."""
+VIEWS: Final = (2, 4)
+"""How many views are drawn for, at least and at most, from view 0 on."""
+DEPARTURE_CHANCE: Final = 40_000
+"""The chance (ppm) that a run has such a committee."""
+JOINS: Final = "add-validator"
+_INTERVAL: Final = (2, 8)
+"""How many time-outs lie between two departures. An epoch takes about two to end, so some come too
+early."""
+
+
+def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
+    """Usually no faults; otherwise torn writes for all validators, and two or three power cuts that
+    hit some of them."""
+    known = drawn_kinds(model)
+    if not {"power-loss", "torn-write"} <= set(known) or not stream.chance(OUTAGE_CHANCE):
+        return []
+    lasts_us = last_beginning_us(cast, model) + _TIMEOUTS * cast.timeout_us
+    torn: dict[str, Any] = {"nodes": cast.ids, "at": 1, "for_": lasts_us}
+    faults = [FAULTS["torn-write"](**torn)]
+    if stream.chance(PPM // 2):  # what was rewritten has to last for longer
+        begins = When(event="checkpoint-stable", count=stream.between(1, len(cast.ids) * 2))
+        length_us = cast.timeout_us * stream.between(1, 6)
+        faults.append(Mangle(type="checkpoint", drop=True, when=begins, for_=length_us))
+    for _ in range(stream.between(2, 3)):
+        count = stream.between(1, len(cast.ids))
+        hit = sorted(stream.sample(cast.ids, count), key=cast.ids.index)
+        event = stream.pick(("checkpoint-stable", "checkpoint-stable", "committed", "executed"))
+        most = _CHECKPOINTS * (1 if event == "checkpoint-stable" else 3)
+        node = stream.pick(hit)
+        cut: dict[str, Any] = {
+            "nodes": tuple(hit),
+            "boundary": stream.pick(("written", "written", "synced")),
+            "when": When(event=event, node=node, count=stream.between(1, most)),
+            "for_": cast.timeout_us * stream.between(1, 8) // 8,
+        }
+        faults.append(FAULTS["power-loss"](**cut))
+    return faults
+
+
+def phases(protocol: Declaration) -> tuple[str, ...]:
+    """The round in which a view is disturbed; votes are drawn more often than the messages that
+    start a view."""
+    proposal, *votes = protocol.agreement
+    return (*votes * 3, proposal, *protocol.moves[-1:])
+
+
+def draw_rounds(draw: Draw) -> list[Fault]:
+    """For each of the first views: validators that take no part, and a round that only a few
+    complete. Those that got furthest in one view often miss the next one, because a view change may
+    lose what only few validators know."""
+    stream, known = draw.stream, phases(draw.cast.protocol)
+    faults: list[Fault] = []
+    length_us = draw.cast.timeout_us * stream.between(3, 8)
+    few: tuple[str, ...] = ()
+    for view in range(stream.between(*VIEWS)):
+        lost: dict[str, Any] = {"view": view, "drop": True, "at": 1, "for_": length_us}
+        if view and stream.chance(700_000):
+            absent = few if few and stream.chance(700_000) else draw.some(draw.cast.f)
+            for end in stream.pick((("from_", "to"), ("from_", "to"), ("from_",), ("to",))):
+                faults.append(FAULTS["mangle"](**{**lost, end: absent}))
+        if stream.chance(850_000):
+            few = draw.some(draw.cast.f + 1)
+            rest = tuple(id_ for id_ in draw.cast.ids if id_ not in few)
+            broken: dict[str, Any] = {
+                **lost,
+                "type": stream.pick(known),
+                "to": rest,
+            }
+            faults.append(FAULTS["mangle"](**broken))
+    return faults
+
+
+def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
+    """Usually no faults. Those that leave are honest: the hostile ones that ``draw`` has already
+    stay, as many as the smallest committee bears. Of four validators nobody could leave, so there
+    somebody joins first."""
+    kinds = tuple(kind for kind in LEAVING if kind in drawn_kinds(draw.model))
+    if not kinds or not stream.chance(DEPARTURE_CHANCE):
+        return []
+    faults: list[Fault] = []
+    at_us = 1 + stream.below(draw.begin_us)
+    if (
+        len(draw.cast.ids) == FEWEST
+        and JOINS in drawn_kinds(draw.model)
+        and may_change(draw, JOINS)
+    ):
+        draw.changes.append((JOINS, JOINER))
+        joins: dict[str, Any] = {"node": JOINER, "at": at_us}
+        faults.append(FAULTS[JOINS](**joins))
+    honest = [id_ for id_ in removable(draw) if id_ not in draw.hostile]
+    leader, rest = honest[:1], honest[1:]
+    stream.shuffle(rest)
+    for victim in (*leader, *rest) if stream.chance(PPM // 2) else (*rest, *leader):
+        kind = stream.pick(kinds)
+        if kind == "revoke-licence" and victim not in draw.cast.firms:
+            kind = "remove-validator"
+        if not may_change(draw, kind):
+            break
+        members = len(sitting(draw)) + len(draw.changes_of(JOINS))
+        at_us += draw.cast.timeout_us * stream.between(*_INTERVAL)
+        faults.append(FAULTS[kind](**leave(draw, kind, victim, at_us)))
+        if members <= FEWEST:
+            break
+    return faults
