@@ -17,6 +17,7 @@ import msgspec
 
 from consensus.protocol import DEFAULT
 from scenarios.expect_spec import Expect
+from scenarios.explore_spec import Explore
 from scenarios.faults import Fault
 from scenarios.genesis_spec import GenesisSpec
 from scenarios.syntax.conversion import entries, whole
@@ -252,7 +253,9 @@ class Scenario(Table, frozen=True, kw_only=True):
     faults: tuple[Fault, ...] = ()
     """What goes wrong."""
     expect: Expect = Expect()
-    """What the run must come to."""
+    """The expected outcome of the run."""
+    explore: Explore | None = None
+    """The faults that ``chainsim explore`` draws in addition to ``faults``."""
 
 
 def seats(scenario: Scenario) -> list[Validator]:

@@ -6,12 +6,14 @@ import re
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from itertools import product
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 import rich_click as click
 
+from chainsim import wall_clock
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import ExitCode, Refused, decisive
@@ -21,7 +23,9 @@ if TYPE_CHECKING:
 
     from chainsim.explore.generate.model import FaultModel
     from chainsim.explore.sweep.chunks import Job
+    from chainsim.explore.sweep.failures import Group
     from chainsim.explore.sweep.report import SweepReport
+    from chainsim.explore.sweep.runner import Sweep
     from scenarios.schema import Scenario
 
 STRATEGIES: Final = ("random", "swarm", "twins", "byzzfuzz", "pct", "coverage")
@@ -57,7 +61,13 @@ MOST_VALIDATORS: Final = 512
     show_default=True,
     help="How faults are drawn; docs/guides/exploring.md compares the strategies.",
 )
-@click.option("--time", "limit", metavar="5m", help="Start no more seeds after this time.")
+@click.option(
+    "--time",
+    "limit",
+    metavar="5m",
+    help="Start no run after this time, including saving and shrinking.",
+)
+@click.option("--fail-late", is_flag=True, help="Count a miss of expect.within as a failure.")
 @click.option("--stop-on-failure", is_flag=True, help="Stop at the first seed that fails.")
 @click.option("--resume", is_flag=True, help="Continue an interrupted sweep.")
 @click.option(
@@ -93,6 +103,7 @@ def command(
     twice: bool,
     strategy: str,
     limit: str | None,
+    fail_late: bool,
     stop_on_failure: bool,
     resume: bool,
     vary: tuple[str, ...],
@@ -119,7 +130,7 @@ def command(
 
     first, last = seed_range(seeds)
     rows = combinations(vary)
-    limit_s = None if limit is None else options.seconds("--time", limit)
+    deadline_s = _now_s() + (inf if limit is None else options.seconds("--time", limit))
     bases = [load(scenario, (*overrides, *map("=".join, row.items()))) for row in rows]
 
     fixed_size = "validators" in rows[0]
@@ -131,6 +142,7 @@ def command(
             stop_on_failure=stop_on_failure,
             origin=first if strategy == COVERAGE else 0,
             digests=twice,
+            fail_late=fail_late,
             further=() if spec is False else specified(base) if spec else judges(base),
         )
         for base in bases
@@ -138,18 +150,24 @@ def command(
     if resume and spec is None:
         plans = [as_begun(out, job) for job in plans]
     for job in plans:
-        refuse_if_nothing_to_draw(job, first)
-    reports = []
+        refuse_if_nothing_to_draw(job, first, exact_sizes=bool(sizes or job.base.explore))
+    reports: list[SweepReport] = []
     with _executor(where, jobs, twice=twice) as (executor, room):
         for job, row in zip(plans, rows, strict=True):
-            done = _sweep(job, row, first, last, executor, room, limit_s, resume, out)
+            share_s = (deadline_s - _now_s()) / (len(plans) - len(reports))
+            done = _sweep(job, row, first, last, executor, room, share_s, resume, out)
             reports.append(done)
             if done.interrupted or (done.failures and stop_on_failure):
                 break
     for job, done in zip(plans, reports, strict=False):
-        save(job, done, out, shrink=shrink and not done.interrupted, regressions=save_regressions)
+        shrinks = shrink and not done.interrupted
+        save(job, done, out, deadline_s, shrink=shrinks, regressions=save_regressions)
     _show(reports, as_json=as_json)
     return decisive(ExitCode(done.exit_code) for done in reports)
+
+
+def _now_s() -> float:
+    return wall_clock.now_ns() / 1e9
 
 
 @contextmanager
@@ -177,14 +195,17 @@ def specified(base: Scenario) -> tuple[str, ...]:
     return found
 
 
-def refuse_if_nothing_to_draw(job: Job, seed: int) -> None:
+def refuse_if_nothing_to_draw(job: Job, seed: int, *, exact_sizes: bool) -> None:
     """Raises ``Refused`` if the strategy can't do anything with some size of the base."""
 
-    from chainsim.explore.generate.environment import CantDraw
+    from chainsim.explore.generate.budget import CantDraw
+    from chainsim.explore.generate.environment import size_problem
     from chainsim.explore.generate.strategies import STRATEGIES
 
     sizes: list[tuple[int, ...]] = [(n,) for n in dict.fromkeys(job.model.sizes)]
     for each in sizes or [()]:
+        if exact_sizes and each and (problem := size_problem(job.base, each[0])):
+            raise Refused(f"{job.base.name} can't be explored with {each[0]} validators: {problem}")
         try:
             model = msgspec.structs.replace(job.model, sizes=each)
             STRATEGIES[job.strategy](job.base, model, seed)
@@ -199,7 +220,7 @@ def _sweep(
     last: int,
     executor: Executor,
     jobs: int,
-    limit_s: float | None,
+    share_s: float,
     resume: bool,
     out: Path,
 ) -> SweepReport:
@@ -210,32 +231,55 @@ def _sweep(
 
     title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
     journal = Journal(folder_of(out, job), job, resume=resume)
-    with closing(journal), watching_sweep(title, last - first) as tell:
+    limit_s, deadline_s = None if share_s == inf else share_s, _now_s() + share_s
+    with closing(journal), watching_sweep(title, last - first) as show:
+
+        def tell(found: Sweep) -> None:
+            show(found)
+            if limit_s is not None:  # no time may be left after the sweep
+                for group in found.findings.representatives:
+                    _record(job, group, out, deadline_s)
+
         found = sweep(
             job, first, last, executor, jobs=jobs, journal=journal, limit_s=limit_s, tell=tell
         )
     return report(job, first, row, found)
 
 
-def save(job: Job, done: SweepReport, out: Path, *, shrink: bool, regressions: bool) -> None:
-    """Runs the first failure of each group again, recorded. The first of each class is shrunk and
-    kept as a regression, if that is asked for."""
-    from chainsim.cli.sweeping import keep_regression, shrinking
+def _scenario_of(job: Job, group: Group) -> Scenario:
     from chainsim.explore.generate.strategies import scenario_of_find
+
+    return scenario_of_find(job.base, job.strategy, job.model, group.seed, group.scenario)
+
+
+def _record(job: Job, group: Group, out: Path, deadline_s: float) -> None:
+    """Save a group's first failing run in a run folder, unless it has one or time is up."""
     from chainsim.runs.recorded import RunFailed, run_recorded
 
-    classes: set[tuple[str, str]] = set()
+    if group.run_dir or _now_s() >= deadline_s:
+        return
+    try:
+        drawn = _scenario_of(job, group)
+        group.run_dir = run_recorded(drawn, out, "milestones", further=job.further).run_dir
+    except RunFailed as failed:
+        group.run_dir = str(failed.folder)
+
+
+def save(
+    job: Job, done: SweepReport, out: Path, deadline_s: float, *, shrink: bool, regressions: bool
+) -> None:
+    """Record one failing run per group; optionally shrink and keep one per failure class."""
+    from chainsim.cli.sweeping import keep_regression, shrinking
+
+    classes: dict[tuple[str, str], Group] = {}
     for group in done.groups[:SAVED]:
-        drawn = scenario_of_find(job.base, job.strategy, job.model, group.seed, group.scenario)
-        try:
-            group.run_dir = run_recorded(drawn, out, "milestones", further=job.further).run_dir
-        except RunFailed as failed:
-            group.run_dir = str(failed.folder)
-        if (group.check, group.category) in classes:
-            continue
-        classes.add((group.check, group.category))
-        if shrink:
-            group.shrunk = shrinking(drawn, group.check, Path(group.run_dir), SHRINK_S)
+        _record(job, group, out, deadline_s)
+        classes.setdefault((group.check, group.category), group)
+    for group in classes.values():
+        drawn = _scenario_of(job, group)
+        limit_s = min(SHRINK_S, deadline_s - _now_s())
+        if shrink and limit_s > 0:
+            group.shrunk = shrinking(drawn, group.check, Path(group.run_dir), limit_s)
         if regressions:
             small = load(group.shrunk) if group.shrunk else drawn
             origin = f"explore {job.base.name} --strategy {job.strategy}, seed {group.seed}"
@@ -293,7 +337,7 @@ def restricted(
     """
 
     from chainsim.explore.generate.drawing import drawn_kinds
-    from chainsim.explore.generate.model import behaviours_of
+    from chainsim.explore.generate.model import FaultModel, behaviours_of
     from chainsim.explore.generate.rare_faults import RARE
 
     changes: dict[str, object] = {}
@@ -301,10 +345,13 @@ def restricted(
         changes["sizes"] = ()
     if sizes:
         changes["sizes"] = tuple(map(_size, sizes.split(",")))
-    if kinds:
-        changes["kinds"] = options.names("--kinds", kinds, (*drawn_kinds(model), *RARE))
-    if behaviours:
-        changes["behaviours"] = options.names("--behaviours", behaviours, behaviours_of(model))
+    for field, option, known in (
+        ("kinds", kinds, (*drawn_kinds(FaultModel()), *RARE)),
+        ("behaviours", behaviours, behaviours_of(FaultModel())),
+    ):
+        if text := option or ",".join(getattr(model, field)):
+            source = f"--{field}" if option else f"explore.{field}"
+            changes[field] = options.names(source, text, known)
     return msgspec.structs.replace(model, **changes)
 
 

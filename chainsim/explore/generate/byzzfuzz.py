@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from chainsim.explore.generate.budget import Budget, CantDraw
 from chainsim.explore.generate.byzantine import with_single_lies
 from chainsim.explore.generate.drawing import Draw
 from chainsim.explore.generate.environment import ground, round_losses, with_faults
@@ -67,7 +68,10 @@ def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """One to six faults, each in a single round, in the first views."""
     stream = Stream(seed, "explore/byzzfuzz")
     scenario = ground(base, model, seed, stream)
+    if len(scenario.validators) < 2:
+        raise CantDraw("byzzfuzz needs at least two validators")
     draw = Draw(stream, cast_of(scenario), model)
+    draw.budget = min(draw.budget, Budget(scenario).spare)
     process = stream.between(0, PROCESS) if draw.budget > 0 else 0
     network = stream.between(0 if process else 1, NETWORK)
     length_us = draw.cast.timeout_us * stream.between(*LENGTHS)

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 import msgspec
 
-from chainsim.explore.generate.model import Cast, FaultModel, cast_of, last_beginning_us, resized
+from chainsim.explore.generate.budget import Budget, Usage
+from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_us, resized
+from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.faults.mangle import Mangle
 from scenarios.genesis import merged
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, UniformLatency
 from scenarios.units import parse_amount
+from scenarios.validation.rules import problems
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.transfers import Transfers
 
@@ -34,19 +37,39 @@ Line = tuple[tuple[str, ...], tuple[str, ...]]
 """(senders, receivers)."""
 
 
-class CantDraw(Exception):
-    """A strategy can't be used with a scenario; the message says why."""
-
-
 def ground(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
-    """The base with this seed. The model decides the number of validators, the speed of disks, and
-    sometimes that the network is slow; the base's own faults stay."""
+    """Return the base with a seed and a drawn size, fsync time and network speed.
+
+    The base keeps its faults, and its size if the drawn one doesn't fit. Expectations of particular
+    results, such as balances, don't apply under other faults and are dropped.
+    """
+    base = _with_general_expectations(base)
     changes: dict[str, object] = {"seed": seed}
-    if model.sizes:
-        base = resized(base, stream.pick(model.sizes))
+    if model.sizes and not size_problem(base, n := stream.pick(model.sizes)):
+        base = resized(base, n)
     if model.fsyncs_us:
         changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs_us))
     return _slowed(msgspec.structs.replace(base, **changes), model)
+
+
+def _with_general_expectations(base: Scenario) -> Scenario:
+    own = base.expect
+    kept = Expect(
+        safety=own.safety, liveness=own.liveness, within=own.within, refusals=own.refusals
+    )
+    return msgspec.structs.replace(base, expect=kept)
+
+
+def size_problem(base: Scenario, n: int) -> str:
+    """Return the reason why the base can't run with ``n`` validators, or "" if it can."""
+    if n == len(base.validators):
+        return ""
+    other = _with_general_expectations(resized(base, n))
+    if errors := problems(other):
+        return f"{errors[0].path}: {errors[0].message}"
+    if Usage(other).quorum_margin < min(0, Usage(base).quorum_margin):
+        return "the scenario's own faults would leave no honest quorum"
+    return ""
 
 
 def _slowed(scenario: Scenario, model: FaultModel) -> Scenario:
@@ -85,7 +108,8 @@ def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
         stop=min(scenario.duration, begin_us + STEADY * timeout_us),
         between=others,
     )
-    return msgspec.structs.replace(scenario, workload=(*scenario.workload, steady))
+    busier = msgspec.structs.replace(scenario, workload=(*scenario.workload, steady))
+    return scenario if problems(msgspec.structs.replace(busier, faults=())) else busier
 
 
 def _ignores(fault: Fault) -> bool:
@@ -100,6 +124,8 @@ def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tup
         for account in merged(scenario).accounts
         if any(parse_amount(held).asset == CASH for held in account.balance or ())
     }
+    if not owners:
+        return scenario, ()
     ignored = stream.pick(tuple(dict.fromkeys(owners.values())))
     faults = tuple(
         msgspec.structs.replace(fault, clients=(ignored,)) if _ignores(fault) else fault
@@ -109,22 +135,37 @@ def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tup
     return msgspec.structs.replace(scenario, faults=faults), others
 
 
-def with_faults(scenario: Scenario, faults: list[Fault]) -> Scenario:
-    """The scenario with further faults after its own."""
-    return msgspec.structs.replace(scenario, faults=(*scenario.faults, *faults))
+def with_faults(
+    base: Scenario,
+    faults: list[Fault],
+    complete: Callable[[Scenario], Scenario] = lambda scenario: scenario,
+) -> Scenario:
+    """Append the drawn faults that the base's ``Budget`` allows, preferring earlier ones.
+
+    ``complete`` adds the parties, observers and traffic that the faults need.
+    """
+    budget = Budget(base)
+    faults = [_postponed(fault, budget.earliest_us) for fault in faults]
+
+    def extended(drawn: list[Fault]) -> Scenario:
+        return complete(msgspec.structs.replace(base, faults=(*base.faults, *drawn)))
+
+    if budget.allows(scenario := extended(faults)):
+        return scenario
+    kept: list[Fault] = []
+    scenario = base
+    for fault in faults:
+        if budget.allows(candidate := extended([*kept, fault])):
+            kept.append(fault)
+            scenario = candidate
+    return scenario
 
 
-def clean(scenario: Scenario, strategy: str) -> tuple[Cast, tuple[str, ...], int]:
-    """The cast, the validators that aren't hostile yet, and how many of them may become so. Raises
-    ``CantDraw`` if none may."""
-    cast = cast_of(scenario)
-    budget = cast.f - len(cast.hostile)
-    if budget < 1:
-        raise CantDraw(
-            f"{strategy} needs a validator that may be hostile, and {len(cast.ids)} validators "
-            f"with {len(cast.hostile)} hostile ones leave none"
-        )
-    return cast, tuple(id_ for id_ in cast.ids if id_ not in cast.hostile), budget
+def _postponed(fault: Fault, earliest_us: int) -> Fault:
+    if fault.at is None or fault.at >= earliest_us:
+        return fault
+    until_us = fault.until and fault.until + earliest_us
+    return msgspec.structs.replace(fault, at=fault.at + earliest_us, until=until_us)
 
 
 def round_losses(

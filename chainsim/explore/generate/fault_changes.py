@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-import msgspec
+from msgspec.structs import replace
 
+from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.byzantine import single_changes
 from chainsim.explore.generate.drawing import DRAWERS, Draw, draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, hostile_in
@@ -17,14 +18,12 @@ from chainsim.explore.generate.reconfiguration import (
     LEAVING,
     tolerated,
     with_joiner,
-    without_idle_observers,
 )
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ONE_FIELD, ByzantineFault
 from scenarios.faults.membership import LASTING
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
-from scenarios.validation.rules import problems
 
 STEPS: Final = 3
 """The most changes that lead from one scenario to the next."""
@@ -36,17 +35,21 @@ Faults = tuple[Fault, ...]
 Step = Callable[[Stream, FaultModel, Scenario, Scenario], Faults]
 
 
-def mutated(scenario: Scenario, donor: Scenario, model: FaultModel, stream: Stream) -> Scenario:
-    """``scenario`` with one to three changes; ``donor`` is another one to take faults from. The
-    seed stays, so whatever isn't affected goes on as before."""
-    before = scenario
+def mutated(
+    base: Scenario, scenario: Scenario, donor: Scenario, model: FaultModel, stream: Stream
+) -> Scenario:
+    """Apply one to three changes to the drawn faults of ``scenario``, possibly copying faults from
+    ``donor``. The seed, and the faults and observers of ``base``, stay unchanged."""
+    before, own = scenario, scenario.faults[: len(base.faults)]
+    budget = Budget(replace(scenario, faults=own))
+    donor = replace(donor, faults=donor.faults[len(own) :])
     for _ in range(stream.between(1, STEPS)):
+        drawn = replace(scenario, faults=scenario.faults[len(own) :])
         for _ in range(_TRIES):
-            step = stream.pick(_WEIGHTED)
-            faults = step(stream, model, scenario, donor)
-            candidate = msgspec.structs.replace(scenario, faults=faults)
-            candidate = without_idle_observers(with_joiner(candidate))
-            if within_budget(candidate) and not problems(candidate):
+            faults = stream.pick(_WEIGHTED)(stream, model, drawn, donor)
+            candidate = replace(scenario, faults=(*own, *faults), observers=base.observers)
+            candidate = with_joiner(candidate)
+            if within_budget(replace(drawn, faults=faults)) and budget.allows(candidate):
                 scenario = candidate
                 break
     return scenario if scenario.faults != before.faults else before
@@ -64,13 +67,13 @@ def with_changed_fault(scenario: Scenario, index: int, changes: dict[str, Any]) 
     if fault is None:
         return scenario
     faults = (*scenario.faults[:index], fault, *scenario.faults[index + 1 :])
-    return msgspec.structs.replace(scenario, faults=faults)
+    return replace(scenario, faults=faults)
 
 
 def changed_fault(fault: Fault, changes: dict[str, Any]) -> Fault | None:
     """Return a copy of the fault with new field values, or None if they are invalid."""
     try:
-        return msgspec.structs.replace(fault, **changes)
+        return replace(fault, **changes)
     except ValueError:
         return None
 
@@ -106,7 +109,7 @@ def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scen
     if name == "when":
         assert fault.when is not None
         count = max(1, fault.when.count + stream.pick((-2, -1, 1, 2)))
-        changes["when"] = msgspec.structs.replace(fault.when, count=count)
+        changes["when"] = replace(fault.when, count=count)
     elif name == "at":
         reach_us = 2 * cast_of(scenario).timeout_us
         changes["at"] = max(1, (fault.at or 0) + stream.below(2 * reach_us) - reach_us)

@@ -32,11 +32,11 @@ Parents = tuple[Scenario, ...]
 """The scenario to vary, and one to take faults from. Empty: draw from scratch."""
 
 
-def guided(model: FaultModel, seed: int, parents: Parents) -> Scenario:
+def guided(base: Scenario, model: FaultModel, seed: int, parents: Parents) -> Scenario:
     """The scenario of one seed that has parents. Pure."""
     scenario, donor = parents
     stream = Stream(seed, "explore/coverage/change")
-    scenario = mutated(scenario, donor, model, stream)
+    scenario = mutated(base, scenario, donor, model, stream)
     if stream.chance(RESEEDED):
         scenario = msgspec.structs.replace(scenario, seed=seed)
     return scenario

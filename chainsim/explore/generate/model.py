@@ -7,7 +7,8 @@ All faults but Byzantine ones end, so that every run must become live again.
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from itertools import count
+from typing import Final
 
 import msgspec
 
@@ -15,6 +16,7 @@ from consensus.declaration import Declaration
 from consensus.protocol import declaration_of
 from consensus.types import max_faulty
 from nodes.byzantine import BEHAVIOURS, IN_COMPANY
+from scenarios.explore_spec import Explore
 from scenarios.genesis import merged
 from scenarios.genesis_spec import PARTY_ROLES
 from scenarios.schema import Scenario, Validator
@@ -41,38 +43,24 @@ UNCOMMON: Final = (*RARE, *LATER, *SECONDARY)
 UNDRAWN: Final = ("wrong-allotment",)
 """Behaviours that exploring doesn't draw, because no base scenario has an auction."""
 
-Ppm = Annotated[int, msgspec.Meta(ge=0, le=1_000_000)]
+_DEFAULT: Final = Explore()
 
 
 class FaultModel(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What may be drawn; chances are in parts per million."""
+    """The fields of ``Explore``, in the same order, under the names that sweep journals hash."""
 
     sizes: tuple[int, ...] = ()
-    """Possible numbers of validators, all equally likely (a number may be listed several times);
-    empty: that of the scenario."""
     kinds: tuple[str, ...] = ()
-    """Kinds of faults; empty: all that can be drawn."""
     behaviours: tuple[str, ...] = ()
-    """Behaviours of hostile validators; empty: all."""
-    least: int = 3
-    most: int = 8
-    """Faults besides the hostile validators."""
-    hostile: Ppm = 600_000
-    """The chance that there are hostile validators at all."""
-    triggered: Ppm = 250_000
-    """The chance that a fault waits for an event instead of a time."""
-    aligned: Ppm = 250_000
-    """The chance that most faults are tied to rounds of the protocol instead of times."""
-    fsyncs_us: tuple[int, ...] = (1_000, 8_000)
-    """Possible durations of an fsync; empty: that of the scenario."""
-    begin_us: int = 0
-    """Faults begin before this, so that traffic goes on after them; 0: as long as anything is
-    submitted."""
-    slow: Ppm = 0
-    """The chance that the network is slower than the time-outs, from the beginning to the end."""
-    steady: Ppm = 0
-    """The chance that a further transfer is sent before each time-out, until long after the
-    faults."""
+    least: int = _DEFAULT.min_faults
+    most: int = _DEFAULT.max_faults
+    hostile: int = _DEFAULT.byzantine
+    triggered: int = _DEFAULT.triggered
+    aligned: int = _DEFAULT.aligned
+    fsyncs_us: tuple[int, ...] = _DEFAULT.fsyncs
+    begin_us: int = _DEFAULT.faults_before
+    slow: int = _DEFAULT.slow_network
+    steady: int = _DEFAULT.steady_traffic
 
 
 MODELS: Final[dict[str, FaultModel]] = {
@@ -85,12 +73,15 @@ MODELS: Final[dict[str, FaultModel]] = {
     "explore-money": FaultModel(sizes=(4, 4, 4, 5, 6, 7), begin_us=2_250_000),
     "explore-twins": FaultModel(begin_us=200_000),
 }
-"""The models of shipped bases; any other scenario gets the default one."""
+"""Fault models of the base files of release 0.2.0, which have no ``[explore]`` table."""
 
 
 def model_of(scenario: Scenario) -> FaultModel:
-    """The model that goes with a scenario."""
-    return MODELS.get(scenario.name, FaultModel())
+    """Return the fault model that a scenario's ``[explore]`` table describes."""
+    if scenario.explore is None:
+        return MODELS.get(scenario.name, FaultModel())
+    values = msgspec.structs.astuple(scenario.explore)
+    return FaultModel(**dict(zip(FaultModel.__struct_fields__, values, strict=True)))
 
 
 def behaviours_of(model: FaultModel) -> tuple[str, ...]:
@@ -159,10 +150,15 @@ def last_beginning_us(cast: Cast, model: FaultModel) -> int:
 
 
 def resized(scenario: Scenario, n: int) -> Scenario:
-    """The scenario with ``n`` validators called v0, v1 … if it has another number of them."""
-    if len(scenario.validators) == n:
+    """Return the scenario with ``n`` validators: drop the last, or add some in the same cities."""
+    own = scenario.validators
+    if len(own) == n:
         return scenario
-    validators = tuple(Validator(id=f"v{index}") for index in range(n))
+    taken = {node.id for node in (*own, *scenario.observers)}
+    ids = (id_ for index in count(len(own)) if (id_ := f"v{index}") not in taken)
+    cities = scenario.cities or [validator.city for validator in own]
+    added = (Validator(id=next(ids), city=cities[k % len(cities)]) for k in range(len(own), n))
+    validators = (*own[:n], *added)
     return msgspec.structs.replace(scenario, validators=validators)
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.byzantine import draw_hostile, with_single_lies
 from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds
 from chainsim.explore.generate.environment import ground, with_faults
@@ -37,6 +38,7 @@ def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     stream = Stream(seed, "explore/pct")
     scenario = ground(base, model, seed, stream)
     draw = Draw(stream, cast_of(scenario), model)
+    draw.budget = min(draw.budget, Budget(scenario).spare)
     faults = draw_hostile(draw)
     if len(draw.cast.ids) > 1:
         faults.append(_order(draw))

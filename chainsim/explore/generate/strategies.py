@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.byzantine import draw_hostile, with_single_lies
 from chainsim.explore.generate.byzzfuzz import byzzfuzz
 from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds, weighted
@@ -70,7 +71,7 @@ def drawn(
     """The scenario of one seed of a sweep; ``parents`` are only for ``coverage``."""
     if parents:
         assert strategy == COVERAGE
-        return guided(model, seed, parents)
+        return guided(base, model, seed, parents)
     return STRATEGIES[strategy](base, model, seed)
 
 
@@ -115,6 +116,7 @@ def _drawn(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scen
     cast = cast_of(scenario)
     rare, later = Stream(seed, "explore/rare"), Stream(seed, "explore/later")
     draw = Draw(stream, cast, model, rare, later)
+    draw.budget = min(draw.budget, Budget(scenario).spare)
     faults = _faults(draw)
     faults += draw_rare(with_own_stream(draw, seed), scenario)
     faults += draw_departures(Stream(seed, "explore/departures"), draw)
@@ -123,8 +125,11 @@ def _drawn(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scen
         disk = msgspec.structs.replace(scenario.disk, rewrite_after=OFTEN)
         scenario = msgspec.structs.replace(scenario, disk=disk)
     faults = with_single_lies(faults, scenario, model)
-    changed = with_licences(with_joiner(with_faults(scenario, [*faults, *outages])))
-    return with_intruder(with_steady_traffic(changed, model))
+
+    def complete(faulty: Scenario) -> Scenario:
+        return with_intruder(with_steady_traffic(with_licences(with_joiner(faulty)), model))
+
+    return with_faults(scenario, [*faults, *outages], complete)
 
 
 def _faults(draw: Draw) -> list[Fault]:

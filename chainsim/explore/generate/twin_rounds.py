@@ -10,8 +10,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.explore.generate.environment import clean, ground, round_losses, with_faults
-from chainsim.explore.generate.model import BYZANTINE, FaultModel, last_beginning_us
+from chainsim.explore.generate.budget import Budget, CantDraw
+from chainsim.explore.generate.environment import ground, round_losses, with_faults
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, last_beginning_us
 from consensus.declaration import Declaration
 from consensus.messages import Status
 from scenarios.faults import FAULTS, Fault
@@ -35,7 +36,13 @@ def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     views the copies talk to everybody. Raises ``CantDraw``."""
     stream = Stream(seed, "explore/twins")
     scenario = ground(base, model, seed, stream)
-    cast, candidates, budget = clean(scenario, "twins")
+    cast, budget = cast_of(scenario), Budget(scenario).spare
+    candidates = tuple(id_ for id_ in cast.ids if id_ not in cast.hostile) or cast.ids
+    if budget < 1:
+        raise CantDraw(
+            f"twins needs a Byzantine validator, but {len(cast.ids)} validators tolerate none "
+            "beyond the scenario's own faults"
+        )
     chosen = stream.sample(candidates, stream.between(1, budget))
     doubled = tuple(id_ for id_ in cast.ids if id_ in chosen)
     single = tuple(id_ for id_ in cast.ids if id_ not in doubled)

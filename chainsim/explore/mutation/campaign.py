@@ -21,10 +21,9 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Mutant, Planted
 from chainsim.explore.mutation.search import Hunt, Small, hunt, shrunk
 from chainsim.explore.mutation.table import BugTable, Row, row_of
-from chainsim.explore.sweep.journal import WrongJournal, whole_lines
+from chainsim.explore.sweep.journal import WrongJournal, base_text, whole_lines
 from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.runner import Tell
-from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 NAME: Final = "hunts.jsonl"
@@ -66,7 +65,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def digest(self) -> str:
         """A digest of all settings that influence the result of a hunt, apart from the code."""
-        bases = [(n, resolved_toml(b.scenario), b.model) for n, b in sorted(self.bases.items())]
+        bases = [(n, base_text(b.scenario), b.model) for n, b in sorted(self.bases.items())]
         judged = [judges(b.scenario) for _, b in sorted(self.bases.items())]
         parts = (__version__, bases, self.module, self.first, self.seeds, judged)
         return sha256(msgspec.json.encode(parts)).hexdigest()

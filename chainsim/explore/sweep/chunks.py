@@ -31,8 +31,6 @@ BUCKET: Final = 50
 COLLECT_EVERY: Final = 4
 """The garbage collector runs after this many seeds. Simulated worlds contain reference cycles, and
 fit into the caches of a CPU if they don't pile up."""
-FAILURES_KEPT: Final = 4
-"""Failures of one chunk that are kept in full; the rest are counted."""
 
 
 class Job(msgspec.Struct, frozen=True, kw_only=True):
@@ -51,6 +49,8 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     """Run the last seed first. The result must not depend on this."""
     further: tuple[str, ...] = ()
     """Checks of ``chainsim.checks.ON_REQUEST`` besides all others."""
+    fail_late: bool = False
+    """Whether a miss of ``expect.within`` counts as a failure."""
 
 
 class Chunk(msgspec.Struct, frozen=True, kw_only=True):
@@ -60,7 +60,7 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     runs: int
     failures: int
     outcomes: tuple[Outcome, ...]
-    """Of the first failures."""
+    """The outcome of every failing run."""
     failing: tuple[int, ...]
     """Seeds of all failures."""
     digest: str
@@ -75,7 +75,9 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     """For the strategy ``coverage``: the protocol states that each run reached first in this
     chunk."""
     digests: tuple[str, ...] = ()
-    """The digest of each run, if the job asks for it."""
+    """The digest of each run, if the job asks for it or the chunk has one seed."""
+    late: tuple[int, ...] = ()
+    """Seeds that missed ``expect.within``."""
 
 
 def run_chunk(job: Job, first: int, count: int, parents: tuple[Parents, ...] = ()) -> Chunk:
@@ -85,15 +87,18 @@ def run_chunk(job: Job, first: int, count: int, parents: tuple[Parents, ...] = (
     """
     start_ns = wall_clock.cpu_ns()
     with resting_collector(), planted(job.mutant):
+        if job.backwards and count == 1:
+            # One seed has no order to reverse: an extra run exposes state that leaks between runs.
+            _run(job, first, count, parents or ((),))
         outcomes, states = _run(job, first, count, parents or ((),) * count)
     busy_ns = wall_clock.cpu_ns() - start_ns
-    failures = [outcome for outcome in outcomes if outcome.found]
+    failures = [failure for outcome in outcomes if (failure := _counted(job, outcome)).found]
     lines = "".join(f"{outcome.seed} {outcome.digest}\n" for outcome in outcomes)
     return Chunk(
         first=first,
         runs=len(outcomes),
         failures=len(failures),
-        outcomes=tuple(failures[:FAILURES_KEPT]),
+        outcomes=tuple(failures),
         failing=tuple(outcome.seed for outcome in failures),
         digest=sha256(lines.encode()).hexdigest(),
         coverage=dict(Counter(name for outcome in outcomes for name in outcome.coverage)),
@@ -101,8 +106,15 @@ def run_chunk(job: Job, first: int, count: int, parents: tuple[Parents, ...] = (
         deliveries_by_bucket=dict(Counter(each.deliveries // BUCKET * BUCKET for each in outcomes)),
         busy_ns=busy_ns,
         states=tuple(states),
-        digests=tuple(outcome.digest for outcome in outcomes) if job.digests else (),
+        digests=tuple(outcome.digest for outcome in outcomes) if job.digests or count == 1 else (),
+        late=tuple(each.seed for each in outcomes if any(found.is_late for found in each.found)),
     )
+
+
+def _counted(job: Job, outcome: Outcome) -> Outcome:
+    """Return the outcome with only the violations that fail the sweep."""
+    found = tuple(each for each in outcome.found if job.fail_late or not each.is_late)
+    return msgspec.structs.replace(outcome, found=found)
 
 
 def _run(
@@ -126,9 +138,9 @@ def _run(
         else:
             outcome = run_scenario(scenario, memoise=memoise, further=job.further)
         outcomes.append(outcome)
-        if outcome.found and job.stop_on_failure:
+        if job.stop_on_failure and _counted(job, outcome).found:
             break
-        if len(outcomes) % COLLECT_EVERY == 0:
+        if len(outcomes) % COLLECT_EVERY == 0 or len(outcomes) == count:
             gc.collect()
     if job.backwards:
         outcomes.reverse()

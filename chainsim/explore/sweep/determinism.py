@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.sweep.chunks import FAILURES_KEPT, Chunk, Job
+from chainsim.explore.sweep.chunks import Chunk, Job
 from chainsim.explore.sweep.outcome import Found, Outcome
 
 CHECK: Final = "determinism"
@@ -83,8 +83,11 @@ def compared(first: Chunk, second: Chunk) -> Chunk:
         return first
     failing = sorted({*first.failing, *odd})
     known = {outcome.seed: outcome for outcome in first.outcomes}
-    known |= {seed: Outcome(seed=seed, found=(Found(CHECK, "error", DETAIL),)) for seed in odd}
-    kept = tuple(known[seed] for seed in failing if seed in known)[:FAILURES_KEPT]
+    for seed in odd:
+        outcome = known.get(seed, Outcome(seed=seed, found=()))
+        found = (Found(CHECK, "error", DETAIL), *outcome.found)
+        known[seed] = msgspec.structs.replace(outcome, found=found)
+    kept = tuple(known[seed] for seed in failing)
     return msgspec.structs.replace(
         first, failing=tuple(failing), failures=len(failing), outcomes=kept
     )

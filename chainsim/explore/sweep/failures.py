@@ -8,12 +8,12 @@ from typing import Final
 
 import msgspec
 
-from chainsim.explore.sweep.outcome import Outcome
+from chainsim.explore.sweep.outcome import SEVERITY, Outcome
 
 GROUPS: Final = 64
 """The maximum number of groups; failures beyond are only counted."""
 
-Key = tuple[str, str, tuple[str, ...]]
+Key = tuple[str, str, str, tuple[str, ...]]
 
 
 class Group(msgspec.Struct, kw_only=True):
@@ -45,6 +45,7 @@ class Findings:
 
     def __init__(self) -> None:
         self._groups: dict[Key, Group] = {}
+        self._classes: dict[tuple[str, ...], Group] = {}
         self.kinds: Counter[str] = Counter()
         """How many violations of each kind of check."""
         self.ungrouped = 0
@@ -55,24 +56,33 @@ class Findings:
         """All groups, first found first."""
         return tuple(self._groups.values())
 
-    def add(self, outcomes: Iterable[Outcome], failures: int) -> None:
-        """Add the failures that a chunk kept, in order of seeds, and the number of all its
-        failures."""
+    @property
+    def representatives(self) -> tuple[Group, ...]:
+        """The first group of each failure class (kind, check and category)."""
+        return tuple(self._classes.values())
+
+    @property
+    def ranked(self) -> tuple[Group, ...]:
+        """All groups: one of each failure class first, each part ordered by severity."""
+        first = self.representatives
+        return tuple(sorted(self.groups, key=lambda g: (g not in first, -SEVERITY[g.kind])))
+
+    def add(self, outcomes: Iterable[Outcome]) -> None:
+        """Count and group failing runs, which must arrive in seed order."""
         for outcome in outcomes:
-            failures -= 1
-            self.kinds.update(found.kind for found in outcome.found)
+            self.kinds.update({found.kind for found in outcome.found})
             group = self._groups.get(outcome.key)
             if group is not None:
                 group.count += 1
-            elif len(self._groups) < GROUPS:
-                self._groups[outcome.key] = _group(outcome)
+            elif len(self._groups) < GROUPS or outcome.key[:-1] not in self._classes:
+                self._groups[outcome.key] = group = _group(outcome)
+                self._classes.setdefault(outcome.key[:-1], group)
             else:
                 self.ungrouped += 1
-        self.ungrouped += failures
 
 
 def _group(outcome: Outcome) -> Group:
-    first = outcome.found[0]
+    first = outcome.worst
     return Group(
         check=first.check,
         kind=first.kind,
@@ -80,7 +90,7 @@ def _group(outcome: Outcome) -> Group:
         count=1,
         seed=outcome.seed,
         detail=first.detail,
-        also=tuple(found.check for found in outcome.found[1:]),
+        also=tuple(dict.fromkeys(f.check for f in outcome.found if f.check != first.check)),
         scenario=outcome.scenario,
         category=first.category,
     )

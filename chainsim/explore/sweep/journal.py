@@ -18,10 +18,15 @@ from chainsim.exit_codes import Refused
 from chainsim.explore.generate.guided import COVERAGE
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job
 from scenarios.loader import resolved_toml
+from scenarios.schema import Scenario
 
 T = TypeVar("T")
 
 NAME: Final = "journal.jsonl"
+FORMAT: Final = 2
+"""The version of a line. Version 1 holds at most four failures and counts misses of
+``expect.within`` among them, so its chunks with failures are run again. So are its chunks of one
+seed, which lack the digest of the run."""
 
 
 class WrongJournal(Refused):
@@ -38,15 +43,22 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     chunk: int
 
 
+def base_text(base: Scenario) -> str:
+    """Return the TOML that identifies a base in a journal; its fault model is hashed separately."""
+    return resolved_toml(msgspec.structs.replace(base, explore=None))
+
+
 def job_digest(job: Job) -> str:
     """A digest of everything that influences the result of a seed, apart from the version."""
-    parts = [resolved_toml(job.base), job.strategy, job.model, job.stop_on_failure, job.mutant]
+    parts = [base_text(job.base), job.strategy, job.model, job.stop_on_failure, job.mutant]
     if job.strategy == COVERAGE:
         parts.append(job.origin)
     if job.digests:
         parts.append("twice")
     if job.further:
         parts.append(job.further)
+    if job.fail_late:
+        parts.append("fail-late")
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
 
@@ -75,7 +87,7 @@ class Journal:
 
     def add(self, chunk: Chunk, count: int) -> None:
         """A chunk of ``count`` seeds is finished; on disk when this returns."""
-        self._write(Line(count=count, chunk=chunk))
+        self._write(Line(count=count, chunk=chunk, format=FORMAT))
 
     def close(self) -> None:
         """Closes the file."""
@@ -96,7 +108,8 @@ class Journal:
                 f"{self.path} is of another sweep: its scenario, strategy, model or version differs"
             )
         for line in whole_lines(lines, Line):
-            self._done[line.chunk.first, line.count] = line.chunk
+            if line.format == FORMAT or (line.count > 1 and not line.chunk.failures):
+                self._done[line.chunk.first, line.count] = line.chunk
 
 
 class Line(msgspec.Struct, frozen=True):
@@ -104,6 +117,7 @@ class Line(msgspec.Struct, frozen=True):
 
     count: int
     chunk: Chunk
+    format: int = 1
 
 
 def whole_lines(lines: Iterable[bytes], kind: type[T]) -> Iterator[T]:

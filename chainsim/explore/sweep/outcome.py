@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import traceback
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Final
 
 import msgspec
 
 from chainsim.checks import SPECIFICATION, CheckResult
+from chainsim.checks.base import FINDINGS_KEPT
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.sweep.coverage import Coverage
@@ -23,6 +24,10 @@ BROKEN: Final = "internal-error"
 """Takes the place of a check's name if the code raised an exception, or one of our assertions
 failed."""
 
+LATE: Final = "late"
+"""The category of a liveness finding that is a miss of ``expect.within``."""
+SEVERITY: Final = {"error": 3, "safety": 2, "money": 2, "liveness": 1}
+"""Ranks the kinds of violations as their exit codes are ranked."""
 DETAIL: Final = 400
 """Characters kept of what a check says."""
 
@@ -39,6 +44,11 @@ class Found(msgspec.Struct, frozen=True):
     detail: str
     category: str = ""
     """The class of the first failure (``Finding.category``); for an exception its type and line."""
+
+    @property
+    def is_late(self) -> bool:
+        """Whether this violation is only a miss of ``expect.within``."""
+        return (self.kind, self.category) == ("liveness", LATE)
 
     def alike(self, other: Found) -> bool:
         """Whether both are the same failure as far as code can tell: same check and same class."""
@@ -63,11 +73,16 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The scenario of a failure as TOML, if its seed alone doesn't determine it (``coverage``)."""
 
     @property
-    def key(self) -> tuple[str, str, tuple[str, ...]]:
+    def worst(self) -> Found:
+        """The run's first violation of the most severe kind."""
+        return max(self.found, key=lambda found: SEVERITY[found.kind])
+
+    @property
+    def key(self) -> tuple[str, str, str, tuple[str, ...]]:
         """Failures with equal keys are grouped: the first violated check, the class of its failure,
         and the kinds of faults; for an exception only its place in the code."""
-        first = self.found[0]
-        return first.check, first.category, () if first.kind == "error" else self.kinds
+        first = self.worst
+        return first.kind, first.check, first.category, () if first.kind == "error" else self.kinds
 
     def failure(self, check: str = "") -> Found:
         """What it violates of ``check``, by default the first there is. Raises ``NothingFails``."""
@@ -77,7 +92,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
                 '(with expect.safety = "holds" and expect.liveness = "recovers" '
                 "each violation counts)"
             )
-        for found in self.found:
+        for found in (self.worst, *self.found):
             if check in ("", found.check):
                 return found
         raise NothingFails(f"it violates {self.found[0].check}, not {check}")
@@ -137,27 +152,45 @@ def run_scenario(
         before = () if simulation is None else simulation.suite.so_far()
         return outcome(found=(broken, *_against(scenario, before)))
     simulation.discard()
+    found = _against(scenario, result.checks)
+    if scenario.expect.within is not None and any(map(_full_of_misses, result.checks)):
+        expect = msgspec.structs.replace(scenario.expect, within=None)
+        relaxed = msgspec.structs.replace(scenario, expect=expect)
+        again = run_scenario(relaxed, memoise=memoise, further=further, begin=begin)
+        found = (*again.found, *(each for each in found if not again.fails_like(each)))
     return outcome(
         digest=result.digest,
-        found=_against(scenario, result.checks),
+        found=found,
         height=result.height,
         deliveries=sum(result.messages.delivered.values()),
         coverage=coverage.seen(result),
     )
 
 
+def _full_of_misses(check: CheckResult) -> bool:
+    """Whether misses of ``within`` fill a check's bounded list, and so may hide other findings."""
+    return sum(finding.category == LATE for finding in check.findings) >= FINDINGS_KEPT
+
+
 def _against(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
-    """The violations that the scenario doesn't expect."""
-    return tuple(
-        Found(
-            check.name,
-            check.kind,
-            check.detail[:DETAIL],
-            next((finding.category for finding in check.findings), ""),
-        )
+    """Return the violations that the scenario doesn't expect, misses of ``within`` last."""
+    found = (
+        violation
         for check in verdicts
         if not check.ok and check.kind != "coverage" and not tolerated(check, scenario.expect)
+        for violation in _violations(check)
     )
+    return tuple(sorted(found, key=lambda violation: violation.is_late))
+
+
+def _violations(check: CheckResult) -> Iterator[Found]:
+    """Yield a failed check's first miss of ``within`` and its first other finding."""
+    category = check.findings[0].category if check.findings else ""
+    yield Found(check.name, check.kind, check.detail[:DETAIL], category)
+    for finding in check.findings:
+        if (finding.category == LATE) != (category == LATE):
+            yield Found(check.name, check.kind, str(finding)[:DETAIL], finding.category)
+            return
 
 
 def fault_kinds(scenario: Scenario) -> tuple[str, ...]:

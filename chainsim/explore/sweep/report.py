@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import msgspec
 from rich.console import Group as Lines
@@ -56,6 +56,14 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """Why the executor stopped; empty if it didn't."""
     specification: bool = True
     """Whether the specification judged the runs, too."""
+    failures_by_kind: dict[str, int] = {}
+    """The number of runs with a violation of each kind: error, safety, money, liveness."""
+    late: int = 0
+    """The number of runs that missed ``expect.within``."""
+    late_seeds: tuple[int, ...] = ()
+    """The seeds of the first late runs."""
+    not_judged: tuple[str, ...] = ()
+    """``safety`` and ``liveness``, if the base scenario expects or ignores their violation."""
 
     @property
     def title(self) -> str:
@@ -68,6 +76,8 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
     """The plain value of a sweep."""
     seconds = max(1, found.wall_ns) / 1e9
     share = 1 - found.resumed / max(1, found.runs)  # runs from the journal took no time now
+    expect = job.base.expect
+    required = {"safety": expect.safety == "holds", "liveness": expect.liveness == "recovers"}
     return SweepReport(
         scenario=job.base.name,
         strategy=job.strategy,
@@ -77,7 +87,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         failures=found.failures,
         exit_code=int(exit_code(found)),
         digest=found.digest,
-        groups=found.findings.groups,
+        groups=found.findings.ranked,
         ungrouped=found.findings.ungrouped,
         coverage=dict(sorted(found.coverage.items())),
         never_seen=never_seen(job, found.coverage),
@@ -91,6 +101,10 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         states=found.states,
         lost=found.lost,
         specification=SPECIFICATION in job.further,
+        failures_by_kind=dict(sorted(found.findings.kinds.items())),
+        late=found.late,
+        late_seeds=found.late_seeds,
+        not_judged=tuple(name for name, judged in required.items() if not judged),
     )
 
 
@@ -129,7 +143,7 @@ def render(reports: Sequence[SweepReport], shrink_line: str) -> RenderableType:
     if len(reports) > 1:
         parts.append(_table(reports))
     for one in reports:
-        if len(reports) == 1 or one.groups or one.lost:
+        if len(reports) == 1 or one.groups or one.lost or one.late or one.not_judged:
             parts.append(_sweep(one, shrink_line))
     unjudged = [one.title for one in reports if not one.specification]
     if unjudged:
@@ -145,7 +159,7 @@ def _table(reports: Sequence[SweepReport]) -> Table:
         *paths, ">runs", ">failures", ">view changes", ">stalls", ">seeds/s", ">never seen"
     )
     for one in reports:
-        stalls = sum(group.count for group in one.groups if group.kind == "liveness")
+        stalls = one.failures_by_kind.get("liveness", 0)
         table.add_row(
             *(one.varied[path] for path in paths),
             f"{one.runs:,}",
@@ -171,15 +185,24 @@ def _sweep(one: SweepReport, shrink_line: str) -> RenderableType:
             lines.append(Text(f"  smallest: {group.shrunk}{how}"))
         elif group.run_dir:
             lines.append(Text(f"  {shrink_line} {group.run_dir}", style="dim"))
-    if one.never_seen:
-        lines.append(
-            Text(
-                f"  never seen: {', '.join(one.never_seen)}: the sweep shows nothing of that",
-                style="yellow",
-            )
-        )
+    lines += [Text(f"  {caveat}", style="yellow") for caveat in _caveats(one)]
     lines.append(Text(f"  {_speed(one)}", style="dim"))
     return Lines(*lines)
+
+
+def _caveats(one: SweepReport) -> Iterator[str]:
+    if one.late:
+        seeds = ", ".join(map(str, one.late_seeds)) + (" …" * (one.late > len(one.late_seeds)))
+        yield (
+            f"late: {one.late:,} of {one.runs:,} runs miss expect.within under the added faults "
+            f"(seeds {seeds}); a failure only with --fail-late"
+        )
+    for name in one.not_judged:
+        yield f"not judged: {name}, because the scenario's expect.{name} allows a violation"
+    if one.groups and not one.groups[0].run_dir:
+        yield "no time was left to save the failing run: repeat the command with --resume"
+    if one.never_seen:
+        yield f"never seen: {', '.join(one.never_seen)}: the sweep shows nothing of that"
 
 
 def _verdict(one: SweepReport) -> Text:
@@ -206,6 +229,8 @@ def _groups(one: SweepReport) -> Table:
     more = len(one.groups) - GROUPS_SHOWN
     if more > 0:
         table.add_row("…", "", "", f"and {more} more groups", "")
+    if one.ungrouped:
+        table.add_row("…", str(one.ungrouped), "", "other combinations of faults", "")
     return table
 
 

@@ -35,6 +35,8 @@ from scenarios.schema import Scenario
 
 AHEAD: Final = 3
 """Chunks per worker that are handed out at a time, including the one in progress."""
+LATE_LISTED: Final = 20
+"""The maximum number of late seeds that a sweep lists; all are counted."""
 LOOK_S: Final = 0.1
 """The interval of progress reports while no chunk finishes."""
 
@@ -49,6 +51,8 @@ class Sweep:
     def __init__(self) -> None:
         self.runs = 0
         self.failures = 0
+        self.late = 0
+        self.late_seeds: tuple[int, ...] = ()
         self.findings: Final = Findings()
         self.first_failure: int | None = None
         self.coverage: Counter[str] = Counter()
@@ -63,25 +67,35 @@ class Sweep:
         self.states = 0
         """Different protocol states that ``coverage`` reached."""
         self._buckets: Counter[int] = Counter()
-        self._digests: list[str] = []
+        self._digests: dict[int, str] = {}
+        self._single_runs = sha256()
+        """The digest so far of a chunk that arrives one seed at a time."""
 
     def merge(self, chunk: Chunk) -> None:
         """Takes the next chunk in order of seeds."""
         self.runs += chunk.runs
         self.failures += chunk.failures
-        self.findings.add(chunk.outcomes, chunk.failures)
+        self.findings.add(chunk.outcomes)
+        self.late += len(chunk.late)
+        self.late_seeds = (*self.late_seeds, *chunk.late)[:LATE_LISTED]
         if self.first_failure is None and chunk.failing:
             self.first_failure = chunk.failing[0]
         self.coverage.update(chunk.coverage)
         self._buckets.update(chunk.deliveries_by_bucket)
         self.deliveries += chunk.deliveries
         self.busy_ns += chunk.busy_ns
-        self._digests.append(chunk.digest)
+        index, digest = chunk.first // CHUNK, chunk.digest
+        if len(chunk.digests) == 1:
+            if index not in self._digests:
+                self._single_runs = sha256()
+            self._single_runs.update(f"{chunk.first} {chunk.digests[0]}\n".encode())
+            digest = self._single_runs.hexdigest()
+        self._digests[index] = digest
 
     @property
     def digest(self) -> str:
         """Over all runs in order of seeds: equal sweeps have equal digests."""
-        return sha256("\n".join(self._digests).encode()).hexdigest()
+        return sha256("\n".join(self._digests.values()).encode()).hexdigest()
 
     @property
     def median_deliveries(self) -> int:
@@ -134,14 +148,14 @@ class _Run:
         tell: Tell | None,
     ) -> None:
         self._job = job
-        self._spans = _spans(first, last)
+        self._spans = _spans(first, last, journal, singly=limit_s is not None)
         self._due: tuple[int, int] | None = next(self._spans, None)
         """The next span to hand out."""
         self._corpus = Corpus(first) if job.strategy == COVERAGE else None
         self._parents: dict[int, tuple[Parents, ...]] = {}
         """By first seed, of chunks that aren't merged yet."""
         self._executor = executor
-        self._room = jobs if jobs == 1 else jobs * AHEAD
+        self._room = jobs if jobs == 1 or limit_s is not None else jobs * AHEAD
         self._journal = journal
         self._tell = tell
         self._start_ns = wall_clock.now_ns()
@@ -176,19 +190,23 @@ class _Run:
     def _hand_out(self) -> bool:
         """Submits as many chunks as there is room for; False when there is nothing more."""
         while len(self._pending) < self._room:
-            if self._stopped or self._out_of_time():
+            if self._stopped:
                 return False
             span = self._due
             if span is None or (self._corpus is not None and not self._corpus.may_begin(span[0])):
+                return False
+            known = self._journal.done(*span) if self._journal is not None else None
+            if known is None and self._out_of_time():
                 return False
             self._due = next(self._spans, None)
             if self._corpus is not None:
                 self._parents[span[0]] = self._corpus.parents(*span)
             number, self._number = self._number, self._number + 1
-            known = self._journal.done(*span) if self._journal is not None else None
             if known is not None:
                 self._sweep.resumed += known.runs
                 self._merge(number, known)
+                if known.failures:
+                    self._report_progress()
             else:
                 self._pending[self._submitted(*span)] = (number, *span)
         return True
@@ -262,11 +280,21 @@ def _words(error: BaseException) -> str:
     return f"{name}{error}".rstrip(": ").splitlines()[0]
 
 
-def _spans(first: int, last: int) -> Iterator[tuple[int, int]]:
-    """(first seed, count) of chunks on fixed boundaries, so that a longer sweep shares them."""
+def _spans(
+    first: int, last: int, journal: Journal | None, *, singly: bool
+) -> Iterator[tuple[int, int]]:
+    """Yield (first seed, count) of chunks on fixed boundaries, so that a longer sweep reuses them.
+
+    An unfinished chunk is split into single seeds with ``singly``, or if it was started that way.
+    """
     while first < last:
         end = min(last, (first // CHUNK + 1) * CHUNK)
-        yield first, end - first
+        finished = journal and journal.done(first, end - first)
+        started = journal and journal.done(first, 1)
+        if not finished and (singly or started):
+            yield from ((seed, 1) for seed in range(first, end))
+        else:
+            yield first, end - first
         first = end
 
 

@@ -140,8 +140,8 @@ def test_changed_scenarios_load_and_keep_the_fault_budget() -> None:
     for seed in range(30):
         scenario = drawn(base, COVERAGE, model, seed)
         donor = drawn(base, COVERAGE, model, seed + 1000)
-        changed = mutated(scenario, donor, model, Stream(seed, "test"))
-        assert changed == mutated(scenario, donor, model, Stream(seed, "test"))
+        changed = mutated(base, scenario, donor, model, Stream(seed, "test"))
+        assert changed == mutated(base, scenario, donor, model, Stream(seed, "test"))
         assert within_budget(changed)
         assert changed.seed == scenario.seed
         assert load_text(resolved_toml(changed)) == changed
@@ -157,7 +157,10 @@ def test_changed_scenarios_load_and_keep_the_fault_budget() -> None:
 def test_a_liar_gets_other_lies() -> None:
     liar = ByzantineFault(node="v1", behaviour="wrong-field", changes=("commit.epoch=next",))
     scenario = msgspec.structs.replace(quick_base(), faults=(liar,))
-    changed = [mutated(scenario, scenario, FaultModel(), Stream(s, "test")) for s in range(40)]
+    changed = [
+        mutated(quick_base(), scenario, scenario, FaultModel(), Stream(s, "test"))
+        for s in range(40)
+    ]
     lies = {
         fault.changes
         for each in changed

@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from chainsim.cli.explore import STRATEGIES as OFFERED
+from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.byzzfuzz import NETWORK, PROCESS, lies
-from chainsim.explore.generate.environment import CantDraw
 from chainsim.explore.generate.model import (
     BYZANTINE,
     SECONDARY,
@@ -86,7 +86,7 @@ def test_twins_find_a_quorum_that_is_too_small_and_nothing_in_right_code() -> No
 
 
 def test_twins_of_nobody_are_refused() -> None:
-    with pytest.raises(CantDraw, match="3 validators with 0 hostile"):
+    with pytest.raises(CantDraw, match="3 validators tolerate none"):
         STRATEGIES["twins"](quick_base(), FaultModel(sizes=(3,)), 1)
 
 

@@ -1,0 +1,207 @@
+"""The fault budget that drawn faults share with a base scenario's own faults.
+
+Two invariants must hold in every validator set that a run can reach:
+
+- at most f validators are Byzantine (``Fault.makes_hostile``, or a clock beyond the drift bound);
+- the validators that are neither Byzantine nor permanently unavailable form a quorum.
+
+Drawn faults change the timing of a run, so the count is for the worst case: ``primary`` and
+``random:N`` select validators that no other fault hits, and any membership change may be delayed
+or refused. If the base alone fails this count, drawn faults must not add to it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from consensus.types import max_faulty, quorum_size
+from scenarios.faults import Fault
+from scenarios.faults.base import LineFault
+from scenarios.faults.clog import Clog
+from scenarios.faults.link import Link
+from scenarios.faults.mangle import Mangle
+from scenarios.faults.membership import MembershipFault
+from scenarios.faults.partition import Partition
+from scenarios.faults.primitives import EVERYBODY
+from scenarios.faults.revoke_licence import RevokeLicence
+from scenarios.faults.windows import windows
+from scenarios.rng import PPM
+from scenarios.schema import Scenario, selected
+from scenarios.validation.clock_drift import clocks_apart, is_foreseen
+from scenarios.validation.fault_budget import FEWEST
+from scenarios.validation.rules import problems
+
+_STOPPING: Final = ("crash", "pause", "isolate", "full", "power-loss", "late-start")
+_CLOCKS: Final = ("skew", "jump", "drift")
+
+
+class CantDraw(Exception):
+    """No faults can be drawn for a base scenario; the message gives the reason."""
+
+
+class Usage:
+    """The worst-case share of the fault budget that a scenario's faults use."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._scenario = scenario
+        self._members = {validator.id for validator in scenario.validators}
+        changes = list(_membership_changes(scenario))
+        self.joining = {node for change, node, _ in changes if change == "add"} - self._members
+        self._voters = self._members | self.joining
+        self.leaving = {node for change, node, _ in changes if change == "remove"} & self._voters
+        self.unresolved: set[str] = set()
+        """Placeholders for validators that are selected during the run."""
+        self.byzantine = set(clocks_apart(scenario)) & self._voters
+        self.faulty = set(self.byzantine)
+        """Validators that are Byzantine or permanently unavailable."""
+        self.causes: list[Fault] = []
+        """The faults that make validators faulty."""
+        for fault in scenario.faults:
+            if fault.makes_hostile() and not is_foreseen(fault):
+                hit = self._resolve(fault.selectors(), fault)
+                self.byzantine |= hit
+            else:
+                hit = self._unavailable(fault)
+            if hit:
+                self.faulty |= hit
+                self.causes.append(fault)
+
+    @property
+    def safety_margin(self) -> int:
+        """The number of additional Byzantine validators that safety tolerates."""
+        return min(max_faulty(n) - count for n, count in self._worst_sets(self.byzantine))
+
+    @property
+    def quorum_margin(self) -> int:
+        """The number of additional faulty validators that leaves an honest quorum."""
+        return min(n - quorum_size(n) - count for n, count in self._worst_sets(self.faulty))
+
+    def _worst_sets(self, bad: set[str]) -> Iterator[tuple[int, int]]:
+        """Yield (size, bad members) of validator sets if bad nodes join first and leave last."""
+        initial = len(self._members)
+        for joined in range(len(self.joining) + 1):
+            count = len(bad - self.joining) + min(joined, len(bad & self.joining))
+            for left in range(min(len(self.leaving), max(0, initial + joined - FEWEST)) + 1):
+                yield initial + joined - left, count - max(0, left - len(self.leaving - bad))
+
+    def _resolve(self, selectors: Iterable[str], fault: Fault) -> set[str]:
+        """Return the selected validators, with new placeholders for run-time selectors."""
+        found: set[str] = set()
+        for selector in selectors:
+            named = self._voters if selector == EVERYBODY else selected(self._scenario, selector)
+            if named is not None:
+                found |= self._voters.intersection(named)
+                continue
+            size = selector.partition(":")[2] or "1"
+            count = max_faulty(len(self._voters)) if size == "f" else int(size)
+            count *= sum(1 for _ in windows(fault, self._scenario.duration))
+            found |= {f"?{len(self.unresolved) + k}" for k in range(count)}
+            self.unresolved |= found - self._voters
+        return found
+
+    def _unavailable(self, fault: Fault) -> set[str]:
+        """Return the validators that a fault may stop or disconnect permanently."""
+        if fault.length_us() is not None or fault.until or (fault.ENDS_THEN and not fault.when):
+            return set()
+        if fault.kind in _STOPPING:
+            return self._resolve(fault.selectors(), fault) - self._restarted(fault)
+        if isinstance(fault, Partition):
+            groups = [self._resolve(group, fault) for group in fault.groups]
+            named, bridge = set().union(*groups), self._resolve(fault.bridge, fault)
+            groups.append(self._voters - named)
+            return min(((self._voters | named) - group - bridge for group in groups), key=len)
+        if isinstance(fault, LineFault) and _blocks_messages(fault):
+            ends = (self._resolve(end, fault) for end in (fault.sources(), fault.targets()))
+            fewer, more = sorted(ends, key=len)
+            # A client needs f + 1 replies, so the validators that it can't reach count too.
+            return fewer if fewer or more == self._voters else more
+        return set()
+
+    def _restarted(self, crash: Fault) -> set[str]:
+        """Return the validators whose crash is certain to be ended by a later ``restart``."""
+        if crash.kind != "crash" or crash.at is None:
+            return set()
+        return {
+            node
+            for fault in self._scenario.faults
+            if fault.kind == "restart" and (fault.at or 0) > crash.at
+            for selector in fault.selectors()
+            for node in selected(self._scenario, selector) or ()
+        }
+
+
+def _blocks_messages(fault: LineFault) -> bool:
+    """Whether a link fault also stops every retransmission, in every view."""
+    if isinstance(fault, Mangle):
+        always = fault.probability == PPM and fault.nth is None and fault.view is None
+        return always and bool(fault.drop or fault.corrupt)
+    if isinstance(fault, Link):
+        return PPM in (fault.loss, fault.corrupt)
+    return isinstance(fault, Clog)
+
+
+def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
+    """Yield (change, node, time) for membership faults and equivalent scripted transactions."""
+    for fault in scenario.faults:
+        if isinstance(fault, MembershipFault):
+            yield fault.CHANGE, fault.about, fault.at or 0
+        elif isinstance(fault, RevokeLicence):
+            yield "remove", fault.firm, fault.at or 0
+    for workload in scenario.workload:
+        for step in getattr(workload, "steps", ()):
+            if step.tx == "VALIDATOR_UPDATE":
+                yield step.body.get("change"), step.body.get("validator"), step.at
+            elif step.tx == "LICENCE_SET" and step.body.get("state") == "REVOKED":
+                yield "remove", step.body.get("party"), step.at
+
+
+class Budget:
+    """Decides which drawn faults may be added to a base scenario. Raises ``CantDraw``."""
+
+    def __init__(self, base: Scenario) -> None:
+        self._base = base
+        self._own = own = Usage(base)
+        self._needs_quorum = own.quorum_margin >= 0 or base.expect.liveness == "recovers"
+        self.spare = own.safety_margin
+        """The number of validators that drawn faults may make Byzantine."""
+        self.earliest_us = 0
+        """Drawn faults must not start before this time."""
+        if self._needs_quorum:
+            self.spare = min(self.spare, own.quorum_margin)
+            if own.quorum_margin < 0:
+                self.earliest_us = self._decided_us()
+
+    def _decided_us(self) -> int:
+        """Return the time from which drawn faults can't change whether the base keeps a quorum."""
+        own = self._own
+        changes = [at_us for _, _, at_us in _membership_changes(self._base)]
+        if any(
+            fault.when or any(name.startswith("random:") for name in fault.selectors())
+            for fault in own.causes
+        ):
+            raise CantDraw(
+                f"depending on the seed, the faults of {self._base.name} may leave no honest "
+                "quorum; give them an end, or fixed nodes and times, or explore safety only with "
+                "--set expect.liveness=ignore"
+            )
+        if not changes and not own.faulty & own.unresolved:
+            return 0
+        starts = [w.from_us for fault in own.causes for w in windows(fault, self._base.duration)]
+        return max((*changes, *starts)) + 1
+
+    def allows(self, scenario: Scenario) -> bool:
+        """Whether the base plus drawn faults is a valid scenario within the fault budget."""
+        drawn = scenario.faults[len(self._base.faults) :]
+        if any((fault.begins_us() or 0) < self.earliest_us for fault in drawn):
+            return False
+        # Clock errors add up, and the sum is unknown if the run decides whose clock is wrong.
+        if any(fault.kind in _CLOCKS for fault in drawn) and any(
+            fault.kind in _CLOCKS and not is_foreseen(fault) for fault in self._base.faults
+        ):
+            return False
+        own, total = self._own, Usage(scenario)
+        same_set = (own.joining, own.leaving) == (total.joining, total.leaving)
+        safe = total.safety_margin >= 0 or (same_set and total.byzantine <= own.byzantine)
+        live = total.quorum_margin >= 0 or (same_set and total.faulty <= own.faulty)
+        return safe and (live or not self._needs_quorum) and not problems(scenario)

@@ -1,0 +1,47 @@
+"""The ``[explore]`` table: the faults that ``chainsim explore`` adds to a scenario."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+
+from scenarios.table import Table
+from scenarios.units import Duration, Probability
+
+Size = Annotated[int, msgspec.Meta(ge=1, le=512)]
+FaultCount = Annotated[int, msgspec.Meta(ge=0, le=1000)]
+
+
+class Explore(Table, frozen=True, kw_only=True):
+    """The fault model of ``chainsim explore``; it has no effect on a single run."""
+
+    sizes: tuple[Size, ...] = ()
+    """Validator counts to draw from; repeat one to make it more likely. Default: the scenario's."""
+    kinds: tuple[str, ...] = ()
+    """Fault kinds to draw. Default: all."""
+    behaviours: tuple[str, ...] = ()
+    """Byzantine behaviours to draw. Default: all."""
+    min_faults: FaultCount = 3
+    """Minimum number of ordinary faults that ``random`` and ``swarm`` draw for a run."""
+    max_faults: FaultCount = 8
+    """Maximum number of ordinary faults that ``random`` and ``swarm`` draw for a run."""
+    byzantine: Probability = 600_000
+    """Probability that a run has Byzantine validators, if the fault budget allows any."""
+    triggered: Probability = 250_000
+    """Probability that a fault starts on a protocol event instead of at a time."""
+    aligned: Probability = 250_000
+    """Probability that message loss in chosen protocol rounds replaces most ordinary faults."""
+    fsyncs: tuple[Duration, ...] = (1_000, 8_000)
+    """Values of ``disk.fsync`` to draw from; an empty list keeps the scenario's."""
+    faults_before: Duration = 0
+    """Timed faults start before or soon after this time. Zero: the end of the workload."""
+    slow_network: Probability = 0
+    """Probability that latency is 0.5 to 4 time-outs throughout a run."""
+    steady_traffic: Probability = 0
+    """Probability of extra PKR transfers, at least one per time-out, until long after the faults.
+    If above zero, every run with a censor or a slow network gets them too."""
+
+    def __post_init__(self) -> None:
+        if self.min_faults > self.max_faults:
+            raise ValueError(f"max_faults must be at least min_faults ({self.min_faults})")

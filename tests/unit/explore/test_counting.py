@@ -1,0 +1,109 @@
+"""Sweep verdicts: counting of failures, late runs, old journals and the time limit."""
+
+import json
+from contextlib import closing
+
+import pytest
+
+from chainsim import wall_clock
+from chainsim.checks.base import CheckResult, Finding
+from chainsim.explore.sweep import chunks, failures, outcome
+from chainsim.explore.sweep.journal import Journal
+from chainsim.explore.sweep.outcome import Found, Outcome
+from chainsim.explore.sweep.report import report
+from chainsim.explore.sweep.runner import Here, sweep
+from chainsim.runs.build import Simulation
+from tests.unit.explore.support import QUICK, a_job, quick_base
+
+STALL = Found("specification", "liveness", "a missed duty")
+FORK = Found("agreement", "safety", "a fork")
+LATE = Found("liveness", "liveness", "too slow", "late")
+
+
+@pytest.fixture
+def scripted(monkeypatch):
+    """Maps seeds to violations; each fake run takes one second of a fake clock."""
+    found, runs = {}, []
+
+    def run(scenario, **_):
+        seed = scenario.seed
+        runs.append(seed)
+        return Outcome(seed=seed, digest=str(seed), found=found.get(seed, ()), kinds=(str(seed),))
+
+    monkeypatch.setattr(chunks, "run_scenario", run)
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: len(runs) * 10**9)
+    return found
+
+
+def swept(folder, seeds, limit_s=None, **settings):
+    job = a_job(**settings)
+    with closing(Journal(folder, job, resume=True)) as journal:
+        return report(job, 0, {}, sweep(job, 0, seeds, Here(), journal=journal, limit_s=limit_s))
+
+
+def test_a_fork_after_many_stalls_is_listed_first_and_exits_3(scripted, tmp_path, monkeypatch):
+    monkeypatch.setattr(failures, "GROUPS", 2)
+    scripted |= dict.fromkeys(range(6), (STALL,)) | {6: (STALL, FORK)}
+    for resumed in (0, 7):
+        done = swept(tmp_path, 7)
+        assert (done.exit_code, done.groups[0].check, done.resumed) == (3, "agreement", resumed)
+        assert done.failures_by_kind == {"liveness": 7, "safety": 1}
+
+
+def test_resuming_an_old_journal_reruns_only_chunks_with_failures(scripted, tmp_path):
+    scripted |= dict.fromkeys(range(6), (STALL,)) | {6: (FORK,)}
+    swept(tmp_path, 18)
+    path = tmp_path / "journal.jsonl"
+    header, *lines = map(json.loads, path.read_text().splitlines())
+    for line in lines:
+        del line["format"], line["chunk"]["late"], line["chunk"]["outcomes"][4:]
+    path.write_text("\n".join(map(json.dumps, (header, *lines))))
+    done = swept(tmp_path, 18)
+    assert (done.exit_code, done.resumed) == (3, 2)
+
+
+@pytest.mark.parametrize(("fail_late", "seed"), [(False, 2), (True, 0)])
+def test_a_late_run_stops_a_sweep_only_on_request(scripted, tmp_path, fail_late, seed):
+    scripted |= {0: (LATE,), 2: (STALL, LATE)}
+    done = swept(tmp_path, 4, fail_late=fail_late, stop_on_failure=True)
+    assert (done.exit_code, done.failures, done.groups[0].seed) == (4, 1, seed)
+    assert set(done.late_seeds) == {0, seed}
+
+
+def test_a_miss_of_within_does_not_hide_a_later_finding_of_the_same_check():
+    findings = tuple(Finding(1, "v0", 0, "", name) for name in ("late", "late", "no-quorum"))
+    found = outcome._against(
+        quick_base(), [CheckResult("liveness", "liveness", False, "", findings)]
+    )
+    assert [each.category for each in found] == ["no-quorum", "late"]
+
+
+def test_a_time_limit_ends_within_one_run_and_resumes_to_the_same_digest(scripted, tmp_path):
+    assert [swept(tmp_path, 20, limit_s=2.5).runs for _ in range(2)] == [3, 6]
+    done = swept(tmp_path, 20)
+    assert (done.resumed, done.digest) == (6, swept(tmp_path / "fresh", 20).digest)
+
+
+@pytest.mark.parametrize("arguments", [("--vary", "seed=1,2"), ("--stop-on-failure",)])
+def test_the_time_limit_covers_all_rows_saving_and_shrinking(
+    chainsim, tmp_path, monkeypatch, arguments
+):
+    runs, run = [], Simulation.run
+    monkeypatch.setattr(Simulation, "run", lambda *args: runs.append(1) or run(*args))
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: len(runs) * 10**9)
+    (tmp_path / "base.toml").write_text(
+        QUICK + '[expect]\nwithin = "1ms"\n[explore]\nmin_faults = 0\nmax_faults = 0'
+    )
+    done = chainsim(
+        "explore",
+        "./base.toml",
+        "--kinds",
+        "slow",
+        "--time",
+        "4s",
+        "--fail-late",
+        "--json",
+        *arguments,
+    )
+    assert (done.returncode, len(runs)) == (4, 4)
+    assert all(row["groups"][0]["run_dir"] for row in json.loads(done.stdout)["sweeps"])

@@ -1,0 +1,134 @@
+"""Drawing faults for a user's scenario: the [explore] table and the shared fault budget."""
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.explore.generate.budget import Budget, CantDraw
+from chainsim.explore.generate.environment import size_problem
+from chainsim.explore.generate.model import MODELS, FaultModel, hostile_in, model_of, resized
+from chainsim.explore.generate.strategies import drawn
+from chainsim.explore.sweep.journal import job_digest
+from chainsim.explore.sweep.outcome import run_scenario
+from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
+from tests.unit.explore.support import QUICK, a_job, shipped_base
+
+
+def fault(kind, node="", at="100ms", more=""):
+    fields = (f'kind="{kind}"', node and f'node="{node}"', at and f'at="{at}"', more)
+    return "{" + ",".join(filter(None, fields)) + "}"
+
+
+def base_with(n, *faults, settings=()):
+    return load_text(
+        QUICK, overrides=[f"validators={n}", f"faults=[{','.join(faults)}]", *settings]
+    )
+
+
+CRASH = fault("crash", "v0")
+SILENT = 'behaviour="silent"'
+
+
+@pytest.mark.parametrize("name", MODELS)
+def test_a_released_base_without_a_table_keeps_its_fault_model_and_journal(name):
+    base = load(name)
+    released = replace(base, explore=None)
+    assert model_of(released) == model_of(replace(base, name="mine")) != FaultModel()
+    assert job_digest(a_job(base=released)) == job_digest(a_job(base=base))
+
+
+def test_renaming_a_base_keeps_the_drawn_faults_and_the_verdict():
+    bases = shipped_base(), load("explore-base", ["name=explore-money"])
+    for seed in range(10):
+        one, other = (drawn(base, "swarm", model_of(base), seed) for base in bases)
+        assert replace(other, name=one.name) == one
+    assert run_scenario(one).found == run_scenario(other).found
+
+
+def test_the_table_sets_each_field_of_the_fault_model():
+    table = 'kinds=["crash"],behaviours=["silent"],min_faults=1,max_faults=2,byzantine=0.0'
+    base = base_with(4, settings=[f"explore={{{table},triggered=1.0,aligned=0.5,fsyncs=[]}}"])
+    expected = FaultModel(kinds=("crash",), behaviours=("silent",), least=1, most=2, hostile=0)
+    assert model_of(base) == replace(expected, triggered=10**6, aligned=500_000, fsyncs_us=())
+
+
+def test_a_maximum_below_the_minimum_number_of_faults_is_rejected():
+    with pytest.raises(ScenarioErrors, match="at least min_faults"):
+        base_with(4, settings=["explore.max_faults=1"])
+
+
+@pytest.mark.parametrize(
+    ("faults", "spare"),
+    [
+        ([], 2),
+        ([CRASH], 1),
+        ([CRASH, fault("pause", "v0")], 1),
+        ([CRASH, fault("isolate", "primary")], 0),
+        ([CRASH, fault("restart", "v0", "1s")], 2),
+        ([fault("crash", "city:islamabad", more='for="1s"')], 2),
+        ([fault("crash", "random:f")], 0),
+        ([fault("crash", "dealer-a")], 2),
+        ([fault("crash", "v0", more='for="1s",mode="amnesia"')], 1),
+        ([fault("byzantine", "primary", more=SILENT)], 1),
+        ([fault("skew", "v0", more='by="5s"')], 1),
+        ([fault("remove-validator", "v6")], 1),
+        ([fault("partition", more='groups=[["v0"],["v1"]]')], 0),
+        ([fault("link", more='to="v0",loss=1.0')], 1),
+        ([fault("link", more='to="v0",loss=0.1')], 2),
+        ([fault("link", more='from="dealer-a",to="v0",loss=1.0')], 1),
+        ([fault("mangle", more='from="v0",drop=true')], 1),
+        ([fault("late-start", "v0")], 2),
+        ([fault("late-start", "v0", "", 'when={event="new-view-entered"}')], 1),
+    ],
+)
+def test_own_faults_reduce_the_spare_budget_of_seven_validators(faults, spare):
+    assert Budget(base_with(7, *faults)).spare == spare
+
+
+@pytest.mark.parametrize("strategy", ["random", "swarm", "byzzfuzz", "pct", "coverage"])
+def test_with_f_permanent_crashes_no_other_validator_turns_byzantine_or_leaves(strategy):
+    base, parents = base_with(7, CRASH, fault("crash", "v1")), ()
+    for seed in range(25):
+        scenario = drawn(base, strategy, FaultModel(), seed, parents)
+        parents = (scenario, scenario) if strategy == "coverage" else ()
+        assert scenario.faults[:2] == base.faults != scenario.faults
+        leaving = {f.node for f in scenario.faults if f.kind == "remove-validator"}
+        assert {*hostile_in(scenario), *leaving} <= {"v0", "v1"}
+
+
+def test_a_removal_is_rejected_if_the_smaller_set_lacks_a_quorum():
+    own = CRASH, fault("crash", "v1"), fault("remove-validator", "v6")
+    budget = Budget(base_with(7, *own))
+    assert not budget.allows(base_with(7, *own, fault("remove-validator", "v5", "1s")))
+
+
+def test_drawn_faults_start_after_own_faults_whose_order_decides_the_quorum():
+    own = CRASH, fault("remove-validator", "v0", "200ms"), fault("crash", "v1", "5s")
+    base = base_with(5, *own)
+    added = [f for seed in range(10) for f in drawn(base, "random", FaultModel(), seed).faults[3:]]
+    assert min(f.begins_us() for f in added) > 5_000_000
+
+
+def test_a_base_whose_quorum_depends_on_the_seed_is_explored_for_safety_only():
+    own = CRASH, fault("crash", "random:1")
+    with pytest.raises(CantDraw, match="no honest quorum"):
+        Budget(base_with(4, *own))
+    assert Budget(base_with(4, *own, settings=["expect.liveness=ignore"])).spare == 1
+
+
+def test_drawn_scenarios_load_despite_a_short_duration_and_own_key_rotation():
+    base = base_with(4, fault("rotate-key", "v1"), settings=["duration=300ms"])
+    for seed in range(15):
+        scenario = drawn(base, "random", FaultModel(), seed)
+        assert load_text(resolved_toml(scenario)) == scenario
+
+
+def test_resizing_keeps_names_and_cities():
+    base = load("quick")
+    validators = resized(base, 6).validators
+    assert validators[:4] == base.validators
+    assert [(v.id, v.city) for v in validators[4:]] == [("v4", "islamabad"), ("v5", "karachi")]
+
+
+def test_a_size_that_conflicts_with_own_faults_is_reported():
+    assert "no honest quorum" in size_problem(base_with(7, CRASH, fault("crash", "v1")), 4)
+    assert '"v6"' in size_problem(base_with(7, fault("crash", "v6")), 4)
