@@ -15,8 +15,8 @@ from chainsim.checks import CHECKS
 from chainsim.cli.group import cli
 from chainsim.dashboard.app import KEYS
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
+from chainsim.explore.mutants import load as load_mutants
 from chainsim.explore.mutation import report as bug_report
-from chainsim.explore.mutation.mutants import load as load_mutants
 from chainsim.explore.mutation.table import BugTable
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row

@@ -28,8 +28,7 @@ from scenarios.faults.revoke_licence import RevokeLicence
 from scenarios.faults.windows import windows
 from scenarios.rng import PPM
 from scenarios.schema import Scenario, selected
-from scenarios.validation.clock_drift import clocks_apart, is_foreseen
-from scenarios.validation.fault_budget import FEWEST
+from scenarios.validation.fault_budget import FEWEST, clocks_apart, is_foreseen
 from scenarios.validation.rules import problems
 
 _STOPPING: Final = ("crash", "pause", "isolate", "full", "power-loss", "late-start")

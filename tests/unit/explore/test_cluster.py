@@ -34,7 +34,7 @@ pytest.importorskip("distributed", reason="the extra cluster is wanted")
 BOUND_S = 120
 """For anything that is waited for."""
 ASKED = ("explore", "./base.toml", "--kinds", "partition,crash", "--no-shrink", "--json")
-SHORT = ("--set", "expect.within=40ms")
+SHORT = ("--set", "expect.within=40ms", "--fail-late")
 """Too short to recover in: many seeds fail."""
 
 Process = subprocess.Popen[bytes]

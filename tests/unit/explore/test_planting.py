@@ -61,7 +61,7 @@ def test_what_was_found_before_something_raised_is_kept() -> None:
         outcome = run_seed(base, "random", model_of(base), seed, further=(SPECIFICATION,))
     broken, *before = outcome.found
     assert (broken.check, broken.kind) == (BROKEN, "error")
-    assert outcome.key == (BROKEN, broken.category, ())
+    assert outcome.key == ("error", BROKEN, broken.category, ())
     assert broken.detail.startswith(broken.category)
     assert [(each.check, each.kind) for each in before] == [(SPECIFICATION, "safety")]
     assert "rule 3: accepted above H" in before[0].detail
