@@ -1,4 +1,4 @@
-"""``chainsim calibrate``: this machine's costs, as tables for scenario files."""
+"""``chainsim calibrate``: measures this machine's CPU, disk and network costs for scenarios."""
 
 from __future__ import annotations
 
@@ -41,11 +41,11 @@ latency = {{ kind = "constant", value = "{0.one_way_us}us" }}
 def command(
     scenario: str | None, overrides: tuple[str, ...], disk: Path | None, as_json: bool
 ) -> None:
-    """Measure what signing, verifying, executing, an fsync and a round trip cost here.
+    """Measure the cost of signing, verifying, execution, fsync and a round trip on this machine.
 
-    Prints the tables cpu, disk and network for a scenario file. Given a scenario, it prints that
-    with the costs that run --real has here, where all validators share the cores. Run it while the
-    machine is idle.
+    Prints the cpu, disk and network tables for a scenario file. Given a scenario, prints that
+    scenario with the costs of run --real on this machine, where all validators share the cores. Run
+    it while the machine is idle.
     """
 
     from chainsim.cli import real_run

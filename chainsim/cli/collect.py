@@ -1,4 +1,4 @@
-"""``chainsim collect``: the traces of a deployed network become a run folder."""
+"""``chainsim collect``: merges the traces of a deployed network into a run folder."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from chainsim.results.run_folder import GENESIS
 def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) -> int:
     """Merge the traces of a deployed network into a run folder, and check them.
 
-    FOLDER is that of a node, or holds several. Keys and data/ aren't needed.
+    FOLDER is a node's folder, or a folder that contains several. Keys and data/ aren't needed.
     """
     from chainsim.processes.deployed.collect import Collection
     from chainsim.runs.recorded import run_recorded

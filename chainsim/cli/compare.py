@@ -1,4 +1,4 @@
-"""``chainsim compare``: what differs between recorded runs, as a table and as HTML."""
+"""``chainsim compare``: shows the differences between recorded runs, as a table or HTML."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from chainsim.results import run_folder
 if TYPE_CHECKING:
     from chainsim.report.differences import Comparison
 
-NAME: Final = 30
-"""Columns of 80 that names get, if they need them."""
+NAME_WIDTH: Final = 30
+"""Maximum width of the name column, per 80 terminal columns."""
 
-LONG: Final = ("digest", "state root")
+HASH_ROWS: Final = ("digest", "state root")
 DIGITS: Final = 16
-"""Shown of these on a terminal; the HTML and JSON have them whole."""
+"""Hash digits shown on a terminal; HTML and JSON have the full value."""
 
 
 @click.command("compare")
@@ -45,11 +45,11 @@ def command(
     target: Path | None,
     as_json: bool,
 ) -> int:
-    """Show what differs between recorded runs. Exits with 0 if nothing does, else with 1.
+    """Show the differences between recorded runs.
 
-    Each RUN is a path, a unique prefix of a name in runs/, or @last. If @last is one of them, a
-    prefix never means that same run. No run is executed. Runs of the same scenario are compared up
-    to the first milestone that differs.
+    Each RUN is a path, a unique prefix of a name in runs/, or @last. If @last is given, prefixes
+    don't match that run. Nothing is executed. Traces of the same scenario are compared up to the
+    first milestone that differs. Exits with 0 if the runs are equal, otherwise with 1.
     """
     if len(runs) < 2:
         raise Refused("compare takes two runs or more")
@@ -123,15 +123,15 @@ def _show(compared: Comparison, *, everything: bool) -> None:
     for name in ("", *compared.runs, *(["change"] if changes else [])):
         table.add_column(name, overflow="fold")
     longest = max((len(row.name) for row in rows), default=0)
-    # Fixed: of a least width rich takes no account when it shrinks columns, and cuts off the last.
-    table.columns[0].width = min(longest + 2, console.width * NAME // 80)
+    # A fixed width: rich ignores min_width when it shrinks columns, and truncates the last one.
+    table.columns[0].width = min(longest + 2, console.width * NAME_WIDTH // 80)
     table.columns[-1].no_wrap = changes
     for row in rows:
         if row.section != section:
             section = row.section
             table.add_row(Text(section, style="bold"))
         mark = "  " if row.equal else "≠ "
-        values = [v[:DIGITS] if row.name in LONG else v for v in row.values]
+        values = [v[:DIGITS] if row.name in HASH_ROWS else v for v in row.values]
         cells = [Text(f"{mark}{row.name}"), *map(Text, values)]
         table.add_row(*cells, *([Text(row.change)] if changes else []))
     if rows:

@@ -1,4 +1,4 @@
-"""``chainsim costs``: bytes, disk and CPU of a day, measured in a run."""
+"""``chainsim costs``: daily traffic, disk and CPU use, extrapolated from one run."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
 TRADES: Final = re.compile(r"([0-9]+)/(day|hour)")
 SAMPLE: Final = 200
-"""Trades that are simulated to measure a day."""
+"""Number of trades simulated to extrapolate a day."""
 HOURS: Final = {"day": 24, "hour": 1}
-MOST_LINES: Final = 12
+MAX_LINKS: Final = 12
 
 
 @click.command("costs")
@@ -32,10 +32,10 @@ MOST_LINES: Final = 12
 @options.overrides("Change a value.")
 @options.as_json
 def command(scenario: str, trades: str | None, overrides: tuple[str, ...], as_json: bool) -> None:
-    """Show what a network costs to run: bytes between cities, disk, signatures, CPU.
+    """Show a network's operating costs: traffic between cities, disk, signatures and CPU.
 
-    Measured in one run and scaled to a day. --trades replaces the scenario's workload and faults by
-    transfers at that rate.
+    Costs are measured in one run and scaled to a day. --trades replaces the scenario's workload and
+    faults with transfers at the given rate.
     """
     loaded = _scenario(scenario, trades, overrides)
     from chainsim.runs.costs import measure
@@ -77,12 +77,12 @@ def _show(costs: Costs, scenario: Scenario) -> None:
         f"transactions in {costs.blocks:,} blocks. "
         f"A day like that has {costs.per_day(costs.final):,}.\n"
     )
-    lines = grid("between cities", ">a day", ">a transaction")
-    busiest = list(costs.lines.items())[:MOST_LINES]
-    for line, count in (*busiest, ("all", sum(costs.lines.values()))):
+    links = grid("between cities", ">a day", ">a transaction")
+    busiest = list(costs.lines.items())[:MAX_LINKS]
+    for link, count in (*busiest, ("all", sum(costs.lines.values()))):
         each = count // max(1, costs.final)
-        lines.add_row(line, byte_count(costs.per_day(count)), byte_count(each))
-    console.print(lines)
+        links.add_row(link, byte_count(costs.per_day(count)), byte_count(each))
+    console.print(links)
     work = grid("validator", ">signs a day", ">verifies a day", ">CPU busy")
     for id_, done in costs.work.items():
         work.add_row(

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def speed_of(text: str | None, *, live: bool) -> int | None:
-    """``--speed`` in thousandths; None: as fast as can be. Raises ``Refused``."""
+    """Parses ``--speed`` into thousandths of real time; None means unlimited. Raises ``Refused``."""
     from chainsim.dashboard.pacing import NORMAL, BadSpeed, parse_speed
 
     if text is None:
@@ -34,7 +34,7 @@ def speed_of(text: str | None, *, live: bool) -> int | None:
 
 
 def time_of(text: str | None, *, live: bool) -> int | None:
-    """``--at`` in microseconds; bare numbers are seconds. Raises ``Refused``."""
+    """Parses ``--at`` into microseconds; bare numbers are seconds. Raises ``Refused``."""
 
     if text is None:
         return None
@@ -48,7 +48,7 @@ def time_of(text: str | None, *, live: bool) -> int | None:
 
 
 def possible(*, as_json: bool) -> bool:
-    """Whether there is a terminal to draw on, which standard output isn't needed for otherwise."""
+    """Whether the dashboard can be shown: there is a usable terminal and no ``--json``."""
     from chainsim.dashboard import terminal
 
     if as_json:
@@ -60,7 +60,7 @@ def possible(*, as_json: bool) -> bool:
 
 
 def player(speed: int | None) -> Player:
-    """Runs a scenario under the dashboard."""
+    """Returns a ``Player`` that runs a scenario in the dashboard."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.live_run import LiveRun
     from chainsim.runs.recorded import Played
@@ -75,7 +75,7 @@ def player(speed: int | None) -> Player:
 
 
 def watch_real(network: Network) -> Scenario:
-    """Shows a real network until somebody leaves; returns its scenario, live faults included."""
+    """Shows a real network until the user quits; returns its scenario, including live faults."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.pacing import NORMAL
     from chainsim.dashboard.real_run import RealLiveRun
@@ -95,7 +95,7 @@ def _watch(app: App) -> None:
 
 
 def print_events(simulation: Simulation) -> None:
-    """From now on, each event that the dashboard would show is a line."""
+    """Subscribes to the simulation and prints each dashboard event to standard error."""
     from chainsim.dashboard.cast import cast_of
     from chainsim.dashboard.view_model import ViewModel
     from chainsim.dashboard.wording import clock, worded
@@ -118,16 +118,16 @@ def print_events(simulation: Simulation) -> None:
 def replay_live(
     scenario: Scenario, folder: Path, at_us: int | None, speed: int | None
 ) -> tuple[bool, str]:
-    """Shows a recorded run; (whether it was like its recording as far as it was played, words)."""
+    """Replays a run in the dashboard; returns whether it matched its recording, and a message."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.live_run import LiveRun
     from chainsim.dashboard.replay_check import ReplayCheck
 
-    held = ReplayCheck(folder)
-    run = LiveRun(scenario, held.recorder)
-    app = App(run, speed, recorded=True, equal=lambda: held.words(run))
+    check = ReplayCheck(folder)
+    run = LiveRun(scenario, check.recorder)
+    app = App(run, speed, recorded=True, equal=lambda: check.words(run))
     if at_us is not None:
         app.player.playing = False
         run.go_to(at_us)
     _watch(app)
-    return held.equal(run), held.words(run)
+    return check.equal(run), check.words(run)

@@ -1,4 +1,4 @@
-"""``chainsim deploy``: the folders of a network that runs on several machines."""
+"""``chainsim deploy``: creates the node folders for a network on several machines."""
 
 from __future__ import annotations
 
@@ -33,10 +33,10 @@ from chainsim.cli.scenario_argument import complete, load
 )
 @options.overrides("Change a value of the scenario.")
 def command(scenario: str, out: Path, hosts: str, port: int, overrides: tuple[str, ...]) -> None:
-    """Found a real network: a folder with new keys for each validator and party.
+    """Create a real network: a folder with new keys for each validator and party.
 
-    It takes the scenario's validators, genesis and consensus settings, and leaves out workload,
-    faults, latencies and light observers. docs/guides/deployment.md walks through it.
+    Uses the scenario's validators, genesis and consensus settings, and ignores its workload,
+    faults, latencies and light observers. See docs/guides/deployment.md.
     """
     from chainsim.processes.deployed.deploy import deploy
 

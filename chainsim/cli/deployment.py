@@ -15,7 +15,10 @@ from scenarios.units import UnitError, parse_duration
 
 @contextmanager
 def refusing() -> Iterator[None]:
-    """What an operator has to mend becomes ``Refused``."""
+    """Context for deployment commands: turns file errors, except a full disk, into ``Refused``.
+
+    Also makes a custom protocol in the current folder importable.
+    """
 
     own_protocol.find_here()
     try:
@@ -27,7 +30,7 @@ def refusing() -> Iterator[None]:
 
 
 def duration(_context: click.Context, _option: click.Parameter, text: str) -> int:
-    """As the callback of an option: microseconds."""
+    """Click callback that parses a duration into microseconds."""
 
     try:
         return parse_duration(text)

@@ -1,4 +1,4 @@
-"""The process: from ``sys.argv`` to an exit code, with no traceback on the way."""
+"""Process entry point: runs a command and turns every exception into a message and exit code."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from click import ClickException
 
 COMPLETE: Final = "_CHAINSIM_COMPLETE"
-"""Set by a shell that wants completions (click's convention)."""
+"""Environment variable by which a shell requests completions (click's convention)."""
 
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
@@ -54,7 +54,7 @@ def _guarded(arguments: list[str]) -> int:
         output.write(error.format_message() + "\n")
         return ExitCode.USAGE
     except click.ClickException as error:
-        output.note(worded(error))
+        output.note(usage_error(error))
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
         output.note("Interrupted.")
@@ -80,8 +80,8 @@ def _run(arguments: list[str]) -> int:
     return ExitCode.OK
 
 
-def worded(error: ClickException) -> str:
-    """A caller's mistake in words, with the command's usage line where click knows it."""
+def usage_error(error: ClickException) -> str:
+    """Formats a usage error, with the command's usage line if click knows the command."""
     lines = []
     context = getattr(error, "ctx", None)
     if context is not None:
@@ -95,7 +95,7 @@ def worded(error: ClickException) -> str:
 
 
 def no_room(error: Exception) -> str:
-    """What to say if a disk is full, which is no bug of ours; empty of any other error."""
+    """The message for an error caused by a full disk; empty for any other error."""
     cause = error.__cause__ or error
     number, name = getattr(cause, "errno", None), getattr(cause, "sqlite_errorname", None)
     if number not in (errno.ENOSPC, errno.EDQUOT) and name != "SQLITE_FULL":
@@ -106,7 +106,7 @@ def no_room(error: Exception) -> str:
 
 
 def internal_error(error: Exception) -> str:
-    """A bug, ours or of a protocol of the caller's: a short message, the traceback in a file."""
+    """Saves the traceback of a bug in chainsim or a custom protocol; returns a short message."""
 
     folder: Path | None = getattr(error, "folder", None)  # of RunFailed
     if folder is not None and isinstance(error.__cause__, Exception):
@@ -119,7 +119,7 @@ def internal_error(error: Exception) -> str:
 
 
 def keep_traceback(folder: Path, trace: str) -> str:
-    """Writes it into ``folder``, and says where it is."""
+    """Writes a traceback into ``folder``; returns a message with the file's path."""
     target = folder / "traceback.txt"
     try:
         target.write_text(trace, encoding="utf-8")

@@ -1,4 +1,4 @@
-"""``chainsim exhaust``: every order of events, up to a bound."""
+"""``chainsim exhaust``: bounded model checking over every order of events."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from chainsim.exhaust.search import Coverage
 
 LINE_NS: Final = 5_000_000_000
-"""Between two plain lines, where nothing can redraw itself."""
+"""Interval between progress lines when there is no terminal."""
 UNITS: Final = {"MB": 10**6, "GB": 10**9}
 
 
@@ -67,13 +67,13 @@ def command(
 ) -> int:
     """Run the real replicas of a scenario through every order of events, up to a bound.
 
-    FILE is a scenario: its validators, its consensus settings, and who equivocates. Or it is a file
-    that this command wrote for a violation: its steps are repeated. The result says which bound was
-    completed. Exits with 3 or 4 if a property is violated, and with 5 if the repeated steps violate
-    nothing any more.
+    FILE is a scenario, which supplies the validators, consensus settings and equivocating nodes; or
+    a counterexample written by this command, which is replayed. The result states the bound that
+    was covered. Exits with 3 or 4 if a property is violated, and with 5 if a replayed
+    counterexample no longer violates any.
     """
     if file.endswith(".json"):
-        return _play_again(Path(file))
+        return _replay(Path(file))
     from chainsim.exhaust.bound import NotExplorable, bound_of, setting_of
     from chainsim.exhaust.schedule import schedule_of, write
     from chainsim.exhaust.search import Search, Stop
@@ -110,7 +110,7 @@ def _code(schedule: Schedule) -> ExitCode:
 
 
 def memory_bytes(text: str) -> int:
-    """``2GB``, ``500MB``. Raises ``Refused``."""
+    """Parses a size such as ``2GB`` or ``500MB``. Raises ``Refused``."""
     found = re.fullmatch(r"([0-9]{1,6}) ?(MB|GB)", text)
     if found is None or not int(found[1]):
         raise Refused(f'--memory: wanted a size like 500MB or 2GB, got "{text}"')
@@ -119,18 +119,18 @@ def memory_bytes(text: str) -> int:
 
 @contextmanager
 def _watching() -> Iterator[Callable[[Coverage], None]]:
-    """On a terminal a line that redraws itself, elsewhere one every few seconds."""
+    """Yields a progress callback: a status line on a terminal, otherwise periodic plain lines."""
     from chainsim.cli.progress import plain_lines
 
     if output.animated():
         with output.console(stderr=True).status("exploring") as status:
-            yield lambda coverage: status.update(_words(coverage))
+            yield lambda coverage: status.update(_progress_text(coverage))
         return
     show = plain_lines(LINE_NS)
-    yield lambda coverage: show(coverage.explored, _words(coverage))
+    yield lambda coverage: show(coverage.explored, _progress_text(coverage))
 
 
-def _words(coverage: Coverage) -> str:
+def _progress_text(coverage: Coverage) -> str:
     return (
         f"{coverage.states:,} states found, {coverage.explored:,} explored, "
         f"to depth {coverage.depth}; {coverage.states_per_min:,} a minute"
@@ -192,7 +192,7 @@ def _show(
     output.write("\n".join(lines) + "\n")
 
 
-def _play_again(path: Path) -> ExitCode:
+def _replay(path: Path) -> ExitCode:
     from chainsim.exhaust.schedule import play, read
 
     schedule = read(path)

@@ -39,8 +39,8 @@ FORMATS = ("beancount", "goaml", "csv", "xlsx")
 def command(run: str, format_: str, target: Path | None) -> None:
     """Export the ledger of a run for other tools.
 
-    RUN is a path, a unique prefix of a name in runs/, or @last. The reports that goaml writes are
-    confidential: only their owner can read the files, and none is written into the run folder.
+    RUN is a path, a unique prefix of a name in runs/, or @last. goaml reports are confidential: the
+    files are readable only by their owner and are never written into the run folder.
     """
 
     folder = run_folder.find(run)

@@ -1,4 +1,4 @@
-"""``chainsim forensics``: who is provably guilty of a fork, with a file of evidence for each."""
+"""``chainsim forensics``: identifies the validators that caused a fork, and writes evidence."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from scenarios.schema import Scenario
 
 
-PARTED: Final = (
+AFTER_DIVERGENCE: Final = (
     "Up to there the validators' logs are known and give proofs. After that, forks are those of "
     "the recorded milestones, and proofs those in the run's folder."
 )
@@ -28,12 +28,12 @@ PARTED: Final = (
 @options.recorded_run
 @options.as_json
 def command(run: str, as_json: bool) -> int:
-    """Find who is provably guilty of a fork, and write the proofs into the run's evidence/.
+    """Identify the validators that provably caused a fork, and write evidence files.
 
-    RUN is a path, a unique prefix of a name in runs/, or @last. The run is executed again, and the
-    logs of its honest validators are read. Exits with 0 whatever they show. If the run
-    differs from its recording, its logs prove nothing, and the recorded milestones and proofs are
-    read instead. If there are none, the exit code is 5.
+    RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to obtain the
+    logs of its honest validators; proofs go to its evidence/ folder. Exits with 0 whatever the logs
+    show. If the replay differs from the recording, the recorded milestones and proofs are used
+    instead; if there are none, exits with 5.
     """
     from chainsim.cli.progress import watching
     from chainsim.runs.evidence import write_found
@@ -53,20 +53,20 @@ def command(run: str, as_json: bool) -> int:
             found = investigate_run(scenario, folder, progress)
     except NotTheRun as error:
         output.note(f"{folder}: {error}")
-        return _tell_recorded(folder, scenario, as_json=as_json)
+        return _show_recorded(folder, scenario, as_json=as_json)
     if found.interrupted:
         output.note("Interrupted before the end of the run: there is no result.")
         return ExitCode.INTERRUPTED
     with output.writing(f"to {folder}"):
         files = write_found(folder, found.findings.proofs, found.origin)
     if found.parted:
-        output.note(f"{folder}: {found.parted}\n{PARTED}")
-    _tell(folder, found, files, protocol, as_json=as_json)
+        output.note(f"{folder}: {found.parted}\n{AFTER_DIVERGENCE}")
+    _show(folder, found, files, protocol, as_json=as_json)
     return ExitCode.OK
 
 
-def _tell_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
-    """The proofs that the run left, each checked again: its logs can't be had any more."""
+def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
+    """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
     from chainsim.cli.verify import judged, source_of_keys
     from chainsim.runs.evidence import Malformed, read_evidence
 
@@ -102,7 +102,7 @@ def _tell_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
     return ExitCode.OK
 
 
-def _tell(
+def _show(
     folder: Path,
     found: Investigation,
     files: tuple[Path, ...],

@@ -1,4 +1,4 @@
-"""The group of all commands. A command's module is imported when it is asked for."""
+"""The top-level command group, which imports each command's module on demand."""
 
 from __future__ import annotations
 
@@ -38,18 +38,16 @@ COMMANDS: Final[dict[str, str]] = {
     "bench": "chainsim.cli.bench",
     "goals": "chainsim.cli.goals",
 }
-"""Name -> the module that holds it as ``command``, in the order of the help page."""
+"""Command name -> the module that defines it as ``command``, in help order."""
 
 
 class LazyGroup(click.RichGroup):
-    """Knows its commands by name and imports them late: ``--help`` must be quick."""
+    """Click group that imports commands lazily, to keep start-up fast."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """All names, in the table's order."""
         return list(COMMANDS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """The command, or None for an unknown name."""
         module = COMMANDS.get(cmd_name)
         if module is None:
             return None
@@ -58,7 +56,7 @@ class LazyGroup(click.RichGroup):
         return command
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> Any:
-        """Like click's, with the nearest name for a wrong one."""
+        """Suggests the closest command name for an unknown one."""
         if args and args[0] not in COMMANDS and not args[0].startswith("-"):
             from scenarios.errors import did_you_mean
 
@@ -84,7 +82,7 @@ def cli() -> None:
 
     The same scenario, seed and version give the same run on every machine.
 
-    Exit codes: 0 all holds · 1 an expectation fails · 2 bad usage or scenario · 3 safety is
-    violated · 4 liveness is violated · 5 a replay differs · 70 a bug in chainsim, or in your own
-    protocol · 130 interrupted.
+    Exit codes: 0 success · 1 expectation failed · 2 invalid usage or scenario · 3 safety violated ·
+    4 liveness violated · 5 replay differs · 70 bug in chainsim or in a custom protocol · 130
+    interrupted.
     """

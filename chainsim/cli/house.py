@@ -1,4 +1,4 @@
-"""Checks at start: this Python runs asserts, and the four packages are those of one checkout."""
+"""Start-up checks: assertions are enabled, and all four packages come from one installation."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 
 
 def complaint() -> str:
-    """Why chainsim can't run here; empty if it can."""
+    """The reason why chainsim can't run in this interpreter; empty if it can."""
     if not __debug__:
         return (
             "chainsim relies on its assertions, and python -O (or PYTHONOPTIMIZE) strips them: "
@@ -28,9 +28,9 @@ def folder_of(package: str) -> Path | None:
 
 
 def misplaced(folders: dict[str, Path | None]) -> str:
-    """Names the package that isn't beside ``chainsim``; empty if all are.
+    """An error message if a package is missing or not next to ``chainsim``; otherwise empty.
 
-    Their names are common: another project's ``nodes`` may come first on the path.
+    The package names are generic, so another project's ``nodes`` may shadow this one.
     """
     own = folders["chainsim"]
     assert own is not None

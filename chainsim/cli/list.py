@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from scenarios.schema import Scenario
 
 
-def _for_a_newcomer(scenario: Scenario) -> tuple[int, str]:
-    """What to look at first comes first; what only tools run comes last."""
+def _sort_key(scenario: Scenario) -> tuple[int, str]:
+    """Sorts introductory scenarios first, and those meant for ``explore`` last."""
     rank = [tag in scenario.tags for tag in ("first", "flagship", "domain", "consensus")]
     first = rank.index(True) if True in rank else len(rank)
     return (len(rank) if "explore" in scenario.tags else first), scenario.name
@@ -29,7 +29,7 @@ def command(tag: str | None, as_json: bool) -> None:
 
     from scenarios import loader
 
-    scenarios = sorted(map(loader.load, loader.shipped()), key=_for_a_newcomer)
+    scenarios = sorted(map(loader.load, loader.shipped()), key=_sort_key)
     tags = {tag for scenario in scenarios for tag in scenario.tags}
     if tag is not None and tag not in tags:
         raise Refused(f'no shipped scenario has the tag "{tag}"{did_you_mean(tag, tags)}')

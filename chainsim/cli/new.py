@@ -82,7 +82,7 @@ sometimes = ["view-change"]               # must have happened, or the run shows
 def command(name: str) -> None:
     """Write NAME.toml, a commented scenario to start from.
 
-    NAME may be a path. The scenario gets the name of the file.
+    NAME may be a path. The scenario is named after the file.
     """
     from scenarios import loader
 

@@ -31,8 +31,8 @@ from chainsim.exit_codes import ExitCode
 def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None:
     """Run one validator from its folder, until SIGTERM or Ctrl-C.
 
-    It logs to standard error, one line for each event. After a kill or a power cut, start it again:
-    it boots from its files and catches up.
+    Logs one line per event to standard error. After a crash or power failure, run the command
+    again: the validator recovers from its files and catches up.
     """
     from chainsim import event_loop
     from chainsim.processes import log

@@ -1,4 +1,4 @@
-"""Options and arguments that several commands share: one spelling, one meaning, one help text."""
+"""Options, arguments and input checks shared by several commands."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ FOLDER: Final = click.Path(file_okay=False, path_type=Path)
 
 
 def complete_run(_: click.Context, __: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For the shell: recorded runs, or folders."""
+    """Shell completion for RUN: recorded runs, falling back to paths."""
     names = [run_folder.LAST]
     with suppress(OSError):  # the command will say what is wrong
         names += run_folder.finished()
@@ -45,34 +45,34 @@ jobs: Final[Decorator] = click.option(
 )
 
 
-def overrides(what: str) -> Decorator:
-    """``--set PATH=VALUE``, of which there may be several."""
-    return click.option("--set", "overrides", metavar="PATH=VALUE", multiple=True, help=what)
+def overrides(help_text: str) -> Decorator:
+    """The repeatable ``--set PATH=VALUE`` option."""
+    return click.option("--set", "overrides", metavar="PATH=VALUE", multiple=True, help=help_text)
 
 
-def out(what: str) -> Decorator:
-    """``--out DIR``: the folder that runs are kept in."""
+def out(help_text: str) -> Decorator:
+    """The ``--out DIR`` option: the parent directory of run folders."""
     return click.option(
         "--out",
         metavar="DIR",
         type=FOLDER,
         default=run_folder.RUNS,
-        help=f"{what}  [default: runs]",
+        help=f"{help_text}  [default: runs]",
     )
 
 
-def written_file(what: str) -> Decorator:
-    """``-o FILE``: where to write to, as ``target``."""
-    return click.option("-o", "target", metavar="FILE", type=FILE, help=what)
+def written_file(help_text: str) -> Decorator:
+    """The ``-o FILE`` output option, passed to the command as ``target``."""
+    return click.option("-o", "target", metavar="FILE", type=FILE, help=help_text)
 
 
-def file(name: str, what: str) -> Decorator:
+def file(name: str, help_text: str) -> Decorator:
     """An option whose value is the path of a file."""
-    return click.option(name, metavar="FILE", type=FILE, help=what)
+    return click.option(name, metavar="FILE", type=FILE, help=help_text)
 
 
 def names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:
-    """The names of a list like ``A,B``. Raises ``Refused`` for one that isn't known."""
+    """Parses a comma-separated list of names. Raises ``Refused`` for one not in ``known``."""
     listed = tuple(name.strip() for name in text.split(","))
     for name in listed:
         if name not in known:
@@ -81,7 +81,7 @@ def names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def seconds(option: str, text: str) -> float:
-    """A duration with its unit, in seconds. Raises ``Refused``."""
+    """Parses a duration such as ``5m`` into seconds. Raises ``Refused``."""
     try:
         return parse_duration(text) / 1e6
     except UnitError as error:
@@ -89,7 +89,7 @@ def seconds(option: str, text: str) -> float:
 
 
 def refuse_unwritable(target: Path) -> None:
-    """Before work that takes long. Raises ``Refused`` if ``target`` can't be written."""
+    """Raises ``Refused`` if ``target`` is not writable; call this before slow work."""
     new = not target.exists()
     if not new and not target.is_file():
         return  # a pipe's reader would take the trial for the end
@@ -101,7 +101,7 @@ def refuse_unwritable(target: Path) -> None:
 
 
 def split_values(text: str) -> list[str]:
-    """Splits at commas that are in no quotes or brackets."""
+    """Splits ``text`` at commas outside quotes and brackets."""
     found, depth, quote, start = [], 0, "", 0
     for place, letter in enumerate(text):
         if quote:

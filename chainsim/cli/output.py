@@ -1,6 +1,6 @@
-"""Where things are printed: results to standard output, progress and diagnostics to error.
+"""Console output: results go to standard output, progress and diagnostics to standard error.
 
-rich honours NO_COLOR, FORCE_COLOR and TERM=dumb. Nothing is told by colour alone.
+rich honours NO_COLOR, FORCE_COLOR and TERM=dumb. No information is conveyed by colour alone.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def tolerate_narrow_encodings() -> None:
-    """A character that the terminal can't show becomes "?" instead of an exception."""
+    """Makes the standard streams print "?" for characters that they can't encode."""
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)
         if reconfigure is not None:
@@ -30,7 +30,7 @@ def tolerate_narrow_encodings() -> None:
 
 
 def discard(stream: TextIO) -> None:
-    """Points a stream whose reader has gone at nothing, so that later writes do no harm."""
+    """Redirects a broken stream to the null device, so that later writes succeed."""
     try:
         descriptor = stream.fileno()
     except (OSError, ValueError):
@@ -45,8 +45,8 @@ def _console_class() -> type[Console]:
     from rich.console import Console
     from rich.segment import Segment
 
-    class PatientConsole(Console):
-        """A closed pipe ends the output, never the run: its exit code is still to come."""
+    class SafeConsole(Console):
+        """Console that survives a closed pipe, so that the run still yields its exit code."""
 
         def on_broken_pipe(self) -> None:
             self.quiet = True
@@ -55,26 +55,26 @@ def _console_class() -> type[Console]:
         def render(
             self, renderable: RenderableType, options: ConsoleOptions | None = None
         ) -> Iterable[Segment]:
-            """Text stays text, whoever wrote it."""
+            """Strips control characters from all rendered text."""
             for segment in super().render(renderable, options):
                 text = segment.text if segment.control else harmless(segment.text)
                 yield segment if text is segment.text else Segment(text, segment.style)
 
-    return PatientConsole
+    return SafeConsole
 
 
 def console(*, stderr: bool = False) -> Console:
-    """A console on the present standard output, or error."""
+    """A rich console on the current standard output, or on standard error."""
     return _console_class()(stderr=stderr, highlight=False, markup=False, emoji=False)
 
 
 def animated() -> bool:
-    """Whether progress may redraw its line: a person watches, on a terminal that can."""
+    """Whether standard error is a terminal that can redraw a progress line."""
     return sys.stderr.isatty() and os.environ.get("TERM") not in ("dumb", "unknown")
 
 
 def write(text: str) -> None:
-    """Plain text to standard output, whole; a reader who left is no error."""
+    """Writes and flushes plain text to standard output, ignoring a closed pipe."""
     try:
         sys.stdout.write(harmless(text) if sys.stdout.isatty() else text)
         sys.stdout.flush()
@@ -83,7 +83,7 @@ def write(text: str) -> None:
 
 
 def write_json(value: object) -> None:
-    """One line of JSON to standard output."""
+    """Writes ``value`` to standard output as one line of JSON."""
     import msgspec
 
     write(msgspec.json.encode(value).decode() + "\n")
@@ -99,7 +99,7 @@ def writing(target: object) -> Iterator[None]:
 
 
 def note(text: str) -> None:
-    """A line of diagnostics to standard error; if nobody can hear it, the exit code is left."""
+    """Writes a diagnostic line to standard error, ignoring write errors."""
     try:
         sys.stderr.write(harmless(text) + "\n")
         sys.stderr.flush()
@@ -108,7 +108,7 @@ def note(text: str) -> None:
 
 
 def invocation() -> str:
-    """How chainsim was called, for commands that a person may copy."""
+    """The command that started chainsim, for use in suggested command lines."""
     program = sys.argv[0]
     if program.endswith("__main__.py"):
         interpreter = os.path.relpath(sys.executable)

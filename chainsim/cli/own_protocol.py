@@ -1,4 +1,4 @@
-"""Error messages for exceptions of a protocol outside chainsim."""
+"""Support for custom protocols: the import path, and messages for their exceptions."""
 
 from __future__ import annotations
 
@@ -17,8 +17,7 @@ RUNS: Final[ContextVar[str]] = ContextVar("protocol", default="")
 
 
 def find_here() -> None:
-    """Makes modules of the current folder importable, after all others: ``python -m`` does so, an
-    installed command doesn't."""
+    """Appends the current folder to ``sys.path``, which an installed script doesn't search."""
     with suppress(OSError):  # the folder may be gone
         here = str(Path.cwd())
         if not sys.flags.safe_path and here not in sys.path and "" not in sys.path:
@@ -26,25 +25,25 @@ def find_here() -> None:
 
 
 def blamed(error: Exception) -> str:
-    """What ``error`` says of a protocol of somebody's own; empty if none ran."""
+    """A message attributing ``error`` to the loaded custom protocol; empty if none is loaded."""
     name = RUNS.get()
     module, own, _ = name.partition(":")
     if not own:
         return ""
     what = f"{type(error).__name__}: {error}"
-    theirs = _last_in(module, error.__traceback__)
+    theirs = _last_frame_in(module, error.__traceback__)
     if theirs is not None:
-        return f"The protocol {name} raised {what}\n  {_place(theirs)}"
+        return f"The protocol {name} raised {what}\n  {_location(theirs)}"
     last = traceback.extract_tb(error.__traceback__)[-1]
     return (
-        f"A run of the protocol {name} ended in {what}\n  {_place(last)}\n"
+        f"A run of the protocol {name} ended in {what}\n  {_location(last)}\n"
         "Either it doesn't keep to ConsensusProtocol (consensus/protocol.py), or this is a bug in "
         "chainsim."
     )
 
 
-def _last_in(module: str, trace: TracebackType | None) -> traceback.FrameSummary | None:
-    """The last place in the protocol's module, or in another one of its package."""
+def _last_frame_in(module: str, trace: TracebackType | None) -> traceback.FrameSummary | None:
+    """The innermost traceback frame in the protocol's module or package."""
     package = module.partition(".")[0]
     found = None
     frames = traceback.walk_tb(trace)
@@ -55,5 +54,5 @@ def _last_in(module: str, trace: TracebackType | None) -> traceback.FrameSummary
     return found
 
 
-def _place(place: traceback.FrameSummary) -> str:
+def _location(place: traceback.FrameSummary) -> str:
     return f"in {place.name} ({place.filename}, line {place.lineno})"

@@ -1,7 +1,7 @@
-"""Shows on standard error how far a run is, and turns Ctrl-C into an orderly end.
+"""Shows a run's progress on standard error, and turns Ctrl-C into a graceful stop.
 
-On a terminal one line redraws itself; elsewhere a plain line comes every few seconds.
-Watching reads ``Progress`` values and can't change the run (law 4).
+A terminal gets a progress bar; other streams get a plain line every few seconds. Progress reporting
+never affects the run.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ REDRAW_NS: Final = 100_000_000
 LINE_NS: Final = 2_000_000_000
 
 Show = Callable[[int, str], None]
-"""Takes how much is done, and words for it."""
+"""Progress callback: (amount completed, description)."""
 
 
 @contextmanager
 def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
-    """What to call with each ``Progress``; it raises ``Interrupted`` after a Ctrl-C.
+    """Yields a run's progress callback, which raises ``Interrupted`` after Ctrl-C.
 
-    A second Ctrl-C is a ``KeyboardInterrupt`` at once, and so is one before the first
-    ``Progress``: a plan is made then, which may take minutes, and there is nothing to keep.
+    A second Ctrl-C raises ``KeyboardInterrupt`` immediately. So does one before the first callback:
+    planning the workload may take minutes and leaves nothing worth saving.
     """
     say = known(scenario.consensus.protocol).say
     interval_ns = REDRAW_NS if output.animated() else LINE_NS
@@ -48,25 +48,25 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
             if passed_ns >= interval_ns:
                 rate = (progress.messages - messages) * 10**9 // passed_ns
                 shown_ns, messages = shown_ns + passed_ns, progress.messages
-                show(progress.now_us, say(_words(progress, rate)))
+                show(progress.now_us, say(_progress_text(progress, rate)))
 
         yield watch
 
 
 @contextmanager
 def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
-    """A function that raises ``Interrupted`` after Ctrl-C; a second one is a ``KeyboardInterrupt``.
+    """Defers Ctrl-C: yields a checkpoint function that raises ``Interrupted`` once it is pressed.
 
-    ``finishing`` is said at once, where it takes a while until somebody asks. Without it, Ctrl-C
-    is a ``KeyboardInterrupt`` also as long as nobody has asked yet.
+    ``finishing`` is printed on the first Ctrl-C, for work with infrequent checkpoints. A second
+    Ctrl-C raises ``KeyboardInterrupt``; without ``finishing``, so does one before any checkpoint.
     """
-    asked = wanted = False
+    polled = requested = False
 
-    def remember(_number: int, _frame: FrameType | None) -> None:
-        nonlocal wanted
-        if wanted or not (asked or finishing):
+    def on_sigint(_number: int, _frame: FrameType | None) -> None:
+        nonlocal requested
+        if requested or not (polled or finishing):
             raise KeyboardInterrupt
-        wanted = True
+        requested = True
         if finishing:
             with suppress(
                 OSError
@@ -74,13 +74,13 @@ def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
                 os.write(2, f"\n{finishing}\n".encode())
 
     def checkpoint() -> None:
-        nonlocal asked
-        asked = True
-        if wanted:
+        nonlocal polled
+        polled = True
+        if requested:
             raise Interrupted
 
     try:
-        before = signal.signal(signal.SIGINT, remember)
+        before = signal.signal(signal.SIGINT, on_sigint)
     except ValueError:  # not in the main thread: Ctrl-C isn't ours
         yield lambda: None
         return
@@ -94,9 +94,9 @@ def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
 def display(
     total: int, line_ns: int = 0, *, estimate: bool = False
 ) -> Iterator[tuple[Show, Callable[[str], None]]]:
-    """A bar, and what prints a line above it; without a terminal a line every ``line_ns``.
+    """Yields two callbacks: one updates a progress bar, the other prints a line above it.
 
-    ``estimate``: the bar shows the time that is left.
+    Without a terminal, progress is a line every ``line_ns``. ``estimate`` adds the remaining time.
     """
     if not output.animated():
         yield plain_lines(line_ns), output.note
@@ -111,26 +111,26 @@ def display(
     with Bar(*columns, console=console, transient=True) as bar:
         task = bar.add_task("starting", total=total)
 
-        def show(done: int, words: str) -> None:
-            bar.update(task, completed=done, description=words)
+        def show(done: int, text: str) -> None:
+            bar.update(task, completed=done, description=text)
 
-        yield show, lambda words: console.print(words, soft_wrap=True)
+        yield show, lambda text: console.print(text, soft_wrap=True)
 
 
 def plain_lines(interval_ns: int) -> Show:
-    """Prints at most one line an interval, the first one after an interval."""
+    """A progress callback that prints at most one line per interval, and none in the first."""
     due_ns = wall_clock.now_ns() + interval_ns
 
-    def show(_done: int, words: str) -> None:
+    def show(_done: int, text: str) -> None:
         nonlocal due_ns
         if wall_clock.now_ns() >= due_ns:
             due_ns = wall_clock.now_ns() + interval_ns
-            output.note(words)
+            output.note(text)
 
     return show
 
 
-def _words(progress: Progress, rate: int) -> str:
+def _progress_text(progress: Progress, rate: int) -> str:
     tenths = progress.now_us // 100_000
     simulated = " simulated" if progress.world == "simulated" else ""
     return (

@@ -1,4 +1,4 @@
-"""``run --real``: a scenario as processes of this machine."""
+"""``run --real``: runs a scenario as real processes on this machine."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from scenarios.schema import Scenario
 
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
-    """The scenario as real processes run it. Raises ``Refused``."""
+    """Adapts a scenario for real processes and reports the skipped faults. Raises ``Refused``."""
     real = playable(scenario, skip_faults=skip_faults)
     if left_out := simulated_only(scenario):
         output.note(f"Left out: {'; '.join(left_out)}; and what the scenario expects of faults.")
@@ -33,7 +33,7 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
 def recorded(
     scenario: Scenario, out: Path, level: Level, *, live: bool, as_json: bool
 ) -> RunSummary:
-    """Runs it, and leaves its folder."""
+    """Runs the scenario with real processes and writes its run folder."""
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         with started(scenario, new_recorder()) as run:

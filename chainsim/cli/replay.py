@@ -1,4 +1,4 @@
-"""``chainsim replay``: plays a recorded run again, and holds it against its recording."""
+"""``chainsim replay``: re-executes a recorded run and compares it with the recording."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def command(
     at: str | None,
     speed: str | None,
 ) -> int:
-    """Play a run again. Exits with 5 if it differs from what was recorded.
+    """Replay a recorded run. Exits with 5 if it differs from the recording.
 
     RUN is a path, a unique prefix of a name in runs/, or @last. Nothing is written.
     """
@@ -45,8 +45,8 @@ def command(
     scenario = load(str(folder / run_folder.SCENARIO))
     pace, at_us = dashboard.speed_of(speed, live=live), dashboard.time_of(at, live=live)
     if live and not verify and dashboard.possible(as_json=as_json):
-        equal, words = dashboard.replay_live(scenario, folder, at_us, pace)
-        output.note(f"{folder}: {words}")
+        equal, message = dashboard.replay_live(scenario, folder, at_us, pace)
+        output.note(f"{folder}: {message}")
         return ExitCode.OK if equal else ExitCode.DIVERGED
 
     with watching(scenario) as progress:

@@ -1,4 +1,4 @@
-"""``chainsim report``: pictures of a recorded run, as one HTML file or as a Perfetto trace."""
+"""``chainsim report``: renders a recorded run as an HTML page, a Perfetto trace or charts."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 
 SLIDES = {"pdf": "charts.pdf", "png": "charts.png", "svg": "charts.svg"}
 FORMATS = {"html": run_folder.REPORT, "perfetto": run_folder.PERFETTO, **SLIDES}
-"""Format -> the file in the run's folder."""
+"""Format -> default file name in the run folder."""
 
 
 def needs_extra(purpose: str, library: str = "Bokeh") -> None:
-    """Refuses, with the remedy, where a library of the extra ``report`` is missing."""
+    """Raises ``Refused``, with install advice, if a library of the ``report`` extra is missing."""
     if find_spec(library.lower()) is not None:
         return
     raise Refused(
@@ -45,13 +45,12 @@ def needs_extra(purpose: str, library: str = "Bokeh") -> None:
     "[default: html]",
 )
 def command(run: str, target: Path | None, format_: str) -> None:
-    """Draw a recorded run: an HTML file that opens offline, a trace for Perfetto, or charts.
+    """Render a recorded run as an offline HTML page, a Perfetto trace, or charts.
 
-    RUN is a path, a unique prefix of a name in runs/, or @last. The run is executed again to trace
-    its messages. If it differs from its recording, the page shows what was recorded, and says what
-    is missing.
+    RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to trace its
+    messages. If the replay differs, the page shows the recorded data and lists what is missing.
 
-    Charts for slides show the recording: a PDF with a page for each, or a PNG or SVG file for each.
+    Charts are drawn from the recording: one PDF page, PNG file or SVG file per chart.
     """
     if format_ in SLIDES:
         needs_extra("A chart", "Matplotlib")
@@ -64,7 +63,7 @@ def command(run: str, target: Path | None, format_: str) -> None:
         _slides(folder, target, format_)
         return
     observed = _observed(folder, slices=format_ == "perfetto")
-    text = _drawn(observed, format_)
+    text = _render(observed, format_)
     with output.writing(target):
         target.write_text(text, encoding="utf-8")
     recording = observed.recording
@@ -104,7 +103,7 @@ def _observed(folder: Path, *, slices: bool) -> Observed:
         raise Exit(ExitCode.DIVERGED) from None
 
 
-def _drawn(observed: Observed, format_: str) -> str:
+def _render(observed: Observed, format_: str) -> str:
     if format_ == "perfetto":
         from chainsim.report.perfetto import trace
 

@@ -1,4 +1,4 @@
-"""``chainsim run``: one run, its summary, and the folder that it leaves."""
+"""``chainsim run``: runs a scenario, prints its summary and writes its run folder."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def command(
     as_csv: bool,
     chart: Path | None,
 ) -> int:
-    """Run a scenario once: progress, then a summary with each check and expectation.
+    """Run a scenario and print a summary with every check and expectation.
 
     NAME is a shipped scenario; an argument with a / or ending in .toml is a file.
     """
@@ -137,7 +137,7 @@ def command(
 
 
 def _keep_inputs(summary: RunSummary, scenario: str, overrides: tuple[str, ...]) -> None:
-    """What the scenario took from files is in its own file; the originals are kept to show."""
+    """Copies the scenario's input files into the run folder, for reference only."""
     from scenarios.loader import files_of
 
     try:
@@ -147,7 +147,7 @@ def _keep_inputs(summary: RunSummary, scenario: str, overrides: tuple[str, ...])
 
 
 def show(summary: RunSummary, *, as_json: bool) -> None:
-    """To standard output: the summary as one JSON object, or for people."""
+    """Prints the summary to standard output, as JSON or as text."""
     if as_json:
         output.write_json(summary)
         return
@@ -157,7 +157,7 @@ def show(summary: RunSummary, *, as_json: bool) -> None:
 
 
 def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
-    """What a person may want to do with a run: the purpose, and the line to copy."""
+    """Suggested follow-up commands for a run, as (label, command line)."""
     if not summary.run_dir:
         return []
     folder = shlex.quote(summary.run_dir)

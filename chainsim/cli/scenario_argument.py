@@ -1,4 +1,4 @@
-"""Reads the scenario that a command was given; a wrong one becomes a list of its errors."""
+"""Loads a command's scenario argument, and formats its validation errors."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def load(argument: str, overrides: Iterable[str] = (), seed: int | None = None) -> Scenario:
-    """The scenario; raises ``Refused`` with all that is wrong with it."""
+    """Loads a scenario by name or path. Raises ``Refused`` listing all its errors."""
     from scenarios import loader
 
     own_protocol.find_here()
@@ -38,25 +38,25 @@ def load_recorded(folder: Path) -> Scenario:
 
 
 def load_run_or_file(run: str) -> tuple[Path, Scenario]:
-    """The scenario file that is named, or that of a run; and what it holds."""
+    """Loads a ``.toml`` file or a recorded run's scenario; returns the path and the scenario."""
     source = Path(run) if run.endswith(".toml") else run_folder.find(run) / run_folder.SCENARIO
     return source, load(as_argument(source))
 
 
 def as_argument(file: Path) -> str:
-    """``file`` with a slash in it, so that nobody takes it for a shipped name."""
+    """Formats ``file`` with a slash, so that it can't be mistaken for a shipped scenario's name."""
     return file.as_posix() if "/" in file.as_posix() else f"./{file}"
 
 
 def complete(_: click.Context, __: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For the shell: shipped names, or files where no name begins like that."""
+    """Shell completion for NAME|FILE: shipped scenarios, falling back to paths."""
     from scenarios import loader
 
     return offered(loader.shipped(), typed)
 
 
 def offered(names: Iterable[str], typed: str) -> list[CompletionItem]:
-    """Those of ``names`` that begin with what is ``typed``, else files."""
+    """Completions for the ``names`` that start with ``typed``; file completion if none does."""
     from click.shell_completion import CompletionItem
 
     found = [CompletionItem(name) for name in names if name.startswith(typed)]
@@ -64,7 +64,7 @@ def offered(names: Iterable[str], typed: str) -> list[CompletionItem]:
 
 
 def listed(errors: ScenarioErrors) -> str:
-    """``source: n errors``, then one on each line."""
+    """Formats scenario errors as ``source: n errors``, followed by one line per error."""
     count = len(errors.errors)
     lines = [f"{errors.source}: {count} error{'s' if count != 1 else ''}"]
     return "\n".join([*lines, *(f"  {error}" for error in errors.errors)])

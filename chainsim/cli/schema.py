@@ -1,4 +1,4 @@
-"""``chainsim schema``: the JSON Schema of scenario files, so that editors complete them."""
+"""``chainsim schema``: prints the JSON Schema of scenario files, for editor completion."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``chainsim seats``: who can halt or fork a committee, and what another seat would change."""
+"""``chainsim seats``: lists the coalitions that can halt or fork a validator set."""
 
 from __future__ import annotations
 
@@ -29,30 +29,33 @@ def command(
     move: tuple[str, ...],
     overrides: tuple[str, ...],
 ) -> None:
-    """Show which coalitions can halt or fork a network: by role, by city and by owner.
+    """Show which coalitions can halt or fork a network, by role, city and owner.
 
-    With --add, --remove or --move the changed committee stands beside today's. Nothing is run.
+    With --add, --remove or --move, shows both the current and the changed validator set. The
+    scenario is not run.
     """
     from chainsim.terminal.seats import committee_view
     from scenarios.schema import seats
 
-    today = list(seats(load(scenario, overrides)))
-    then = _changed(today, add, remove, move)
+    current = list(seats(load(scenario, overrides)))
+    changed = _changed(current, add, remove, move)
 
-    if then == today:
-        output.console().print(committee_view(today))
+    if changed == current:
+        output.console().print(committee_view(current))
     else:
-        output.console().print(committee_view(today, "today"), "", committee_view(then, "then"))
+        output.console().print(
+            committee_view(current, "today"), "", committee_view(changed, "then")
+        )
 
 
 def _changed(
-    today: list[Validator], add: tuple[str, ...], remove: tuple[str, ...], move: tuple[str, ...]
+    current: list[Validator], add: tuple[str, ...], remove: tuple[str, ...], move: tuple[str, ...]
 ) -> list[Validator]:
-    """The committee after all changes. Raises ``Refused`` for a name that nobody has."""
+    """The validator set after all changes. Raises ``Refused`` for an invalid change."""
     from scenarios.schema import Validator
     from scenarios.table import ROLES
 
-    members = {validator.id: validator for validator in today}
+    members = {validator.id: validator for validator in current}
     for text in move:
         id_, _, city = text.partition(":")
         if not city:

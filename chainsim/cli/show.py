@@ -1,4 +1,4 @@
-"""``chainsim show``: one scenario resolved: its cast, who can halt or fork it, its timeline."""
+"""``chainsim show``: describes a resolved scenario without running it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from chainsim.cli.scenario_argument import complete, load
 @options.overrides("Change a value.")
 @click.option("--toml", is_flag=True, help="Print the scenario file instead, with all defaults.")
 def command(scenario: str, overrides: tuple[str, ...], toml: bool) -> None:
-    """Show a scenario: cast, timeline, and the smallest coalitions that can halt or fork it."""
+    """Show a scenario's participants, timeline, and the coalitions that can halt or fork it."""
     loaded = load(scenario, overrides)
     if toml:
         from scenarios.loader import resolved_toml

@@ -1,4 +1,4 @@
-"""``chainsim submit``: one transaction for a deployed network."""
+"""``chainsim submit``: sends one transaction to a deployed network."""
 
 from __future__ import annotations
 
@@ -51,10 +51,10 @@ def command(
     abandon: bool,
     as_json: bool,
 ) -> int:
-    """Send a transaction in the name of a folder's party, and wait for f+1 equal replies.
+    """Send a transaction as the party that owns FOLDER, and wait for f+1 matching replies.
 
-    Exits with 1 if the ledger refuses it, and with 4 if no result comes in time. Without TYPE, it
-    shows the result of the last request, and waits for it if that is open.
+    Exits with 1 if the ledger rejects the transaction, and with 4 on timeout. Without TYPE, shows
+    the result of the last request, waiting for it if it is still pending.
     """
 
     from chainsim.processes.deployed.folder import Folder
@@ -91,11 +91,11 @@ def command(
     elif result.number is None and operation is None:
         output.write(f"{sender.quoted} has no record of a request.\n")
     else:
-        output.write(_words(desk, result) + "\n")
+        output.write(_result_text(desk, result) + "\n")
     return code
 
 
-def _words(desk: Desk, result: Result) -> str:
+def _result_text(desk: Desk, result: Result) -> str:
     folder = desk.folder
     request = f"request {result.number} of {folder.id}"
     if result.number is None:

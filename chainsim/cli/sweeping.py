@@ -1,4 +1,4 @@
-"""Shows on standard error how far a sweep, or shrinking, is; Ctrl-C ends it in an orderly way."""
+"""Progress display and graceful Ctrl-C handling for sweeps and shrinking."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 LINE_NS: Final = 5_000_000_000
-"""Between two plain lines, where nothing can redraw itself."""
+"""Interval between progress lines when there is no terminal."""
 
 SMALLEST: Final = "smallest.toml"
-"""In a run's folder: the smallest scenario that fails alike."""
+"""File name of the shrunk scenario in a run folder."""
 
 FINISHING: Final = "Interrupted: seeds that have started finish first. Ctrl-C again stops at once."
 
@@ -34,27 +34,27 @@ _display = partial(display, line_ns=LINE_NS, estimate=True)
 def watching_sweep(
     title: str, total: int, *, finds: bool = True
 ) -> Iterator[Callable[[Sweep], None]]:
-    """What to call with a sweep under way; with ``finds`` each is told at once, on its line."""
+    """Yields a sweep's progress callback; with ``finds`` it also prints each new failure group."""
     printed = 0
     with interrupts(FINISHING) as checkpoint, _display(total) as (show, say):
 
         def tell(found: Sweep) -> None:
             nonlocal printed
             for group in found.findings.groups[printed:] if finds else ():
-                say(_find(group))
+                say(_failure_text(group))
                 printed += 1
-            show(found.runs, f"{title}: {_words(found, total)}")
+            show(found.runs, f"{title}: {_progress_text(found, total)}")
             checkpoint()
 
         yield tell
 
 
-def _find(group: Group) -> str:
+def _failure_text(group: Group) -> str:
     faults = ", ".join(group.faults) or "no faults"
     return f"seed {group.seed} violates {group.check} ({faults}): {group.detail}"
 
 
-def _words(found: Sweep, total: int) -> str:
+def _progress_text(found: Sweep, total: int) -> str:
     rate = found.runs * 1e9 / max(1, found.wall_ns)
     speed = f"{rate:,.0f}" if rate >= 10 else f"{rate:.1f}"
     fails = f", {found.failures:,} failing" if found.failures else ""
@@ -62,8 +62,7 @@ def _words(found: Sweep, total: int) -> str:
 
 
 def shrinking(scenario: Scenario, check: str, folder: Path, limit_s: float) -> str:
-    """Shrinks, with progress, and writes the result to ``folder``; returns the file's name, or
-    nothing if it doesn't fail again."""
+    """Shrinks a scenario into ``folder``; returns the file's path, or "" if it no longer fails."""
     with watching_shrink(limit_s) as tell:
         try:
             small = shrink(scenario, check, limit_s=limit_s, tell=tell)
@@ -76,7 +75,7 @@ def shrinking(scenario: Scenario, check: str, folder: Path, limit_s: float) -> s
 
 @contextmanager
 def watching(what: str) -> Iterator[Callable[[int, int], None]]:
-    """What to call with how many are done, of how many."""
+    """Yields a progress callback that takes (completed, total) counts of ``what``."""
     with interrupts(FINISHING) as checkpoint, _display(100) as (show, _say):
 
         def tell(done: int, total: int) -> None:
@@ -88,7 +87,7 @@ def watching(what: str) -> Iterator[Callable[[int, int], None]]:
 
 @contextmanager
 def watching_shrink(limit_s: float) -> Iterator[Callable[[Step], None]]:
-    """What to call with each step of shrinking."""
+    """Yields a progress callback for the shrinker's steps."""
     start_ns = wall_clock.now_ns()
     with _display(int(limit_s * 1000)) as (show, _say):
 
@@ -104,7 +103,7 @@ def watching_shrink(limit_s: float) -> Iterator[Callable[[Step], None]]:
 
 
 def keep_regression(scenario: Scenario, check: str, origin: str) -> None:
-    """Copies a find to ``regressions/``, and says where it is."""
+    """Saves a failing scenario in ``regressions/`` and prints its path."""
     with output.writing(f"to {regressions.FOLDER}"):
         path = regressions.keep(scenario, check, origin)
     output.note(f"kept: {path.as_posix()}")

@@ -1,4 +1,4 @@
-"""``chainsim validate``: all errors of scenario files at once, and nothing runs."""
+"""``chainsim validate``: lists all errors in scenario files without running them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from chainsim.exit_codes import ExitCode, Refused
 @click.command("validate")
 @click.argument("files", metavar="FILE...", nargs=-1, required=True, shell_complete=complete)
 def command(files: tuple[str, ...]) -> int:
-    """Check scenario files (or shipped names), and list all errors with their places."""
+    """Check scenario files or shipped scenarios, and list every error with its location."""
     wrong = 0
     for file in files:
         try:

@@ -1,6 +1,6 @@
-"""The table of ``run --vary``: a line for each setting.
+"""The table of ``run --vary``: one row per setting.
 
-Columns that don't fit beside each other go into further tables, which name the settings again.
+Columns that don't fit the terminal go into further tables, which repeat the setting columns.
 """
 
 from __future__ import annotations
@@ -17,25 +17,25 @@ from chainsim.runs.variation import Point, Row, Verdict
 from chainsim.text.quantities import seconds
 
 VERDICTS: Final = get_args(Verdict)
-"""The worst last."""
+"""All verdicts, from best to worst."""
 
 
 class Column(NamedTuple):
-    """``figure`` of a run, or None if it has none; ``show`` writes the median of several runs."""
+    """A table column: ``figure`` extracts a run's value or None; ``show`` formats the median."""
 
     heading: str
     figure: Callable[[Row], int | None]
     show: Callable[[int], str]
     metric: str = ""
-    """Of ``Row.metrics``, if the figure may be ``rising``."""
+    """Key in ``Row.metrics``, for a figure that may be only a lower bound (``Row.rising``)."""
 
 
 def _metric(name: str) -> Callable[[Row], int | None]:
     return lambda row: row.metrics.get(name)
 
 
-def _a_block(total: Callable[[Row], int]) -> Callable[[Row], int | None]:
-    """A tenth of it, so that the median is an integer."""
+def _per_block(total: Callable[[Row], int]) -> Callable[[Row], int | None]:
+    """Turns a run's total into a per-block figure, in integer tenths."""
 
     def figure(row: Row) -> int | None:
         blocks = row.metrics["height"]
@@ -66,17 +66,17 @@ COLUMNS: Final = (
     Column("sent/s", lambda row: row.sent_per_hour, _per_second),
     Column("offered/s", lambda row: row.offered_per_hour, _per_second),
     Column("MB", lambda row: row.bytes_sent // 100_000, _tenths),
-    Column("msgs", _a_block(lambda row: row.agreement_messages), _tenths),
-    Column("kB", _a_block(lambda row: row.agreement_bytes // 1000), _tenths),
-    Column("signed", _a_block(lambda row: row.signatures), _tenths),
-    Column("checked", _a_block(lambda row: row.verifications), _tenths),
+    Column("msgs", _per_block(lambda row: row.agreement_messages), _tenths),
+    Column("kB", _per_block(lambda row: row.agreement_bytes // 1000), _tenths),
+    Column("signed", _per_block(lambda row: row.signatures), _tenths),
+    Column("checked", _per_block(lambda row: row.verifications), _tenths),
 )
-"""docs/reference/commands.md explains them."""
+"""The figure columns, in display order; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are for each block"
 
 
 def tables(rows: Sequence[Row], width: int) -> Iterator[Table]:
-    """Of several seeds the median, and of verdicts the worst."""
+    """Tables that fit ``width``, with each setting's median figures and worst verdict over seeds."""
     by_point: dict[Point, list[Row]] = {}
     for row in rows:
         by_point.setdefault(row.point, []).append(row)
@@ -91,7 +91,7 @@ def tables(rows: Sequence[Row], width: int) -> Iterator[Table]:
 
 
 def _fitting(columns: Iterable[Sequence[str]], width: int) -> int:
-    """How many of the columns fit beside each other, with a space between them."""
+    """The number of leading columns that fit in ``width``, separated by one space."""
     ends = accumulate(max(map(len, column)) + 1 for column in columns)
     return sum(end - 1 <= width for end in ends)
 

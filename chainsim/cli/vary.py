@@ -1,4 +1,4 @@
-"""``chainsim run --vary``: a table with a row for each setting, or the highest one that holds."""
+"""``chainsim run --vary``: compares settings, or finds the highest value that meets a limit."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ FIGURES: Final = (
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
-    """What was asked for on the command line."""
+    """The command-line options of ``run --vary``."""
 
     scenario: str
     overrides: tuple[str, ...]
@@ -45,7 +45,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def command(request: Request) -> ExitCode:
-    """Runs all settings and prints what came of them. Raises ``Refused``."""
+    """Runs all settings and prints the results. Raises ``Refused``."""
     if request.chart is not None:
         _check_chart(request.chart)
     varied = [_split(text) for text in request.vary]
@@ -97,7 +97,7 @@ def _values(text: str) -> list[str]:
 
 
 def _run(request: Request, executor: Executor, points: Sequence[Point]) -> list[Row]:
-    """All seeds of all points, in order; a wrong value is refused before anything runs."""
+    """Runs every seed of every point, in order; validates all points before the first run."""
     tasks = []
     for point in points:
         first = load(request.scenario, (*request.overrides, *point), request.seed)
@@ -113,7 +113,7 @@ def _run(request: Request, executor: Executor, points: Sequence[Point]) -> list[
 
 
 def _search(request: Request, executor: Executor, path: str, values: str) -> tuple[str, list[Row]]:
-    """The answer in words, and all runs by value."""
+    """Bisects the range; returns the conclusion as text, and all runs sorted by value."""
     low, _, high = (part.strip() for part in values.partition(RANGE))
     try:
         limit, search = parse_limit(request.limit or ""), Search(low, high)
@@ -130,8 +130,8 @@ def _search(request: Request, executor: Executor, path: str, values: str) -> tup
         search.tell(value, _holds(limit, runs[value]))
     holds, fails = search.answer
     ordered = sorted(runs, key=search.number)
-    words = f"{limit} holds up to {path} = {holds}, and no longer at {fails}"
-    return words, [row for value in ordered for row in runs[value]]
+    answer = f"{limit} holds up to {path} = {holds}, and no longer at {fails}"
+    return answer, [row for value in ordered for row in runs[value]]
 
 
 def _holds(limit: Limit, rows: Iterable[Row]) -> bool:
@@ -139,7 +139,7 @@ def _holds(limit: Limit, rows: Iterable[Row]) -> bool:
 
 
 def _csv(rows: Sequence[Row]) -> str:
-    """A line for each run; times in microseconds, rates per hour, as in JSON."""
+    """One CSV row per run; times are in microseconds and rates per hour, as in JSON."""
     written = io.StringIO()
     writer = csv.writer(written, lineterminator="\n")
     writer.writerow(name for name, _ in _cells(rows[0]))

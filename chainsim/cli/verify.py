@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 MAX_ROTATIONS: Final = 64
-"""Keys of one validator that are tried, where only the run's own secrets can check."""
+"""Maximum number of rotated keys per validator derived from the seed when matching a key."""
 
 
 @click.command("verify")
@@ -35,33 +35,32 @@ MAX_ROTATIONS: Final = 64
 )
 @options.as_json
 def command(evidence: Path, run: str | None, as_json: bool) -> int:
-    """Check a file of evidence: who did what, and why the signed messages prove it.
+    """Verify that the signed messages in an evidence file prove a validator's misbehaviour.
 
-    EVIDENCE is a file in a run's evidence/ folder, or a copy of one. Exits with 0 if it is proof,
-    with 1 if it is not, with 2 if the file is damaged, incomplete or can't be checked.
+    EVIDENCE is a file in a run's evidence/ folder, or a copy of one. Exits with 0 if the proof is
+    valid, with 1 if it is not, and with 2 if the file is damaged, incomplete or can't be checked.
     """
     from chainsim.runs.evidence import read_evidence
 
     scenario = _scenario(evidence, run)
     protocol = [scenario.consensus.protocol] if scenario is not None else []
     content = read_evidence(evidence, *protocol)
-    verdict, whose = judged(content, scenario)
-    _tell(evidence, content, verdict, whose, as_json=as_json)
+    verdict, key_source = judged(content, scenario)
+    _show(evidence, content, verdict, key_source, as_json=as_json)
     return ExitCode.OK if verdict.holds else ExitCode.EXPECTATION
 
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
-    """Whether it is proof, held against the run of ``scenario`` if that is known; and with whose
-    keys its signatures were checked."""
+    """Verifies evidence, against its run if known; returns the verdict and the keys' source."""
     from chainsim.runs.evidence import judge
 
-    scheme, whose = _scheme(content, scenario)
-    verdict = of_the_run(content, scenario) if scenario is not None else None
-    return verdict or judge(content, scheme), whose
+    scheme, key_source = _scheme(content, scenario)
+    verdict = _run_mismatch(content, scenario) if scenario is not None else None
+    return verdict or judge(content, scheme), key_source
 
 
 def _scenario(evidence: Path, run: str | None) -> Scenario | None:
-    """Of the run that the file belongs to, if that is known."""
+    """The scenario of the run that the evidence file belongs to, if known."""
     if run is not None:
         return source_of_keys(run_folder.find(run))
     place = evidence.absolute().parent
@@ -78,7 +77,7 @@ def source_of_keys(folder: Path) -> Scenario | None:
 
 
 def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
-    """What checks the signatures, and whose keys those are, in words."""
+    """The signature scheme to verify with, and a description of where its keys come from."""
     from consensus.crypto import SCHEMES
     from scenarios.keys import Keys
 
@@ -88,24 +87,24 @@ def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, s
                 f"this file can't be checked alone. {content.who_can_check}\n"
                 "To check it with its run: --run RUN"
             )
-        whose = "those in the file; compare them with the ones that you know"
-        return SCHEMES[content.signatures](), whose
+        key_source = "those in the file; compare them with the ones that you know"
+        return SCHEMES[content.signatures](), key_source
     keys = Keys(scenario.seed, content.signatures)
     for member in (*content.committee, *content.committee_before):
-        _is_of_the_run(member, keys)  # makes them, and so lets "fast" ones be checked
+        _has_run_key(member, keys)  # makes them, and so lets "fast" ones be checked
     return keys.scheme, f"those of {scenario.name}, seed {scenario.seed}"
 
 
-def _is_of_the_run(member: Member, keys: Keys) -> bool:
-    """Whether a validator of the run has this key, the first or one that it was given later."""
+def _has_run_key(member: Member, keys: Keys) -> bool:
+    """Whether the member's public key is that validator's initial or a rotated key in the run."""
     return any(
         keys.validator(member.id, rotation).public_key == member.public_key
         for rotation in range(MAX_ROTATIONS)
     )
 
 
-def of_the_run(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
-    """A refusal if the file is of another chain or has other keys than its run."""
+def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
+    """A negative verdict if the file's chain, keys or window differ from the run's; else None."""
     from consensus.evidence import Verdict
     from scenarios.genesis import make_genesis
     from scenarios.keys import Keys
@@ -118,7 +117,7 @@ def of_the_run(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
     first = {0: content.committee, 1: content.committee_before}.get(content.epoch)
     members = (*content.committee, *content.committee_before)
     if (first is not None and first != genesis.committee.members) or not all(
-        _is_of_the_run(member, keys) for member in members
+        _has_run_key(member, keys) for member in members
     ):
         return Verdict(False, f"the file's committee has other keys than that of {where}")
     if content.window != scenario.consensus.window:
@@ -126,8 +125,8 @@ def of_the_run(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
     return None
 
 
-def _tell(
-    path: Path, content: EvidenceFile, verdict: Verdict, whose: str, *, as_json: bool
+def _show(
+    path: Path, content: EvidenceFile, verdict: Verdict, key_source: str, *, as_json: bool
 ) -> None:
     if as_json:
         result = {
@@ -149,7 +148,7 @@ def _tell(
         f"Proven: {content.culprit}, {content.kind}",
         f"  {verdict.why}.",
         f"  Who can check it: {content.who_can_check}",
-        f"  Keys used: {whose}",
+        f"  Keys used: {key_source}",
         f"  chain {content.chain.hex()}",
         f"  epoch {content.epoch}, key of {content.culprit} {keys[content.culprit].hex()}",
     )

@@ -1,4 +1,4 @@
-"""``chainsim when``: from which moment on a run was likely to fail."""
+"""``chainsim when``: estimates the time at which a run's failure became likely."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from chainsim.explore.shrink.likelihood import Likelihood
 
 WIDTH: Final = 30
-"""Of a full bar."""
+"""Width of a full bar, in characters."""
 
 
 @click.command("when")
@@ -45,12 +45,11 @@ def command(
     jobs: int,
     as_json: bool,
 ) -> int:
-    """Show at which moment of a run its failure became likely.
+    """Estimate the time at which a run's failure became likely.
 
-    RUN is a path (a run's folder or a scenario file), a unique prefix of a name in runs/, or @last.
-    For several moments, the run is repeated up to that moment, and from there on with new random
-    draws for network, disks and hostile nodes. The share of these runs that fail rises where
-    something decisive happened.
+    RUN is a run folder, a scenario file, a unique prefix of a name in runs/, or @last. The run is
+    replayed up to each of several points in time, then continued with new random draws for the
+    network, disks and Byzantine nodes. The share of runs that fail rises at the decisive event.
     """
     from chainsim.cli.sweeping import watching
     from chainsim.explore.shrink.likelihood import likelihood
@@ -94,7 +93,7 @@ def _show(found: Likelihood, source: Path, *, as_json: bool) -> None:
 
 
 def render(found: Likelihood) -> RenderableType:
-    """For people: the curve, and what happened where it rises most."""
+    """Renders the failure rate over time, and the events during its steepest rise."""
     from rich.console import Group
     from rich.table import Table
     from rich.text import Text

@@ -1,10 +1,9 @@
-"""The terminal dashboard: watch a run, pause it, inject faults, go back in it.
+"""The terminal dashboard: watch, pause and rewind a run, and inject faults.
 
-From the inside out: ``live_run`` is a run that can be stopped and gone back in; ``view_model``
-and ``money`` follow its trace; ``probe`` looks at the machines without touching them; ``panels``
-turn all that into rows of text; ``layout`` says which panel goes where; ``screen`` writes what
-changed; ``app`` knows the keys. ``chainsim.dashboard.live`` drives it with trio.
+``live_run`` executes the run. ``view_model`` follows its trace and ``probe`` reads its hosts;
+``scene`` gathers both for one frame. ``panels`` render a scene as rows, ``layout`` places them and
+``screen`` writes the changes. ``app`` handles keys, and ``live`` is the trio event loop.
 
-Watching changes nothing (law 4): a live fault is a fault of the scenario like any other, at the
-next microsecond, so the scenario that ``w`` writes gives the same digest.
+Observing never changes the run. A live fault is an ordinary scenario fault that starts at the next
+microsecond, so the scenario saved with ``w`` reproduces the digest.
 """

@@ -1,7 +1,7 @@
-"""The dashboard's state and its keys: what is selected, what is open, what is asked.
+"""The dashboard's UI state and key bindings, independent of the terminal and of trio.
 
-Knows no terminal and no trio: ``press`` takes the name of a key, ``tick`` lets the run go on for
-a while, ``frame`` gives rows. ``chainsim.dashboard.live`` connects the three to the world outside.
+``chainsim.dashboard.live`` calls ``press`` for each key, ``tick`` to advance the run, and ``frame``
+to render it.
 """
 
 from __future__ import annotations
@@ -30,19 +30,19 @@ from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.screen import Cell
 from chainsim.dashboard.wording import clock
 
-AT_ONCE: Final = ("q", " ", "escape")
-"""Keys that don't wait until a goal is reached."""
+IMMEDIATE_KEYS: Final = ("q", " ", "escape")
+"""Keys that are handled during a seek instead of being queued."""
 MESSAGE_NS: Final = 8_000_000_000
-"""How long a message stays."""
-TYPED_AHEAD: Final = 100
-"""Keys that wait, at most."""
+"""Display time of a footer message."""
+MAX_TYPED_AHEAD: Final = 100
+"""Maximum number of keys queued during a seek."""
 LOG_STEP: Final = 10
-TURNS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
-"""Keys that turn the pages of help and menus."""
+PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
+"""Key -> page step in the help and in menus."""
 
 
 class App:
-    """One person at one run."""
+    """The dashboard's UI state for one run: selection, overlay, prompt and messages."""
 
     def __init__(
         self,
@@ -53,13 +53,13 @@ class App:
         folder: Path = Path(),
         equal: Callable[[], str] = str,
     ) -> None:
-        """``recorded``: a run is replayed, and takes no faults; ``equal`` says whether it is
-        like its recording so far. ``folder``: where ``w`` writes to."""
+        """``recorded`` marks a replay, which accepts no faults; ``equal`` describes whether it
+        matches its recording so far. The ``w`` key saves scenarios in ``folder``."""
         self.run: Final = run
         self.player: Final = Player(run, speed, self.say)
         self.leaving = False
         self.gone = False
-        """The terminal was closed: nothing can be told any more."""
+        """Whether the terminal was closed, so that no more output is possible."""
         self.recorded: Final = recorded
         self._equal: Final = equal
         self._folder: Final = folder
@@ -70,51 +70,51 @@ class App:
         self._selected = 0
         self._overlay = ""
         self._page = 0
-        """Of the overlay; counts on beyond the last one, which the first one follows."""
+        """Page of the overlay, taken modulo its page count."""
         self._menu: tuple[LiveFault, ...] = ()
         self._question: Question | None = None
         self._filter = ""
         self._log_back = 0
         self._message = ""
         self._message_until_ns = 0
-        self._typed_ahead: Final[deque[str]] = deque(maxlen=TYPED_AHEAD)
+        self._typed_ahead: Final[deque[str]] = deque(maxlen=MAX_TYPED_AHEAD)
 
     def tick(self, deadline_ns: int) -> None:
-        """Lets the run go on, until ``deadline_ns`` at the latest; then takes keys that waited."""
+        """Advances the run until ``deadline_ns`` at the latest, then handles queued keys."""
         self.player.tick(deadline_ns)
         while self._typed_ahead and self.run.goal is None:
             self.press(self._typed_ahead.popleft())
 
     def say(self, text: str) -> None:
-        """Shows a message for a while."""
+        """Shows a temporary message in the footer."""
         self._message = text
         self._message_until_ns = wall_clock.now_ns() + MESSAGE_NS
 
     # Keys
 
     def press(self, key: str) -> None:
-        """Takes one key. While the run is on its way to a goal, what is typed waits for it."""
+        """Handles one key. During a seek, most keys are queued until it finishes."""
         if key == "ctrl-c":
             self.leaving = True
-        elif self.run.goal is not None and (self._typed_ahead or key not in AT_ONCE):
+        elif self.run.goal is not None and (self._typed_ahead or key not in IMMEDIATE_KEYS):
             self._typed_ahead.append(key)
             if key == "escape":
                 self._escape()
         elif self._question is not None:
             if not self._question.press(key):
                 self._question = None
-        elif self._overlay in ("menu", "help") and key in TURNS:
-            self._page += TURNS[key]
+        elif self._overlay in ("menu", "help") and key in PAGE_STEPS:
+            self._page += PAGE_STEPS[key]
         elif self._overlay == "menu":
             self._choose(key)
-        elif self._lacks(key):
+        elif self._unavailable(key):
             self.say("that needs a simulation: a real network can't stop or go back")
         elif key in KEYS:
-            KEYS[key].act(self)
+            KEYS[key].action(self)
         elif key == "escape":
             self._escape()
 
-    def _lacks(self, key: str) -> bool:
+    def _unavailable(self, key: str) -> bool:
         return self.run.REAL and key in REAL_LACKS
 
     def _escape(self) -> None:
@@ -125,44 +125,44 @@ class App:
             self._filter, self._log_back, self._message = "", 0, ""
 
     def quit(self) -> None:
-        """Leaves; from an overlay only that."""
+        """Closes the overlay, or quits if none is open."""
         if self._overlay:
             self._overlay = ""
         else:
             self.leaving = True
 
     def select(self, step: int) -> None:
-        """The next validator (1), or the one before (-1)."""
+        """Selects the next (1) or previous (-1) validator."""
         self._selected = (self._selected + step) % len(self.run.model.cast.seats)
 
     def scroll(self, lines: int) -> None:
-        """Back to older events; if negative, on to newer ones."""
+        """Scrolls the event log towards older events, or newer ones if ``lines`` is negative."""
         self._log_back = max(0, self._log_back + lines)
 
     def toggle(self, overlay: str) -> None:
-        """Opens ``help`` or ``detail``; again: back."""
+        """Opens or closes the ``help`` or ``detail`` overlay."""
         self._overlay, self._page = "" if self._overlay == overlay else overlay, 0
 
     def ask_time(self) -> None:
-        """Go to which time?"""
+        """Prompts for a virtual time to go to."""
         self._question = Question("go to (12.5, 12.5s, +3, -3)", self.player.go)
 
     def ask_filter(self) -> None:
-        """Filter the log for which words?"""
+        """Prompts for an event log filter."""
         self._question = Question("show events with", self._show_only, self._filter)
 
     def _show_only(self, text: str) -> None:
         self._filter, self._log_back = text, 0
 
     def ask_breakpoint(self) -> None:
-        """Stop when what happens?"""
+        """Prompts for a breakpoint."""
         words = "stop when (prepared at sbp, height 40, refused)"
         self._question = Question(words, self.player.stop_when, self.player.breakpoint)
 
     # Live faults
 
     def open_menu(self, live_faults: tuple[LiveFault, ...]) -> None:
-        """Offers faults for the selected validator."""
+        """Opens a menu of faults for the selected validator."""
         if not self._forbidden():
             self._menu, self._overlay, self._page = live_faults, "menu", 0
 
@@ -173,7 +173,7 @@ class App:
                 self.switch(choice)
 
     def switch(self, choice: LiveFault) -> None:
-        """Begins a fault of the selected validator, or ends it."""
+        """Starts or ends a fault on the selected validator."""
         if self._forbidden():
             return
         self._history.forget(self.run.now_us + 1)
@@ -186,7 +186,7 @@ class App:
         return self.run.model.cast.seats[self._selected].id
 
     def undo(self) -> None:
-        """Takes the last live fault back, as if it had never been."""
+        """Removes the last live fault and re-executes the run without it."""
         if self._forbidden():
             return
         self._history.forget(0)
@@ -203,7 +203,7 @@ class App:
         return True
 
     def write(self) -> None:
-        """Writes the run, with all that was done, as a scenario file."""
+        """Saves the scenario, including its live faults, to a new file."""
         try:
             path = scenario_file.save(self.run, self._folder)
         except OSError as error:
@@ -215,7 +215,7 @@ class App:
     # Drawing
 
     def frame(self, width: int, height: int) -> list[Cell]:
-        """The rows of a frame, each with its place."""
+        """Renders a frame as rows with their screen positions."""
         smallest = layout.SMALLEST
         if width < smallest[0] or height < smallest[1]:
             words = f"too small: {width}x{height}, {smallest[0]}x{smallest[1]} is needed"
@@ -226,7 +226,7 @@ class App:
         if plain and goal is not None and goal.back:
             before = self._history.nearest(goal.at_us, (width, height))
             if before is not None:
-                return self._as_it_was(*before, scene, width, height)
+                return self._rewind_preview(*before, scene, width, height)
         found: list[Cell] = []
         for place in layout.arrange(width, height, scene, self._overlay):
             rows = self._rows(place.panel, scene, place.width, place.height)
@@ -238,10 +238,10 @@ class App:
         found.append((0, height - 1, width, footer(scene, width)))
         return found
 
-    def _as_it_was(
+    def _rewind_preview(
         self, at_us: int, frame: list[Cell], scene: Scene, width: int, height: int
     ) -> list[Cell]:
-        """An earlier frame, while the run is on its way there once more."""
+        """Shows a cached earlier frame while the run is re-executed up to that time."""
         words = f" {scene.cast.scenario}  ◀◀ as it was at {clock(at_us)} s  "
         words += f"executing again: {clock(scene.now_us, 0)} s"
         top: Cell = (0, 0, width, row(span(cells(words, width), "bar")))
@@ -256,12 +256,12 @@ class App:
         elif panel == "menu":
             rows = menu_rows(self._menu, self._node(), width, height, self._page)
         else:
-            keys = [(key, entry.help) for key, entry in KEYS.items() if not self._lacks(key)]
+            keys = [(key, entry.help) for key, entry in KEYS.items() if not self._unavailable(key)]
             rows = help_rows(keys, width, height, self._page, scene.cast.protocol)
         return rows[:height] + [()] * (height - len(rows))
 
     def scene(self) -> Scene:
-        """This moment."""
+        """Collects the data for the current frame."""
         run, player = self.run, self.player
         probe = look(run.simulation.world)
         sides = groups(
@@ -308,9 +308,9 @@ class App:
 
 
 class Key(NamedTuple):
-    """What a key does, and what the help says of it."""
+    """A key binding: its action and its help text."""
 
-    act: Callable[[App], None]
+    action: Callable[[App], None]
     help: str
 
 
@@ -346,4 +346,4 @@ KEYS: Final[dict[str, Key]] = {
     "?": Key(lambda app: app.toggle("help"), "this page"),
     "q": Key(App.quit, "leave"),
 }
-"""By the names of ``keys``."""
+"""Key bindings, by the key names that ``KeyReader`` produces."""

@@ -1,4 +1,4 @@
-"""Breakpoints in words: ``prepared at sbp``, ``height 40``, ``view-change``, ``violation``."""
+"""Parses breakpoints such as ``prepared at sbp``, ``height 40`` or ``view-change``."""
 
 from __future__ import annotations
 
@@ -43,11 +43,11 @@ EXAMPLE: Final = "prepared at sbp, height 40, view-change, new-view-entered view
 
 
 class BadBreakpoint(Exception):
-    """The message says what was wanted."""
+    """A breakpoint can't be parsed; the message gives the expected form."""
 
 
 def parse(text: str, nodes: Collection[str]) -> Condition:
-    """``EVENT [at NODE] [view N] [sequence N]``; ``height N`` is a height of at least N.
+    """Parses ``EVENT [at NODE] [view N] [sequence N]``; ``height N`` matches N or higher.
 
     Raises ``BadBreakpoint``.
     """

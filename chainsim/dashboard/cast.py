@@ -11,7 +11,7 @@ from scenarios.schema import ledger_nodes
 
 
 def cast_of(simulation: Simulation, given: int) -> Cast:
-    """``given``: how many faults the file had before anybody did anything live."""
+    """Builds a simulation's ``RunInfo``; faults from index ``given`` on are live faults."""
     scenario = simulation.scenario
     return Cast(
         scenario=scenario.name,
@@ -26,7 +26,7 @@ def cast_of(simulation: Simulation, given: int) -> Cast:
 
 
 def planned(faults: tuple[Fault, ...], given: int) -> tuple[PlannedFault, ...]:
-    """The timeline's rows, one per fault."""
+    """One timeline entry per fault; faults from index ``given`` on are marked as live."""
     return tuple(_planned(fault, number >= given) for number, fault in enumerate(faults))
 
 
@@ -40,17 +40,17 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
         until_us = fault.at
     return PlannedFault(
         kind=fault.kind,
-        what=_whom(fault),
+        what=_targets(fault),
         from_us=start_us,
         until_us=until_us,
         live=live,
     )
 
 
-def _whom(fault: Fault) -> str:
+def _targets(fault: Fault) -> str:
     if isinstance(fault, Partition):
         return " | ".join(", ".join(group) for group in sorted(fault.groups, key=len))
-    whom = ", ".join(dict.fromkeys(fault.selectors()))
+    targets = ", ".join(dict.fromkeys(fault.selectors()))
     if isinstance(fault, ByzantineFault):
-        whom += f": {fault.behaviour}"
-    return whom
+        targets += f": {fault.behaviour}"
+    return targets

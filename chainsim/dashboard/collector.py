@@ -12,7 +12,7 @@ from chainsim.dashboard.scene import Property
 
 
 class Collector:
-    """Caches expensive values while they are valid."""
+    """Computes and caches a scene's expensive parts: the quorum margin and the ledger status."""
 
     def __init__(self) -> None:
         self._status = LedgerStatus()
@@ -21,7 +21,7 @@ class Collector:
         self._margin: Margin | None = None
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
-        """The quorum margin, of those that run and are honest."""
+        """The quorum margin, counting only running honest validators."""
         working = [node for node in probe.nodes if node.up and not (node.paused or node.halted)]
         running = tuple(node.id for node in working if not node.hostile)
         committee = run.model.committee
@@ -31,14 +31,14 @@ class Collector:
             roles = {id_: known.get(id_, "") for id_ in committee.ids}
             found = margin(roles, running, probe.cut())
             if found.halted:
-                anybody = [node.id for node in working]
-                mercy = not margin(roles, anybody, probe.cut()).halted
-                found = msgspec.structs.replace(found, at_mercy=mercy)
+                with_byzantine = [node.id for node in working]
+                possible = not margin(roles, with_byzantine, probe.cut()).halted
+                found = msgspec.structs.replace(found, at_mercy=possible)
             self._margin, self._margin_of = found, key
         return self._margin
 
     def ledger_status(self, run: LiveRun) -> LedgerStatus:
-        """The ledger's state, read anew only when the chain grew."""
+        """The ledger's status, read again only after a new block or a re-execution."""
         key = (run.executions, run.model.height)
         if key != self._status_of:
             before = LedgerStatus() if key[0] != self._status_of[0] else self._status
@@ -48,7 +48,7 @@ class Collector:
 
 
 def properties(run: LiveRun) -> tuple[Property, ...]:
-    """Every check as it stands; once the run is over, with its verdict."""
+    """The current status of every check, with its verdict once the run is over."""
     result = run.result
     verdicts = {} if result is None else {check.name: check for check in result.checks}
     found = []

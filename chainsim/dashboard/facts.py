@@ -1,4 +1,4 @@
-"""What the view model knows, piece by piece: the cast, slots, blocks, view changes, faults."""
+"""The view model's data types: run information, slots, blocks, view changes and faults."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ MILESTONES: Final = ("pre-prepare-accepted", "prepared", "committed")
 
 
 class Cast(msgspec.Struct, frozen=True, kw_only=True):
-    """What is known before the first event."""
+    """The participants, settings and planned faults of a run, known before its first event."""
 
     scenario: str
     seed: int
     duration_us: int
     seats: tuple[Validator, ...]
-    """All who keep the ledger: the first committee in proposer order, then observers."""
+    """All nodes that keep the ledger: the genesis committee in proposer order, then observers."""
     committee: Committee
-    """The first one; whose turn it is later, ``ViewModel`` knows."""
+    """The genesis committee; ``ViewModel`` tracks later ones."""
     protocol: Declaration
     faults: tuple[PlannedFault, ...] = ()
     opening: Mapping[tuple[str, str, str], int] = {}
@@ -37,35 +37,35 @@ class Cast(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
-    """A fault of the scenario as its file says; ``from_us`` None: when something happens."""
+    """A fault as scheduled in the scenario; ``from_us`` is None if an event triggers it."""
 
     kind: str
     what: str
-    """Whom it hits, in words."""
+    """Description of the fault's targets."""
     from_us: int | None
     until_us: int | None
     live: bool = False
-    """Somebody at the dashboard did it."""
+    """Whether the fault was injected from the dashboard."""
 
 
 class Slot(msgspec.Struct):
-    """One sequence number on its way to a block."""
+    """The consensus progress of one sequence number."""
 
     view: View
     digest: Digest
     leader: NodeId
     rivals: dict[Digest, None] = {}
-    """Other digests that somebody signed for it in this view: somebody lies."""
+    """Conflicting digests signed for this slot in the same view, which indicate equivocation."""
     prepares: int = 0
-    """Who signed a PREPARE for ``digest``: bits by position."""
+    """Bitmask of the nodes that signed a PREPARE for ``digest``."""
     commits: int = 0
     stage: dict[str, int] = msgspec.field(default_factory=lambda: dict.fromkeys(MILESTONES, 0))
-    """Who got as far as each milestone, as bits."""
+    """Milestone -> bitmask of the nodes that reached it."""
     executed: int = 0
 
 
 class BlockRow(msgspec.Struct):
-    """A block of the chain, and who executed it (bits by position)."""
+    """A block in the chain panel; ``executed`` is a bitmask of the nodes that executed it."""
 
     height: Sequence
     at_us: int
@@ -77,42 +77,41 @@ class BlockRow(msgspec.Struct):
 
 
 class ViewChange(msgspec.Struct):
-    """One move to a higher view."""
+    """The cause and progress of one view change."""
 
     committee: Committee
-    """Whose view it is: each committee starts in view 0."""
+    """The committee that changes view; each committee starts in view 0."""
     view: View
     started_us: int
     node: NodeId
-    """Who called for it first."""
+    """The first node to request the view change."""
     cause: str
-    """Why that one did, in its own words."""
+    """The reason reported by the first node to request the change."""
     trouble: str
-    """What faults did to the primary before it: ``is down``, ``is hostile``; ``amid partition``
-    or ``after partition`` where only lines were hit; empty if nothing."""
+    """The fault affecting the old primary (``is down``, ``during partition``); empty if none."""
     primary: NodeId
-    """Who leads the new view."""
+    """The primary of the new view."""
     before: NodeId
-    """Who led the view before it."""
+    """The primary of the previous view."""
     callers: int = 0
     entered: int = 0
     entered_us: int | None = None
-    """When the first one entered the view."""
+    """Time at which the first node entered the new view."""
 
     def why(self, *, past: bool = False) -> str:
-        """What was wrong with the primary before; empty if faults did nothing to it."""
+        """Describes the fault affecting the old primary; empty if there was none."""
         if not self.trouble or self.trouble.startswith(("amid", "after")):
             return self.trouble
         words = f"{self.before} {self.trouble}"
         return words.replace(" is ", " was ").replace(" has ", " had ") if past else words
 
     def causes(self, *, past: bool = False) -> str:
-        """The same, and what the first caller says."""
+        """Describes the old primary's fault and the reason given by the first requester."""
         return "; ".join(filter(None, (self.why(past=past), f"{self.node} says: {self.cause}")))
 
 
 class FaultRow(msgspec.Struct):
-    """One window of a fault as it acts."""
+    """One interval during which a fault is active."""
 
     index: int
     kind: str

@@ -21,22 +21,22 @@ from scenarios.faults.partition import Partition
 from scenarios.schema import seats
 from scenarios.validation.fault_budget import committees, hostile_count
 
-CUTTING: Final = (Clog, Flapping, Isolate, Link, Partition)
-"""Faults of lines that healing ends."""
+LINK_FAULTS: Final = (Clog, Flapping, Isolate, Link, Partition)
+"""Link faults that are ended by reconnecting a validator."""
 
 
 class Refused(Exception):
-    """It can't be done; the message says why."""
+    """A live fault can't be applied; the message gives the reason."""
 
 
 class FaultSwitch:
-    """Acts on one run; every act is a fault that begins or ends at the next microsecond."""
+    """Starts and ends live faults in a run, effective at the next microsecond."""
 
     def __init__(self, run: LiveRun) -> None:
         self._run: Final = run
 
     def switch(self, choice: LiveFault, node: NodeId) -> str:
-        """Does something to a validator, or ends it if it is being done; what to tell."""
+        """Starts a fault on ``node``, or ends it if it is active; returns a status message."""
         run = self._run
         at_us = run.now_us + 1
         if at_us > run.scenario.duration:
@@ -50,13 +50,13 @@ class FaultSwitch:
             return f"{kind_of(fault)} of {node} ends at {clock(at_us, 6)} s"
         if choice is CRASH and not run.simulation.world.network.hosts[node].up:
             return self._start(node, at_us)
-        if choice is ISOLATE and self._healed(node, at_us):
+        if choice is ISOLATE and self._reconnect(node, at_us):
             return f"the scenario's cut of {node} ends at {clock(at_us, 6)} s"
         run.inject(fault)
         return f"{kind_of(fault)} of {node} from {clock(at_us, 6)} s on{self._warning(fault)}"
 
     def _running(self, fault: Fault, node: NodeId) -> int | None:
-        """The live fault that this one would be a repetition of."""
+        """The index of an open-ended live fault of the same type on ``node``, if any."""
         run = self._run
         for index in range(len(run.scenario.faults) - 1, len(run.given) - 1, -1):
             known = run.scenario.faults[index]
@@ -66,15 +66,15 @@ class FaultSwitch:
         return None
 
     def _start(self, node: NodeId, at_us: int) -> str:
-        """A validator that the scenario (or a full disk) took down boots."""
+        """Restarts a validator that a scenario fault or a full disk took down."""
         log = self._run.model.log
         if any(type(r) is Reached and r.event == "halted" and r.node == node for r in log):
             raise Refused(f"{node} lost its disk: it can't vote again with its key (rule 25)")
         self._run.inject(FAULTS["restart"](node=node, at=at_us))  # type: ignore[call-arg]
         return f"{node} boots at {clock(at_us, 6)} s"
 
-    def _healed(self, node: NodeId, at_us: int) -> bool:
-        """Ends what the scenario does to the node's lines; False if it does nothing."""
+    def _reconnect(self, node: NodeId, at_us: int) -> bool:
+        """Ends the active faults on the node's links; False if there are none."""
         run = self._run
         if not run.simulation.world.network.hosts[node].rules:
             return False
@@ -83,7 +83,7 @@ class FaultSwitch:
         healed = False
         for row in run.model.faults:
             fault = faults[row.index]
-            cuts = row.until_us is None and isinstance(fault, CUTTING) and fault.every is None
+            cuts = row.until_us is None and isinstance(fault, LINK_FAULTS) and fault.every is None
             if cuts and (row.index in hitting or isinstance(fault, Partition)):
                 faults[row.index] = msgspec.structs.replace(fault, for_=None, until=at_us)
                 healed = True
@@ -96,15 +96,15 @@ class FaultSwitch:
             return ""
         scenario = self._run.scenario
         for members, _ in committees(scenario):
-            count, bears = hostile_count(scenario, members)[0], max_faulty(len(members))
-            if count > bears:
-                words = f"{count} are hostile, PBFT tolerates {bears}"
+            count, tolerated = hostile_count(scenario, members)[0], max_faulty(len(members))
+            if count > tolerated:
+                words = f"{count} are hostile, PBFT tolerates {tolerated}"
                 return f": {words}; a control run now, safety may break"
         return ""
 
 
 def kind_of(fault: Fault) -> str:
-    """A fault's name for people."""
+    """A fault's display name."""
     if isinstance(fault, ByzantineFault):
         return f"byzantine {fault.behaviour}"
     return fault.kind

@@ -9,7 +9,7 @@ from prompt_toolkit.input.vt100_parser import Vt100Parser
 from prompt_toolkit.key_binding.key_processor import KeyPress
 from prompt_toolkit.keys import Keys
 
-NAMES: Final[dict[str, str]] = {
+KEY_NAMES: Final[dict[str, str]] = {
     Keys.Up.value: "up",
     Keys.Down.value: "down",
     Keys.Left.value: "left",
@@ -32,7 +32,7 @@ NAMES: Final[dict[str, str]] = {
 
 
 class KeyReader:
-    """Feeds bytes, takes key names. A lone Escape is known only when nothing follows: ``flush``."""
+    """Decodes raw terminal input into key names. A lone Escape is reported only by ``flush``."""
 
     def __init__(self) -> None:
         self._found: list[str] = []
@@ -44,21 +44,21 @@ class KeyReader:
         if isinstance(key, Keys):
             if key is Keys.BracketedPaste:
                 self._found.extend(press.data)
-            elif key.value in NAMES:
-                self._found.append(NAMES[key.value])
+            elif key.value in KEY_NAMES:
+                self._found.append(KEY_NAMES[key.value])
         else:
             self._found.append(key)
 
     def feed(self, data: bytes) -> list[str]:
-        """The keys that are complete."""
+        """Parses input bytes and returns the keys that they complete."""
         self._parser.feed(self._decode(data))
-        return self._take()
+        return self._drain()
 
     def flush(self) -> list[str]:
-        """What waits is all there is."""
+        """Treats the buffered input as complete and returns its keys."""
         self._parser.flush()
-        return self._take()
+        return self._drain()
 
-    def _take(self) -> list[str]:
+    def _drain(self) -> list[str]:
         found, self._found = self._found, []
         return found

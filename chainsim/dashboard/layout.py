@@ -1,7 +1,7 @@
-"""Which panel goes where, by the size of the terminal. Pure.
+"""Places the panels according to the terminal size.
 
-One column up to 109 cells, two up to 169, three beyond. What comes first in a column gets the
-rows that it asks for; the panel marked with ``GROWS`` takes what is left.
+There is one column up to 109 cells, two up to 169, and three beyond. Earlier panels in a column get
+their preferred height first; the panel marked ``GROWS`` takes the remaining rows.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import msgspec
 from chainsim.dashboard.scene import Scene
 
 SMALLEST: Final = (40, 10)
-"""Cells and rows; in less nothing can be read."""
+"""Minimum usable terminal size: (columns, rows)."""
 TWO_COLUMNS: Final = 110
 THREE_COLUMNS: Final = 170
 GROWS: Final = 0
@@ -29,13 +29,15 @@ class Place(msgspec.Struct, frozen=True):
     height: int
 
 
-Wish = tuple[str, int, int]
-"""(panel, rows wanted with its title or GROWS, rows below which it isn't shown)"""
+PanelSize = tuple[str, int, int]
+"""(panel name, preferred height including the title or GROWS, minimum height)"""
 
 
 def arrange(width: int, height: int, scene: Scene, overlay: str = "") -> list[Place]:
-    """The rectangles; the last row is the footer's. ``overlay`` takes the place of all panels
-    below the answers."""
+    """The rectangles of all panels, leaving the last row for the footer.
+
+    ``overlay`` replaces every panel below the status lines.
+    """
     answers = 5 if scene.verdict else 4
     places = [Place("header", 0, 0, width, 1), Place("answers", 0, 1, width, answers)]
     top, rows = 1 + answers, height - 2 - answers
@@ -54,22 +56,22 @@ def arrange(width: int, height: int, scene: Scene, overlay: str = "") -> list[Pl
             (_far_right(scene), width - left - middle - 2),
         ]
     x = 0
-    for wishes, wide in columns:
-        places += _column(wishes, x, top, wide, rows)
+    for sizes, wide in columns:
+        places += _column(sizes, x, top, wide, rows)
         x += wide + 1
     return places
 
 
-def _column(wishes: list[Wish], x: int, y: int, width: int, rows: int) -> list[Place]:
-    """One panel below the other, as long as there is room."""
+def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> list[Place]:
+    """Stacks panels vertically, omitting those that don't fit."""
     heights: dict[str, int] = {}
-    for panel, _, least in wishes:
-        if sum(heights.values()) + least <= rows:
-            heights[panel] = least
-    shown = [wish for wish in wishes if wish[0] in heights]
-    for panel, wanted, least in shown:
+    for panel, _, minimum in sizes:
+        if sum(heights.values()) + minimum <= rows:
+            heights[panel] = minimum
+    shown = [size for size in sizes if size[0] in heights]
+    for panel, wanted, minimum in shown:
         if wanted != GROWS:
-            heights[panel] += min(rows - sum(heights.values()), wanted - least)
+            heights[panel] += min(rows - sum(heights.values()), wanted - minimum)
     if shown:
         growing = next((panel for panel, wanted, _ in shown if wanted == GROWS), shown[-1][0])
         heights[growing] += rows - sum(heights.values())
@@ -80,22 +82,22 @@ def _column(wishes: list[Wish], x: int, y: int, width: int, rows: int) -> list[P
     return places
 
 
-def _single(scene: Scene, rows: int) -> list[Wish]:
-    """What matters most comes first: what doesn't fit is left out from the end."""
+def _single(scene: Scene, rows: int) -> list[PanelSize]:
+    """The panels of the one-column layout, in priority order."""
     n = len(scene.cast.seats)
-    wishes: list[Wish] = [
+    sizes: list[PanelSize] = [
         ("validators", 2 + n, min(2 + n, max(4, rows - 8))),
         ("slots", 5, 3),
         ("log", GROWS, 3),
     ]
     if rows > 24:
-        wishes[2:2] = [("timeline", 2 + len(scene.cast.faults), 3), ("money", 9, 4)]
+        sizes[2:2] = [("timeline", 2 + len(scene.cast.faults), 3), ("money", 9, 4)]
     if rows > 40:
-        wishes[2:2] = [("network", n + 5, n + 5), ("views", 7, 3), ("finality", 5, 5)]
-    return wishes
+        sizes[2:2] = [("network", n + 5, n + 5), ("views", 7, 3), ("finality", 5, 5)]
+    return sizes
 
 
-def _left(scene: Scene) -> list[Wish]:
+def _left(scene: Scene) -> list[PanelSize]:
     n = len(scene.cast.seats)
     return [
         ("validators", 2 + n, min(2 + n, 14)),
@@ -105,7 +107,7 @@ def _left(scene: Scene) -> list[Wish]:
     ]
 
 
-def _right(scene: Scene) -> list[Wish]:
+def _right(scene: Scene) -> list[PanelSize]:
     n = len(scene.cast.seats)
     return [
         ("network", n + 5, min(n + 5, 12)),
@@ -117,7 +119,7 @@ def _right(scene: Scene) -> list[Wish]:
     ]
 
 
-def _middle(scene: Scene) -> list[Wish]:
+def _middle(scene: Scene) -> list[PanelSize]:
     n = len(scene.cast.seats)
     return [
         ("network", n + 5, min(n + 5, 12)),
@@ -127,7 +129,7 @@ def _middle(scene: Scene) -> list[Wish]:
     ]
 
 
-def _far_right(scene: Scene) -> list[Wish]:
+def _far_right(scene: Scene) -> list[PanelSize]:
     return [
         ("properties", 1 + max(3, len(scene.properties)), 4),
         ("money", GROWS, 10),

@@ -18,30 +18,30 @@ from nodes.ledger.records import Party, Series
 
 
 class SeriesStatus(msgspec.Struct, frozen=True):
-    """One series."""
+    """Maturity and next coupon of one bond series."""
 
     id: str
     maturity: datetime.date
     coupon: int
-    """The first that isn't paid; 0: all are."""
+    """Number of the first unpaid coupon; 0 if all are paid."""
     pays: datetime.date | None
-    """When it is to be paid."""
+    """Payment date of the first unpaid coupon."""
 
 
 class LedgerStatus(msgspec.Struct, frozen=True):
-    """The ledger at one height; None where nothing is known yet."""
+    """Business day, programme cap use, licences and bond series at one block height."""
 
     height: int = 0
     day: datetime.date | None = None
     cap_used_cents: int = 0
     cap_cents: int = 0
     licences: tuple[tuple[str, str], ...] = ()
-    """(firm, state) of all that need one, in order of genesis."""
+    """(firm, licence state) of every firm that needs a licence, in genesis order."""
     series: tuple[SeriesStatus, ...] = ()
 
     @property
     def coupons_due(self) -> int:
-        """Coupons that are to be paid today, or should have been paid before."""
+        """Number of series with a coupon that is due today or overdue."""
         day = self.day
         return sum(1 for each in self.series if day and each.pays is not None and each.pays <= day)
 
@@ -49,7 +49,7 @@ class LedgerStatus(msgspec.Struct, frozen=True):
 def ledger_status(
     ledger: Ledger | None, assets: Iterable[str], before: LedgerStatus
 ) -> LedgerStatus:
-    """``assets``: those that were ever issued. ``before`` itself if the chain didn't grow."""
+    """Reads the ledger's status for the issued ``assets``; ``before`` if there is no new block."""
     if ledger is None or (before.cap_cents and ledger.height == before.height):
         return before
     day = ledger.get("day")

@@ -1,7 +1,7 @@
-"""Paces a run against the wall clock, reads keys and draws frames: trio at the edge.
+"""The dashboard's trio event loop: paces the run, reads keys and draws frames.
 
-The simulation runs in slices between two looks at keys and signals. Drawing gets a small share
-of the time: if frames are slow, there are fewer of them, and the run keeps its speed.
+The simulation runs in slices, between which keys and signals are polled. Drawing gets a bounded
+share of the time, so slow frames lower the frame rate and not the run's speed.
 """
 
 from __future__ import annotations
@@ -23,23 +23,23 @@ from chainsim.dashboard.terminal import GONE, Terminal, color_system, opened, sh
 from chainsim.simulation.scheduler import resting_collector
 
 FRAME_NS: Final = 66_000_000
-"""Between two frames, at least."""
+"""Minimum interval between frames."""
 SHARE: Final = 9
-"""While the run goes as fast as it can: this many parts of the time for each that is drawn."""
+"""Ratio of simulation time to drawing time when running at full speed."""
 SLICE_NS: Final = 40_000_000
-"""Between two looks at keys and signals, at most."""
+"""Maximum interval between polls for keys and signals."""
 ESCAPE_S: Final = 0.05
-"""What comes later than this after an Escape is another key."""
-RESTING_S: Final = 0.5
-"""Between two frames while nothing happens: messages go after a while."""
+"""Timeout after which an Escape byte is a key and not the start of a sequence."""
+IDLE_FRAME_S: Final = 0.5
+"""Interval between frames while idle, so that expired messages disappear."""
 
-LEAVING: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-SIGNALS: Final = (*LEAVING, signal.SIGWINCH, signal.SIGTSTP, signal.SIGCONT)
+QUIT_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+SIGNALS: Final = (*QUIT_SIGNALS, signal.SIGWINCH, signal.SIGTSTP, signal.SIGCONT)
 
 
 def watch(app: App) -> None:
-    """Shows a run on the terminal until somebody leaves; the terminal is then as it was."""
-    # Whoever closes the terminal ends the watching; what was done is still to be kept.
+    """Shows a run until the user quits, then restores the terminal."""
+    # Closing the terminal ends the dashboard, but the run folder must still be written.
     before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
     gc.collect()
     with opened() as terminal, resting_collector():
@@ -49,7 +49,7 @@ def watch(app: App) -> None:
 
 
 class Watcher:
-    """The tasks around one app."""
+    """The trio tasks that connect an ``App`` to keys, signals and the screen."""
 
     def __init__(self, app: App, terminal: Terminal) -> None:
         self._app: Final = app
@@ -58,7 +58,7 @@ class Watcher:
         self._wake = trio.Event()
 
     async def run(self) -> None:
-        """Until the app is left."""
+        """Runs the dashboard until the user quits."""
         with trio.open_signal_receiver(*SIGNALS) as signals:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._keys)
@@ -79,7 +79,7 @@ class Watcher:
                 share = SHARE if app.player.unpaced() else 2
                 next_frame_ns = now_ns + max(FRAME_NS, cost_ns * (share + 1))
             if app.player.idle():
-                with trio.move_on_after(RESTING_S):
+                with trio.move_on_after(IDLE_FRAME_S):
                     await self._wake.wait()
                 continue
             deadline_ns = min(next_frame_ns, wall_clock.now_ns() + SLICE_NS)
@@ -100,7 +100,7 @@ class Watcher:
             self._gone()
 
     def _gone(self) -> None:
-        """Nobody is there any more."""
+        """Quits because the terminal was closed."""
         self._app.gone = True
         self._app.leaving = True
 
@@ -134,7 +134,7 @@ class Watcher:
         async for number in signals:
             if number == signal.SIGHUP:
                 self._gone()
-            elif number in LEAVING:
+            elif number in QUIT_SIGNALS:
                 self._app.leaving = True
             elif number == signal.SIGTSTP:
                 self._suspend()
@@ -143,7 +143,7 @@ class Watcher:
             self._wake.set()
 
     def _suspend(self) -> None:
-        """The shell gets the terminal back until it lets us go on."""
+        """Handles Ctrl-Z: restores the terminal and stops the process group until it is resumed."""
         try:
             self._terminal.leave()
         except GONE:
@@ -153,7 +153,7 @@ class Watcher:
         self._resume()
 
     def _resume(self) -> None:
-        """Somebody else had the terminal. Whoever closes it wakes us too, to find it gone."""
+        """Re-enters raw mode after a suspension; quits if the terminal was closed meanwhile."""
         try:
             self._terminal.leave()
             self._terminal.enter()

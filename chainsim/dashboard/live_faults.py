@@ -1,6 +1,6 @@
-"""The live faults of the dashboard's menus.
+"""Faults injected from the dashboard: the menus, and starting and ending a fault.
 
-A choice is switched: done again, it ends. To add one, add a line to ``LIVE_FAULTS``.
+Choosing an active fault again ends it. To offer another fault, add it to ``LIVE_FAULTS``.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from nodes.byzantine import BEHAVIOURS, COALITION, Twins
 from scenarios.faults import FAULTS, Fault
 from scenarios.rng import PPM
 
-Make = Callable[[str, int], Fault]
-"""(validator, when it begins) -> the fault."""
+FaultFactory = Callable[[str, int], Fault]
+"""Builds a fault from (validator id, start time in microseconds)."""
 
 
 class LiveFault(msgspec.Struct, frozen=True):
-    """One line of a menu: its key, what it says, and the fault that it makes."""
+    """An entry of a fault menu: key, label and fault factory."""
 
     key: str
     label: str
-    make: Make
+    make: FaultFactory
 
 
-def _of(kind: str, **fields: object) -> Make:
+def _of(kind: str, **fields: object) -> FaultFactory:
     return lambda node, at_us: FAULTS[kind](**{"node": node, "at": at_us, **fields})  # type: ignore[arg-type]
 
 
@@ -54,15 +54,15 @@ LIVE_FAULTS: Final[tuple[LiveFault, ...]] = (
 
 
 def _behaviour(letter: str, name: str) -> LiveFault:
-    """A line of the menu, in the words of the behaviour's own file."""
+    """The menu entry for a Byzantine behaviour, labelled with its module's docstring."""
     module = sys.modules[BEHAVIOURS[name].__module__ if name in BEHAVIOURS else Twins.__module__]
     first = (module.__doc__ or "").partition("\n")[0]
     return LiveFault(letter, f"{name}: {first.rstrip('.')}", _of("byzantine", behaviour=name))
 
 
-ALONE: Final = tuple(name for name in (*sorted(BEHAVIOURS), "twins") if name != COALITION)
-"""Behaviours of one validator; who colludes is named in a file."""
+SOLO_BEHAVIOURS: Final = tuple(name for name in (*sorted(BEHAVIOURS), "twins") if name != COALITION)
+"""Behaviours of a single validator; a coalition must be declared in a scenario file."""
 
 LIVE_BEHAVIOURS: Final[tuple[LiveFault, ...]] = tuple(
-    _behaviour(letter, name) for letter, name in zip(ascii_lowercase, ALONE, strict=False)
+    _behaviour(letter, name) for letter, name in zip(ascii_lowercase, SOLO_BEHAVIOURS, strict=False)
 )

@@ -1,9 +1,8 @@
-"""A run that can be paused between any two events, changed, and repeated from its start.
+"""A run that can be paused between any two events, given new faults, and rewound.
 
-A live fault is a fault of the scenario, appended to its file: it begins at the next microsecond,
-before everything else that happens then, so (time, order of faults) says exactly where it
-struck. Going back executes the scenario again from its start, live faults included. So at any
-time ``scenario`` is what was run, and gives the same digest from the command line.
+A live fault is appended to the scenario. It starts at the next microsecond, before any other event
+of that time, so its time and index determine its effect. Rewinding re-executes the scenario from
+the start, including live faults. ``scenario`` therefore always reproduces the run's digest.
 """
 
 from __future__ import annotations
@@ -27,74 +26,72 @@ from scenarios.schema import Scenario, ledger_nodes
 from scenarios.validation.fault_budget import budget_problems
 
 SLICE_NS: Final = 8_000_000
-"""Wall time between two looks at the clock, about."""
-SLOWEST_US: Final = 100
-FASTEST_US: Final = 5_000_000
-"""Bounds of the virtual time that one slice may take."""
+"""Target wall-clock duration of one simulation slice."""
+MIN_SLICE_US: Final = 100
+MAX_SLICE_US: Final = 5_000_000
+"""Maximum virtual time that one slice may cover."""
 
 Condition = Callable[[Record], bool]
-"""Whether to stop after the event that left this record."""
+"""Predicate on a trace record: whether to stop after the event that emitted it."""
 
 
 class Goal(msgspec.Struct, frozen=True):
-    """A place to run to as fast as can be: a time, and after it the number of an event."""
+    """The target of a seek at full speed: a virtual time, and optionally an event count."""
 
     at_us: int
     events: int | None = None
-    """None: all events of ``at_us`` too."""
+    """Total number of events at which to stop; None runs all events at ``at_us``."""
     back: bool = False
-    """The run is being executed again."""
+    """Whether the seek re-executes the run from its start."""
 
 
 class LiveRun:
-    """One scenario being run, and what somebody did to it.
+    """An interactively controlled run of a scenario, with its live faults.
 
-    ``make_recorder`` gives a recorder for each execution (the trace file starts anew with it).
+    ``make_recorder`` supplies a recorder for each execution, which restarts the trace file.
     """
 
     REAL: ClassVar[bool] = False
-    """Whether real processes run it, whose time can't be stopped."""
+    """Whether the run uses real processes, which can't be paused or rewound."""
 
     def __init__(self, scenario: Scenario, make_recorder: Callable[[], Recorder]) -> None:
         self.scenario = scenario
-        """With all that was done live."""
+        """The scenario, including the live faults."""
         self.given: Final = scenario.faults
         self._make_recorder: Final = make_recorder
-        self._hostile: frozenset[str] | None = None
-        self._judged_for: tuple[Fault, ...] = ()
-        """The faults for which ``_hostile`` holds."""
+        self._byzantine: frozenset[str] | None = None
+        self._byzantine_for: tuple[Fault, ...] = ()
+        """The faults for which ``_byzantine`` was computed."""
         self._rate_us = 20_000
-        """Virtual time that one slice of wall time is good for."""
+        """Estimated virtual time that can be simulated in one slice of wall time."""
         self.stop_when: Condition | None = None
         self.goal: Goal | None = None
         self.result: RunResult | None = None
-        """Once the run is over."""
+        """The result; None until the run is over."""
         self.halted_by: Record | None = None
-        """What ``stop_when`` found, until the run goes on."""
+        """The record that matched ``stop_when``; cleared when the run resumes."""
         self.executions = 0
         self.simulation: Simulation
         self.model: ViewModel
         self._build()
 
-    # Reading
+    # State
 
     @property
     def now_us(self) -> int:
-        """Virtual time."""
         return self.simulation.world.now_us
 
     @property
     def over(self) -> bool:
-        """Nothing is left to run."""
         return self.result is not None
 
     @property
     def live_faults(self) -> tuple[Fault, ...]:
-        """What was done live, in order."""
+        """The faults injected from the dashboard, in order."""
         return self.scenario.faults[len(self.given) :]
 
     def ledger(self) -> Ledger | None:
-        """That of an honest validator that is furthest ahead; None: all are down."""
+        """The ledger of the most advanced honest validator; None if all are down."""
         nodes = map(self.simulation.world.node, sorted(self.simulation.context.honest))
         ledgers = [node.ledger for node in nodes if isinstance(node, Validator)]
         return max(ledgers, key=lambda ledger: ledger.height, default=None)
@@ -124,7 +121,7 @@ class LiveRun:
             pass
 
     def _step(self) -> bool:
-        """The next event, or the end of the run; False if it was only the kernel's."""
+        """Runs the next event or ends the run; False if the event was internal to the kernel."""
         world = self.simulation.world
         heap = world.scheduler.heap
         happened = True
@@ -139,33 +136,33 @@ class LiveRun:
         if slice_us == self._rate_us or took_ns > SLICE_NS:
             wanted_us = self._rate_us * SLICE_NS // max(1, took_ns)
             near = min(max(wanted_us, self._rate_us // 4), self._rate_us * 2)
-            self._rate_us = min(max(near, SLOWEST_US), FASTEST_US)
+            self._rate_us = min(max(near, MIN_SLICE_US), MAX_SLICE_US)
         world = self.simulation.world
         heap = world.scheduler.heap
         past = not heap or heap[0][0] > self.scenario.duration
         if self._settled or (self.now_us >= self.scenario.duration and past):
             self.result = self.simulation.conclude()
             self.goal = None
-        elif self._misjudged:
-            # Who is hostile depended on the course of the run, which has changed: judge again.
+        elif self._honest_set_stale:
+            # A selector now resolves to a validator assumed honest: re-execute with the new set.
             self.amend(self.scenario.faults)
 
     def _stop(self) -> bool:
-        """Asked by the kernel every 50 ms of virtual time, as in any run."""
+        """Whether the run has settled; the kernel calls this every 50 ms of virtual time."""
         self._settled = self.simulation.settled()
         return self._settled
 
     def leave(self) -> RunResult:
-        """The result; of a run that isn't over, of what was done so far."""
+        """Returns the result, ending the run as interrupted if it is not over."""
         return self.result or self.simulation.finish("interrupted")
 
-    # Going somewhere
+    # Seeking
 
     def seek(self, deadline_ns: int) -> bool:
         """Runs towards the goal; True when it is reached (or the run is over)."""
         goal = self.goal
         if goal is not None:
-            # Of an event: up to the microsecond before it in one go, then one by one.
+            # To reach an event, run to the preceding microsecond and then single-step.
             near_us = goal.at_us if goal.events is None else goal.at_us - 1
             self.advance(near_us, deadline_ns)
             if self.now_us < near_us and self.result is None and self.halted_by is None:
@@ -179,7 +176,7 @@ class LiveRun:
         return goal.events is not None and self.simulation.world.scheduler.events < goal.events
 
     def go_to(self, at_us: int) -> None:
-        """Sets out for a time; if it has passed, the run is executed again from its start."""
+        """Starts a seek to ``at_us``; a time in the past re-executes the run from its start."""
         at_us = max(0, min(at_us, self.scenario.duration))
         back = at_us < self.now_us
         if back:
@@ -189,17 +186,17 @@ class LiveRun:
     # Live faults
 
     def inject(self, fault: Fault) -> None:
-        """A fault that begins ahead of now joins the scenario and the run."""
+        """Adds a fault with a future start time to the scenario and the running simulation."""
         assert fault.at is not None
         assert fault.at > self.now_us
         if fault.makes_hostile():
             self.amend((*self.scenario.faults, fault))
             return
-        self._keep((*self.scenario.faults, fault))
+        self._set_faults((*self.scenario.faults, fault))
         self.simulation.world.add_faults((fault,))
 
     def end_live(self, index: int) -> None:
-        """Fault ``index``, a live one without an end, ends at the next microsecond."""
+        """Ends the open-ended live fault ``index`` at the next microsecond."""
         fault = self.scenario.faults[index]
         assert fault.at is not None
         begun = fault.at <= self.now_us
@@ -207,33 +204,32 @@ class LiveRun:
         faults = list(self.scenario.faults)
         faults[index] = msgspec.structs.replace(fault, until=end_us)
         if begun:
-            self._keep(tuple(faults))
+            self._set_faults(tuple(faults))
             self.simulation.world.director.end(index, end_us)
         else:
             self.amend(tuple(faults))
 
     def amend(self, faults: tuple[Fault, ...]) -> None:
-        """Other faults from now on, such as can't join a run under way: it is executed again up
-        to this very event. They differ only in what lies ahead of now."""
+        """Replaces the faults, which may differ only in the future, and re-executes the run up to
+        the current event. Used for changes that a running simulation can't accept."""
         goal = Goal(self.now_us, self.simulation.world.scheduler.events, back=True)
-        self._keep(faults)
+        self._set_faults(faults)
         self._build()
         self.goal = goal
 
     def undo(self) -> Fault | None:
-        """Takes the last live fault back, as if it had never been; None if there is none."""
+        """Removes and returns the last live fault, if any, and re-executes the run without it."""
         if not self.live_faults:
             return None
         last = self.scenario.faults[-1]
         at_us = self.now_us
-        self._keep(self.scenario.faults[:-1])
+        self._set_faults(self.scenario.faults[:-1])
         self._build()
         self.goal = Goal(at_us, back=True)
         return last
 
-    def _keep(self, faults: tuple[Fault, ...]) -> None:
-        """The scenario with these faults; beyond what PBFT bears nobody can say whether safety
-        holds, so that it isn't asked."""
+    def _set_faults(self, faults: tuple[Fault, ...]) -> None:
+        """Stores the faults in the scenario; drops its safety expectation if they exceed f."""
         scenario = msgspec.structs.replace(self.scenario, faults=faults)
         if any(budget_problems(scenario)):
             expect = msgspec.structs.replace(scenario.expect, safety="ignore")
@@ -246,18 +242,18 @@ class LiveRun:
 
     def _build(self) -> None:
         recorder = self._make_recorder()
-        if self._judged_for != self.scenario.faults:
-            self._hostile = None
-        self.simulation = Simulation(self.scenario, recorder, self._hostile)
-        self._judged_for = self.scenario.faults
-        everybody = frozenset(node.id for node in ledger_nodes(self.scenario))
-        self._hostile = everybody - self.simulation.context.honest
+        if self._byzantine_for != self.scenario.faults:
+            self._byzantine = None
+        self.simulation = Simulation(self.scenario, recorder, self._byzantine)
+        self._byzantine_for = self.scenario.faults
+        all_nodes = frozenset(node.id for node in ledger_nodes(self.scenario))
+        self._byzantine = all_nodes - self.simulation.context.honest
         self._follow()
-        recorder.subscribe(FaultChanged, self._judge)
+        recorder.subscribe(FaultChanged, self._check_honest_set)
         self.result = self.halted_by = self.goal = None
-        self._settled = self._misjudged = False
+        self._settled = self._honest_set_stale = False
         self.executions += 1
-        # Nothing runs yet; from now on the kernel asks whether it may stop, as in any run.
+        # Runs no event; only installs the kernel's periodic stop test, as in a normal run.
         self.simulation.world.run(-1, stop=self._stop)
 
     def _follow(self) -> None:
@@ -275,7 +271,7 @@ class LiveRun:
             self.halted_by = record
             self.simulation.world.scheduler.halt(record.at_us)
 
-    def _judge(self, record: FaultChanged) -> None:
-        """Checks must know from the start who lies: "primary" may mean somebody else by now."""
+    def _check_honest_set(self, record: FaultChanged) -> None:
+        """Detects a Byzantine fault hitting a validator that the checks assume to be honest."""
         if record.active and self.scenario.faults[record.index].makes_hostile():
-            self._misjudged |= not self.simulation.context.honest.isdisjoint(record.nodes)
+            self._honest_set_stale |= not self.simulation.context.honest.isdisjoint(record.nodes)

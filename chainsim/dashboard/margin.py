@@ -1,7 +1,7 @@
-"""How many more failures halt the network, and whose.
+"""The quorum margin: the number of further validator failures that would halt the network.
 
-A pure function of who runs and which lines are cut. A validator *takes part* if it exchanges
-votes with a quorum of validators that take part themselves, itself included.
+It is a pure function of the running validators and the cut links. A validator *takes part* if it
+exchanges votes with a quorum of validators that also take part, counting itself.
 """
 
 from __future__ import annotations
@@ -16,32 +16,31 @@ import msgspec
 from chainsim.results.coalitions import Coalition, smallest
 from consensus.types import NodeId, quorum_size
 
-MOST_LINES: Final = 400_000
-"""Lines looked at to find the fewest failures where some are cut; beyond, an upper bound."""
+MAX_LINKS_EXAMINED: Final = 400_000
+"""Links examined in the search for the fewest failures, before settling for an upper bound."""
 
 
 class Margin(msgspec.Struct, frozen=True):
-    """Where the network stands between deciding and standing still."""
+    """The network's distance from losing its quorum, and the validators that could cause that."""
 
     n: int
     quorum: int
     taking_part: tuple[NodeId, ...]
-    """Empty if there is no quorum: the network stands still."""
+    """The validators connected to a quorum; empty if the network is halted."""
     missing: tuple[NodeId, ...]
-    """Who doesn't take part, in proposer order: while there is no quorum, the coalition that
-    blocks it."""
+    """The validators not taking part, or while halted those outside the largest group."""
     more: int
-    """How many more failures halt it; 0: it is halted."""
+    """Number of further failures that halt the network; 0 if it is halted."""
     coalitions: tuple[Coalition, ...]
-    """The smallest sets of roles, of those taking part, that can halt it now."""
+    """The minimal sets of roles whose failure would halt the network now."""
     anyone: bool = False
-    """It doesn't matter which ``more`` of those taking part fail."""
+    """Whether the failure of any ``more`` participating validators halts the network."""
     critical: tuple[NodeId, ...] = ()
-    """Each of those whose failure alone halts it."""
+    """The validators whose failure alone halts the network."""
     at_mercy: bool = False
-    """Halted, unless the hostile choose to take part."""
+    """Whether a quorum can form only with the votes of Byzantine validators."""
     short: int = 0
-    """While halted: how many more would have to join the largest group."""
+    """While halted: the number of validators by which the largest group misses a quorum."""
 
     @property
     def halted(self) -> bool:
@@ -54,8 +53,10 @@ def margin(
     running: Collection[NodeId],
     cut: Collection[tuple[NodeId, NodeId]],
 ) -> Margin:
-    """``validators``: id -> role, in proposer order. ``running``: who runs and may be counted on.
-    ``cut``: lines (from, to) on which nothing arrives."""
+    """Computes the quorum margin of the ``running`` validators.
+
+    ``validators`` maps id to role, in proposer order; ``cut`` lists dead links as (from, to).
+    """
     n, quorum = len(validators), quorum_size(len(validators))
     alive = [id_ for id_ in validators if id_ in running]
     core = _core(alive, cut, quorum)
@@ -64,9 +65,9 @@ def margin(
         largest = next(iter(groups(alive, cut, alive)), ())
         blocking = tuple(id_ for id_ in validators if id_ not in largest)
         return Margin(n, quorum, (), blocking, 0, (), short=max(1, quorum - len(largest)))
-    whole = not any(one in core and other in core for one, other in cut)
+    fully_connected = not any(one in core and other in core for one, other in cut)
     more = len(core) - quorum + 1
-    if whole:
+    if fully_connected:
         coalitions = smallest((validators[id_] for id_ in core), more)
         critical = core if more == 1 else []
     else:
@@ -89,7 +90,7 @@ def margin(
 def _core(
     alive: Iterable[NodeId], cut: Collection[tuple[NodeId, NodeId]], quorum: int
 ) -> list[NodeId]:
-    """Those that are left when whoever hears or reaches too few is taken away, again and again."""
+    """The validators left after repeatedly removing those that can't hear or reach a quorum."""
     left = list(alive)
     while True:
         kept = [
@@ -106,8 +107,7 @@ def _core(
 def groups(
     alive: Iterable[NodeId], cut: Collection[tuple[NodeId, NodeId]], voters: Container[NodeId]
 ) -> tuple[tuple[NodeId, ...], ...]:
-    """``alive`` by who can talk with whom, over others if need be; the group with the most
-    ``voters`` first."""
+    """The connected components of ``alive``, sorted by descending number of ``voters``."""
     left = dict.fromkeys(alive)
     order = {id_: place for place, id_ in enumerate(left)}
     found: list[tuple[NodeId, ...]] = []
@@ -123,14 +123,14 @@ def groups(
 
 
 def votes(group: Iterable[NodeId], voters: Container[NodeId]) -> int:
-    """How many of a group are ``voters``."""
+    """The number of ``voters`` in a group."""
     return sum(id_ in voters for id_ in group)
 
 
 def cut_off(
     groups_: tuple[tuple[NodeId, ...], ...], voters: Container[NodeId]
 ) -> frozenset[NodeId]:
-    """Who is outside the group with the most ``voters``; everybody, if there is no such group."""
+    """The nodes outside the group with the most ``voters``; all nodes if two groups tie."""
     if len(groups_) < 2:
         return frozenset()
     tied = votes(groups_[0], voters) == votes(groups_[1], voters)
@@ -143,8 +143,7 @@ def _coalitions(
     cut: Collection[tuple[NodeId, NodeId]],
     quorum: int,
 ) -> tuple[Coalition, ...]:
-    """The sets of roles that halt it together and of which none can be left out; the smallest
-    first."""
+    """The minimal sets of roles whose joint failure halts the network, smallest first."""
     roles = sorted({validators[id_] for id_ in core})
     found: list[Coalition] = []
     for size in range(1, len(roles) + 1):
@@ -160,14 +159,14 @@ def _coalitions(
 def _failures_to_halt(
     core: list[NodeId], cut: Collection[tuple[NodeId, NodeId]], quorum: int
 ) -> int:
-    """The fewest of ``core`` whose failure leaves no quorum."""
-    most = len(core) - quorum + 1
-    lines = 0
-    for count in range(1, most):
-        lines += comb(len(core), count) * len(core) ** 2
-        if lines > MOST_LINES:
+    """The smallest number of failures in ``core`` that leaves no quorum."""
+    upper_bound = len(core) - quorum + 1
+    examined = 0
+    for count in range(1, upper_bound):
+        examined += comb(len(core), count) * len(core) ** 2
+        if examined > MAX_LINKS_EXAMINED:
             break
         for gone in combinations(core, count):
             if not _core([one for one in core if one not in gone], cut, quorum):
                 return count
-    return most
+    return upper_bound

@@ -1,7 +1,7 @@
-"""Balances from the receipts of executed blocks, kept as separate books.
+"""Data for the money panel: balances derived from receipts, and status read from the ledger.
 
-``Money`` adds up postings and mints of each block, so "supply equal" compares what is held with
-what was ever issued, and a DvP is followed from proposal to settlement.
+``Money`` sums each block's postings and mints independently of the ledger, so that balances can be
+compared with the issued supply. It also tracks delivery-versus-payment (DvP) trades.
 """
 
 from __future__ import annotations
@@ -15,15 +15,15 @@ from nodes.ledger.receipts import Receipt
 
 
 class Money:
-    """The books of one run; amounts in minor units."""
+    """Balances, supply and trade counts derived from block receipts; amounts in minor units."""
 
     def __init__(self, opening: Mapping[tuple[str, str, str], int]) -> None:
         self.held: Final[dict[tuple[str, str], int]] = {}
-        """(account, asset) -> all partitions together."""
+        """(account, asset) -> balance summed over all partitions."""
         self.total: Final[dict[str, int]] = {}
-        """Asset -> what all accounts hold."""
+        """Asset -> sum of all account balances."""
         self.issued: Final[dict[str, int]] = {}
-        """Asset -> what was ever minted, less what was burned."""
+        """Asset -> amount minted minus amount burned."""
         self.dvp: Final[dict[str, int]] = dict.fromkeys(DVP_STEPS.values(), 0)
         self.half_settled = 0
         """DvPs of which only one asset moved: must stay 0."""
@@ -36,12 +36,12 @@ class Money:
 
     @property
     def open_dvps(self) -> int:
-        """Proposed, and neither settled nor given up."""
+        """Number of DvP trades proposed but not yet settled, cancelled or expired."""
         done = self.dvp["settled"] + self.dvp["cancelled"] + self.dvp["expired"]
         return self.dvp["proposed"] - done
 
     def unequal(self) -> list[str]:
-        """Assets whose holdings don't sum to what was issued: must be none."""
+        """Assets whose balances don't sum to the issued supply; must be empty."""
         return [
             asset
             for asset in {**self.issued, **self.total}
@@ -49,7 +49,7 @@ class Money:
         ]
 
     def on_block(self, block: Block) -> None:
-        """The chain grew."""
+        """Applies the receipts of a new block."""
         for receipt in (*block.system_receipts, *block.receipts):
             if receipt.code != "OK":
                 self.refused += 1

@@ -9,18 +9,18 @@ from typing import Final
 SPEEDS: Final = (
     1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000,
 )  # fmt: skip
-"""Thousandths of virtual seconds per second of wall time; above them is None: as fast as can be."""
+"""Speed steps in virtual milliseconds per wall-clock second; the next step is unlimited (None)."""
 NORMAL: Final = 1_000
-PATIENCE_NS: Final = 500_000_000
-"""How far the simulation may fall behind before it is no longer expected to catch up."""
+MAX_LAG_NS: Final = 500_000_000
+"""Wall-clock lag beyond which the simulation stops trying to catch up."""
 
 
 class BadSpeed(Exception):
-    """The message says what was wanted."""
+    """A speed can't be parsed; the message gives the expected form."""
 
 
 def parse_speed(text: str) -> int | None:
-    """``2``, ``0.1``, ``10x`` or ``max`` in thousandths; None for max. Raises ``BadSpeed``."""
+    """Parses ``2``, ``0.1`` or ``10x`` into thousandths; None for ``max``. Raises ``BadSpeed``."""
     if text.strip().lower() == "max":
         return None
     plain = text.strip().lower().removeprefix("x").removesuffix("x")
@@ -31,7 +31,7 @@ def parse_speed(text: str) -> int | None:
 
 
 def show_speed(speed: int | None) -> str:
-    """``x1``, ``x0.05``, ``max``."""
+    """Formats a speed as ``x1``, ``x0.05`` or ``max``."""
     if speed is None:
         return "max"
     whole, part = divmod(speed, 1_000)
@@ -39,7 +39,7 @@ def show_speed(speed: int | None) -> str:
 
 
 class Pace:
-    """Says how far virtual time should be."""
+    """Maps wall-clock time to the virtual time that the run should have reached."""
 
     def __init__(self, speed: int | None) -> None:
         self.speed = speed
@@ -47,25 +47,25 @@ class Pace:
         self._virtual_us = 0
 
     def start(self, now_ns: int, now_us: int) -> None:
-        """From here on."""
+        """Anchors pacing at the given wall-clock and virtual times."""
         self._wall_ns, self._virtual_us = now_ns, now_us
 
     def target_us(self, now_ns: int) -> int | None:
-        """Where virtual time should be now; None: as far as can be."""
+        """The virtual time due at wall-clock time ``now_ns``; None at unlimited speed."""
         if self.speed is None:
             return None
         return self._virtual_us + (now_ns - self._wall_ns) * self.speed // 1_000_000
 
     def reached(self, now_ns: int, now_us: int) -> None:
-        """The simulation got to ``now_us``. What it can't make good is forgiven."""
+        """Notes that the run reached ``now_us``; re-anchors if it lags by over ``MAX_LAG_NS``."""
         target_us = self.target_us(now_ns)
         if target_us is None or self.speed is None:
             return
-        if (target_us - now_us) * 1_000_000 // self.speed > PATIENCE_NS:
+        if (target_us - now_us) * 1_000_000 // self.speed > MAX_LAG_NS:
             self.start(now_ns, now_us)
 
     def step(self, direction: int) -> None:
-        """The next higher (1) or lower (-1) speed of ``SPEEDS``."""
+        """Selects the next higher (1) or lower (-1) speed in ``SPEEDS``."""
         if self.speed is None:
             self.speed = SPEEDS[-1] if direction < 0 else None
         elif direction > 0:

@@ -1,4 +1,4 @@
-"""Plays a run: pause, speed, single steps, goals and breakpoints."""
+"""Playback control for a run: pause, speed, single steps, seeks and breakpoints."""
 
 from __future__ import annotations
 
@@ -17,28 +17,28 @@ from scenarios.units import UnitError, parse_duration
 
 
 class Player:
-    """Says when the run goes on and when it stops. ``say`` is told what somebody should know."""
+    """Decides when a run advances and when it stops; ``say`` receives messages for the user."""
 
     def __init__(self, run: LiveRun, speed: int | None, say: Callable[[str], None]) -> None:
         self.run: Final = run
         self.pace: Final = Pace(speed)
         self.playing = True
         self.breakpoint = ""
-        """In words; empty if there is none."""
+        """The breakpoint as the user typed it; empty if there is none."""
         self._say: Final = say
         self._break: Condition | None = None
         self._once: Condition | None = None
 
     def idle(self) -> bool:
-        """Nothing happens until somebody wants it."""
+        """Whether the run is paused or over, with no seek in progress."""
         return not self.run.goal and (not self.playing or self.run.over)
 
     def unpaced(self) -> bool:
-        """The run goes as fast as it can."""
+        """Whether the run is advancing at full speed."""
         return not self.idle() and (self.run.goal is not None or self.pace.speed is None)
 
     def mode(self) -> str:
-        """What the run does: running, PAUSED, OVER, ahead (to a goal), again (from its start)."""
+        """The playback state: running, PAUSED, OVER, ahead (seeking) or again (re-executing)."""
         goal = self.run.goal
         if goal is not None:
             return "again" if goal.back else "ahead"
@@ -47,7 +47,7 @@ class Player:
         return "running" if self.playing else "PAUSED"
 
     def tick(self, deadline_ns: int) -> None:
-        """Lets the run go on, until ``deadline_ns`` at the latest."""
+        """Advances the run until ``deadline_ns`` at the latest."""
         run = self.run
         if run.goal is not None:
             back = run.goal.back
@@ -84,17 +84,17 @@ class Player:
                 found = check.findings[0]
                 run.model.on_violation(Violation(found.at_us, found.node, check.name, found.what))
 
-    def _broken(self) -> int:
+    def _violation_count(self) -> int:
         return sum(1 for check in self.run.simulation.suite.checks if check.findings)
 
-    # Wishes
+    # User commands
 
     def start(self) -> None:
-        """Virtual time is paced from here and now on."""
+        """Restarts pacing from the current wall-clock and virtual times."""
         self.pace.start(wall_clock.now_ns(), self.run.now_us)
 
     def toggle_pause(self) -> None:
-        """Stops, or goes on; gives a goal up."""
+        """Pauses or resumes the run, or cancels a forward seek."""
         if self.run.goal is not None:
             self.give_up()
         elif self.run.over:
@@ -104,7 +104,7 @@ class Player:
             self.start()
 
     def give_up(self) -> bool:
-        """Stops on the way to a goal; False if there is none that can be given up."""
+        """Cancels a forward seek; False if none is in progress."""
         if self.run.goal is None or self.run.goal.back:
             return False
         self.run.goal = None
@@ -112,25 +112,25 @@ class Player:
         return True
 
     def step_event(self) -> None:
-        """One event."""
+        """Pauses the run and executes one event."""
         self.playing = False
         self.run.step()
         if self.run.halted_by is not None:
             self._halt(self.run.halted_by)
 
     def step_block(self) -> None:
-        """On until the next block is executed for the first time."""
+        """Runs until the first validator executes the next block."""
         height = self.run.model.height
         self._run_until(lambda r: type(r) is Executed and not r.replayed and r.sequence > height)
 
     def next_notable(self) -> None:
-        """On until a fault, a view change, a proof or a violation."""
+        """Runs until the next fault, view change, proof of misbehaviour or violation."""
         run = self.run
-        seen, broken = len(run.model.notable), self._broken()
-        self._run_until(lambda r: len(run.model.notable) > seen or self._broken() > broken)
+        seen, broken = len(run.model.notable), self._violation_count()
+        self._run_until(lambda r: len(run.model.notable) > seen or self._violation_count() > broken)
 
     def previous_notable(self) -> None:
-        """Back to the last fault, view change, proof or violation before now."""
+        """Rewinds to the previous fault, view change, proof of misbehaviour or violation."""
         times = [*self.run.model.notable]
         times += [p.at_us for p in properties(self.run) if p.breaches and p.at_us]
         before = [at_us for at_us in times if at_us < self.run.now_us]
@@ -149,13 +149,13 @@ class Player:
         self.run.goal = Goal(self.run.scenario.duration)
 
     def change_speed(self, direction: int) -> None:
-        """The next higher (1) or lower (-1) speed."""
+        """Selects the next higher (1) or lower (-1) speed."""
         self.pace.step(direction)
         self.start()
         self._say(f"speed {show_speed(self.pace.speed)}: virtual seconds per second")
 
     def go(self, text: str) -> None:
-        """To a time in words: ``12.5`` (seconds), ``12.5s``, ``+3``, ``-3``; empty: nowhere."""
+        """Seeks to a typed time: ``12.5`` (seconds), ``12.5s``, ``+3`` or ``-3``."""
         if not text:
             return
         sign = text[0] if text[0] in "+-" else ""
@@ -173,7 +173,7 @@ class Player:
     # Breakpoints
 
     def stop_when(self, text: str) -> None:
-        """A breakpoint in words; empty: none."""
+        """Sets the breakpoint from typed text; empty text clears it."""
         names = (*self.run.model.cast.ids, *self.run.simulation.clients)
         try:
             self._break = self._parse(text, names) if text else None
@@ -187,8 +187,8 @@ class Player:
     def _parse(self, text: str, names: tuple[str, ...]) -> Condition:
         if text != "violation":
             return breakpoints.parse(text, names)
-        broken = self._broken()
-        return lambda _: self._broken() > broken
+        broken = self._violation_count()
+        return lambda _: self._violation_count() > broken
 
     def _stop_once(self, condition: Condition | None) -> None:
         self._once = condition

@@ -1,7 +1,6 @@
-"""Reads the state of machines and lines between two events, without changing it.
+"""Reads the state of hosts and links between two events, without changing it.
 
-What no trace record says is here: the queues of CPUs and disks, which lines are cut right now,
-what one validator holds in its log. Values are read when a frame is drawn.
+Covers state that the trace lacks, such as CPU and disk queues and the links that are currently cut.
 """
 
 from __future__ import annotations
@@ -22,63 +21,62 @@ IMPAIRED: Final = "~"
 
 
 class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
-    """One validator and its machine now."""
+    """A snapshot of one validator and its host."""
 
     id: NodeId
     up: bool
     paused: bool
     hostile: bool
     halted: bool
-    """It stopped for good: what it holds contradicts what a quorum shows."""
+    """Whether the validator stopped permanently because its state contradicts a quorum's."""
     lying_disk: bool
-    """Its disk only claims to make writes durable."""
+    """Whether the disk acknowledges fsyncs without making writes durable."""
     slow: int
-    """Its CPU takes this many times as long; 1: as usual."""
+    """CPU slowdown factor; 1 is normal speed."""
     slow_disk: int
-    """The same of its disk."""
+    """Fsync slowdown factor; 1 is normal speed."""
     epoch: int
-    """Of the newest committee that it knows."""
+    """Epoch of the newest committee that the validator knows."""
     view: int
     active: bool
     """False during a view change."""
     executed: int
     cpu_queue: int
-    """Events that wait for its CPU."""
+    """Number of events waiting for the CPU."""
     disk_queue: int
     """Writes that no fsync has made durable yet."""
 
 
 class Probe(msgspec.Struct, frozen=True):
-    """The machines at one moment."""
+    """A snapshot of all validators and the links between them."""
 
     nodes: tuple[NodeProbe, ...]
-    lines: tuple[str, ...]
-    """A row per sender, a character per receiver: open, cut or impaired; a blank on the
-    diagonal."""
+    links: tuple[str, ...]
+    """Link matrix: a string per sender, with ``OPEN``, ``CUT`` or ``IMPAIRED`` per receiver."""
     messages: int
-    """Handed to the network so far, per receiver."""
+    """Messages sent so far, counted once per receiver."""
     dropped: int
     causes: tuple[tuple[str, int], ...]
-    """Why messages were dropped, the most frequent first."""
+    """(cause, count) of dropped messages, most frequent first."""
 
     def cut(self) -> frozenset[tuple[NodeId, NodeId]]:
-        """Lines (from, to) on which nothing arrives."""
+        """The links (from, to) that deliver nothing."""
         ids = [node.id for node in self.nodes]
         return frozenset(
             (source, target)
-            for source, row in zip(ids, self.lines, strict=True)
+            for source, row in zip(ids, self.links, strict=True)
             for target, mark in zip(ids, row, strict=True)
             if mark == CUT
         )
 
 
 def look(world: World) -> Probe:
-    """Reads the world as it stands."""
+    """Takes a snapshot of the world's validators and links."""
     sent, causes = world.traffic()
     ranked = sorted(causes.items(), key=lambda item: (-item[1], item[0]))
     return Probe(
         tuple(_node(world, host) for host in world.validators),
-        tuple(_line(world, host) for host in world.validators),
+        tuple(_links_from(world, host) for host in world.validators),
         sent,
         sum(causes.values()),
         tuple(ranked),
@@ -106,7 +104,7 @@ def _node(world: World, host: Host) -> NodeProbe:
     )
 
 
-def _line(world: World, host: Host) -> str:
+def _links_from(world: World, host: Host) -> str:
     return "".join(
         " " if other is host else _mark(world.now_us, host.rules.get(other.instance, ()))
         for other in world.validators

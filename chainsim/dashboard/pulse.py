@@ -1,4 +1,4 @@
-"""Finality and throughput over virtual time, in slices, for sparklines. All integers."""
+"""Finality latency and throughput per second of virtual time, for sparklines."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ from chainsim.results.measures import percentile
 SLICE_US: Final = 1_000_000
 SLICES_KEPT: Final = 240
 RECENT: Final = 10
-"""Slices that "now" means."""
+"""Number of time slices over which the current figures are computed."""
 
 
 class Slice(msgspec.Struct):
-    """What happened in one slice of virtual time."""
+    """The transactions executed and finalised in one slice of virtual time."""
 
     number: int
     transactions: int = 0
-    """Executed."""
+    """Number of transactions executed."""
     latencies_us: list[int] = []
-    """Of what became final."""
+    """Latencies of the requests that became final."""
 
 
 class Pulse:
-    """Counts as the run goes on."""
+    """A rolling time series of throughput and finality latency."""
 
     def __init__(self) -> None:
         self.finals = 0
@@ -39,11 +39,11 @@ class Pulse:
         return self.slices[-1]
 
     def block(self, at_us: int, transactions: int) -> None:
-        """A block was executed for the first time."""
+        """Counts the transactions of a newly executed block."""
         self._slice(at_us).transactions += transactions
 
     def final(self, at_us: int, latency_us: int) -> None:
-        """A client holds enough equal replies."""
+        """Records the latency of a request that became final at its client."""
         self.finals += 1
         self._slice(at_us).latencies_us.append(latency_us)
 
@@ -59,8 +59,7 @@ class Pulse:
         ]
 
     def recent(self, now_us: int) -> tuple[int | None, int | None, int]:
-        """(p50, p99 of finality, transactions executed per 1,000 s) of the last ``RECENT`` slices,
-        or since the beginning, if that is less."""
+        """(p50 latency, p99 latency, transactions per 1,000 s) over the last ``RECENT`` slices."""
         last = self._last(now_us, RECENT)
         latencies = sorted(value for s in last for value in s.latencies_us)
         since_us = max(0, (now_us // SLICE_US - RECENT + 1) * SLICE_US)

@@ -1,4 +1,4 @@
-"""The input line at the bottom."""
+"""The dashboard's one-line text prompt."""
 
 from __future__ import annotations
 
@@ -7,22 +7,22 @@ from typing import Final
 
 
 class Question:
-    """``take`` is given the answer once it is complete."""
+    """A prompt in the footer that calls ``on_answer`` when the user presses Enter."""
 
-    def __init__(self, words: str, take: Callable[[str], None], answer: str = "") -> None:
-        self._words: Final = words
-        self._take: Final = take
+    def __init__(self, label: str, on_answer: Callable[[str], None], answer: str = "") -> None:
+        self._label: Final = label
+        self._on_answer: Final = on_answer
         self._answer = answer
 
     def __str__(self) -> str:
-        return f"{self._words}: {self._answer}"
+        return f"{self._label}: {self._answer}"
 
     def press(self, key: str) -> bool:
-        """Takes a key; False once the question is answered, or nobody wants to answer it."""
+        """Handles a key; returns False once the prompt is answered or cancelled."""
         if key == "escape":
             return False
         if key == "enter":
-            self._take(self._answer.strip())
+            self._on_answer(self._answer.strip())
             return False
         if key == "backspace":
             self._answer = self._answer[:-1]

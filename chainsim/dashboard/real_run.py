@@ -1,4 +1,4 @@
-"""A network of real processes under the dashboard: it takes faults, and can't stop or go back."""
+"""Dashboard adapter for real processes, which accept faults but can't be paused or rewound."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from scenarios.faults import Fault
 
 
 class Network(Protocol):
-    """A run that follows the real clock."""
+    """The interface that the dashboard needs from a run of real processes."""
 
     result: RunResult | None
 
     @property
     def simulation(self) -> Simulation:
-        """Its director, checks and measures."""
+        """The run's fault scheduler, checks and measurements."""
         ...
 
     def step(self) -> None:
-        """Does what is due, without waiting."""
+        """Processes the events that are due, without blocking."""
         ...
 
 
 class RealLiveRun(LiveRun):
-    """Follows a network, and executes its blocks to show the ledger."""
+    """A ``LiveRun`` of real processes; executes their blocks locally to display the ledger."""
 
     REAL = True
 

@@ -19,23 +19,23 @@ class ReplayCheck:
         self._digest: Final = (
             recorded.digest if recorded and recorded.ended != "interrupted" else None
         )
-        """None if the recorded run was cut short."""
+        """The recorded digest; None if the recorded run was interrupted."""
         self._comparison: Comparison | None = None
 
     def recorder(self) -> Recorder:
-        """For a new execution."""
+        """Starts a new comparison and returns the recorder that feeds it."""
         recorder = Recorder()
         self._comparison = comparison_with(self._folder, self._recorded, recorder)
         return recorder
 
     def equal(self, run: LiveRun) -> bool:
-        """Nothing differs so far; once the run is over, the digest is the recorded one."""
+        """Whether the milestones match so far and, once the run is over, the digest too."""
         if self._comparison is not None and self._comparison.difference is not None:
             return False
         return run.result is None or self._digest in (None, run.result.digest)
 
-    def words(self, run: LiveRun) -> str:
-        """For the dashboard: equal so far, or where it differs."""
+    def status(self, run: LiveRun) -> str:
+        """Status text: the replay matches so far, or where it differs."""
         comparison = self._comparison
         if comparison is not None and comparison.difference is not None:
             return f"DIFFERS from the recording: {comparison.difference}".replace("\n", " ")

@@ -1,8 +1,7 @@
-"""Rows of styled text: what panels are made of, and how rich turns one into a terminal's bytes.
+"""Rows of styled text, which panels produce, and their rendering as terminal output.
 
-A row is a tuple of (text, style name), so two frames can be compared, and a golden test can read
-one. Only rows that changed are rendered; styles are names of ``THEME``. Nothing is told by
-colour alone.
+A row is a tuple of (text, ``THEME`` style name) pairs, so frames are easy to compare and to test.
+No information is conveyed by colour alone.
 """
 
 from __future__ import annotations
@@ -54,11 +53,11 @@ PLAIN: Final = str.maketrans(
         )
     )
 )
-"""For terminals whose encoding has none of these."""
+"""ASCII replacements for symbols, for terminals without Unicode."""
 
 
 def in_words(rows: list[Row], protocol: Declaration) -> list[Row]:
-    """``rows`` in the words of the protocol; columns stay where they are if there is room."""
+    """Translates PBFT terms in ``rows`` into the protocol's, keeping alignment where possible."""
     if not protocol.words:
         return rows
     return [
@@ -67,7 +66,7 @@ def in_words(rows: list[Row], protocol: Declaration) -> list[Row]:
 
 
 def _fitted(before: str, after: str) -> str:
-    """As long as it was, as far as blanks can be spared."""
+    """Adds or removes spaces to bring ``after`` as close as possible to the length of ``before``."""
     while len(after) > len(before) and "  " in after:
         after = after.replace("  ", " ", 1)
     return after.ljust(len(before))
@@ -84,7 +83,7 @@ def row(*spans: Span | str) -> Row:
 
 
 def cells(text: str, width: int) -> str:
-    """``text`` in exactly ``width`` cells, cut with … if need be."""
+    """Pads ``text``, or truncates it with …, to exactly ``width`` terminal cells."""
     length = cell_len(text)
     if length > width:
         return set_cell_size(text, max(0, width - 1)) + "…" if width else ""
@@ -92,17 +91,17 @@ def cells(text: str, width: int) -> str:
 
 
 def heading(text: str, width: int) -> Row:
-    """A title in a rule across ``width``."""
+    """A horizontal rule of ``width`` cells that contains a title."""
     head = f"─ {text} "
     return row(span(head, "title"), span("─" * max(0, width - len(head)), "rule"))
 
 
-def wrapped(text: str, width: int, most: int) -> list[str]:
-    """Words in at most ``most`` lines of ``width``; the last is cut with … if need be."""
+def wrapped(text: str, width: int, max_lines: int) -> list[str]:
+    """Wraps ``text`` into at most ``max_lines`` lines, truncating the last with … if necessary."""
     lines: list[str] = []
     rest = text
-    while rest and len(lines) < most:
-        if len(lines) == most - 1 or cell_len(rest) <= width:
+    while rest and len(lines) < max_lines:
+        if len(lines) == max_lines - 1 or cell_len(rest) <= width:
             lines.append(cells(rest, width).rstrip())
             break
         place = rest.rfind(" ", 0, width + 1)
@@ -113,7 +112,7 @@ def wrapped(text: str, width: int, most: int) -> list[str]:
 
 
 class Painter:
-    """Renders rows for one kind of terminal; remembers what it rendered."""
+    """Renders rows as escape sequences for one kind of terminal, with a cache."""
 
     def __init__(self, *, color: str | None, unicode: bool = True) -> None:
         """``color``: rich's name of a colour system (standard, 256, truecolor); None: only bold,

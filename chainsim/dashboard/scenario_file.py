@@ -11,7 +11,7 @@ from scenarios.loader import resolved_toml
 
 
 def save(run: LiveRun, folder: Path) -> Path:
-    """A new file in ``folder``, never one that exists. Raises ``OSError``."""
+    """Writes the run's scenario to a new file in ``folder``. Raises ``OSError``."""
     text = _header(run) + resolved_toml(run.scenario)
     count = 1
     while True:

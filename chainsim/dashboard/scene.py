@@ -1,4 +1,4 @@
-"""All data from which a frame is drawn."""
+"""The data from which a frame is drawn, and its collection from a run."""
 
 from __future__ import annotations
 
@@ -13,64 +13,64 @@ from consensus.types import Committee, NodeId, View
 
 
 class Property(msgspec.Struct, frozen=True):
-    """One check as it stands."""
+    """The current status of one check."""
 
     name: str
     kind: str
     breaches: int
     first: str = ""
-    """Its first breach, in words."""
+    """Description of the first violation."""
     at_us: int = 0
     verdict: str = ""
-    """Once the run is over."""
+    """The check's final detail text; empty until the run is over."""
     unjudged: str = ""
-    """Why there was nothing to judge so far; empty if there was."""
+    """The reason why the check has had nothing to evaluate so far; otherwise empty."""
 
 
 class Scene(msgspec.Struct, frozen=True, kw_only=True):
-    """A moment of a run, and how somebody looks at it."""
+    """The run state and UI state needed to draw one frame."""
 
     cast: Cast
     model: ViewModel
     probe: Probe
     margin: Margin
     groups: tuple[tuple[NodeId, ...], ...]
-    """Who runs, by who can talk with whom; the group with the most votes first."""
+    """Connected components of the running nodes, the one with the most votes first."""
     cut_off: frozenset[NodeId]
-    """Those outside that group."""
+    """The nodes outside the connected component with the most votes."""
     ledger: LedgerStatus
     properties: tuple[Property, ...]
     now_us: int
     mode: str
-    """What the run does, in a word: running, PAUSED, OVER, ahead, again."""
+    """The playback state; see ``Player.mode``."""
     speed: str
     selected: int = 0
-    """Position of a validator."""
+    """Index of the selected validator."""
     filter: str = ""
     log_back: int = 0
-    """Lines that the log is scrolled back."""
+    """Number of lines by which the event log is scrolled back."""
     footer: str = ""
-    """A question or a message; empty: what the keys do."""
+    """The prompt or message in the bottom row; if empty, key hints are shown."""
     typing: bool = False
-    """The footer is a question that is being answered."""
+    """Whether the footer is an active prompt."""
     verdict: str = ""
-    """What the run came to, once it is over; of a replay whether it is equal so far."""
+    """The result of a finished run, and for a replay whether it matches the recording."""
     bad: bool = False
-    """The verdict is a bad one."""
+    """Whether ``verdict`` reports a failure."""
     breakpoint: str = ""
     recorded: bool = False
-    """A recorded run is being replayed."""
+    """Whether a recorded run is being replayed."""
     real: bool = False
-    """Real processes run it."""
+    """Whether the run uses real processes."""
 
     @property
     def committee(self) -> Committee:
-        """The one in force."""
+        """The current committee."""
         return self.model.committee
 
     @property
     def view(self) -> View:
-        """Its highest view that is active at some running node; if none is, the last that was."""
+        """The highest view active at a running node of this epoch, or else the last one entered."""
         epoch = self.committee.epoch
         nodes = (node for node in self.probe.nodes if node.up and node.epoch == epoch)
         views = [node.view for node in nodes if node.active]
@@ -81,12 +81,12 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def primary(self) -> NodeId:
-        """Who leads that view."""
+        """The leader of the current view."""
         return self.model.leader(self.committee, self.view)
 
     @property
     def voting(self) -> tuple[NodeProbe, ...]:
-        """Running members of the committee that know of it."""
+        """The running committee members that have entered the current epoch."""
         committee = self.committee
         return tuple(
             node
@@ -96,13 +96,13 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def changing(self) -> tuple[NodeProbe, ...]:
-        """Those of them that have left their view and entered no other."""
+        """The running committee members that have left a view and not yet entered the next."""
         return tuple(node for node in self.voting if not node.active)
 
     @property
     def view_change(self) -> bool:
-        """Whether views are being changed: too few are in one view to decide anything, or f+1
-        call for a higher one. A single validator that called in vain is no view change."""
+        """Whether a view change is under way: f+1 validators request a higher view, or too few
+        remain in the current view to form a quorum."""
         changing = [node for node in self.changing if node.view > self.view and not node.paused]
         running, committee = len(self.voting), self.committee
         stuck = running - len(changing) < committee.quorum <= running

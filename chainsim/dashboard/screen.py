@@ -1,7 +1,7 @@
-"""A frame as it should be, and the bytes that turn the terminal from the last frame into it.
+"""Incremental screen updates, and the history of frames shown.
 
-Only rows of panels that changed are written, all in one write and as one synchronized update
-(DEC private mode 2026; terminals that don't know it ignore it), so nothing flickers.
+To avoid flicker, only changed rows are written, in one synchronized update (DEC private mode 2026,
+which terminals without support ignore).
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from chainsim.dashboard.rows import Painter, Row
 BEGIN: Final = "\x1b[?2026h"
 END: Final = "\x1b[?2026l"
 ENTER: Final = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J\x1b[H"
-"""Alternate screen, no cursor, no wrapping at the edge, all blank."""
+"""Escape sequence: alternate screen, hide the cursor, disable wrapping, clear."""
 LEAVE: Final = "\x1b[?2026l\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l"
 
 Cell = tuple[int, int, int, Row]
-"""(x, y, width, row)"""
+"""A row with its screen position: (x, y, width, row)."""
 
 
 class Screen:
-    """Remembers what the terminal shows."""
+    """Tracks the terminal's contents in order to redraw only the rows that change."""
 
     def __init__(self, painter: Painter) -> None:
         self._painter: Final = painter
@@ -30,19 +30,19 @@ class Screen:
         self._size = (0, 0)
 
     def forget(self) -> None:
-        """What the terminal shows is unknown: the next frame is drawn anew."""
+        """Forces a full redraw on the next update."""
         self._shown = {}
         self._size = (0, 0)
 
     def update(self, width: int, height: int, rows: Iterable[Cell]) -> str:
-        """What to write for this frame; empty if nothing changed. ``rows`` don't overlap."""
+        """The output that turns the previous frame into ``rows``, which must not overlap."""
         wanted = {(x, y, wide): one for x, y, wide, one in rows if y < height}
         out: list[str] = []
         if self._size != (width, height):
             self._shown = {}
             self._size = (width, height)
             out.append("\x1b[0m\x1b[2J")
-        # Places of the last frame that are none any more: what is there now is drawn over them.
+        # Blank the areas that only the previous frame used; new rows are drawn over them.
         gone = [key for key in self._shown if key not in wanted]
         out += [f"\x1b[{y + 1};{x + 1}H\x1b[0m{' ' * wide}" for x, y, wide in gone]
         paint = self._painter.paint

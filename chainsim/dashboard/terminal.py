@@ -1,8 +1,4 @@
-"""The terminal in raw mode, and back as it was on every way out.
-
-A context manager: whatever leaves the ``with`` block (an exception, a signal that became one, the
-end) finds the terminal restored. ``leave`` gives it back for a while, for Ctrl-Z.
-"""
+"""Terminal I/O: raw mode that is restored on every exit path, capabilities, and key decoding."""
 
 from __future__ import annotations
 
@@ -19,11 +15,11 @@ from chainsim.dashboard.screen import ENTER, LEAVE
 
 COLORS: Final = ("truecolor", "24bit")
 GONE: Final = (OSError, termios.error)
-"""What ``enter``, ``leave`` and ``write`` raise once nobody is there any more."""
+"""Exceptions that ``Terminal`` methods raise after the terminal is closed."""
 
 
 class Terminal:
-    """Raw bytes in, one write per frame out. Made by ``opened``."""
+    """Raw input and output on a terminal; created by ``opened``."""
 
     def __init__(self, source: int, target: int) -> None:
         self.source: Final = source
@@ -32,7 +28,7 @@ class Terminal:
         self._raw = False
 
     def enter(self) -> None:
-        """Raw mode, alternate screen."""
+        """Switches to raw mode and the alternate screen."""
         if not self._raw:
             self._before = termios.tcgetattr(self.source)
             self._raw = True
@@ -40,7 +36,7 @@ class Terminal:
             self.write(ENTER)
 
     def leave(self) -> None:
-        """As it was before ``enter``."""
+        """Restores the mode and screen from before ``enter``."""
         if self._raw:
             self._raw = False
             try:
@@ -49,12 +45,12 @@ class Terminal:
                 termios.tcsetattr(self.source, termios.TCSADRAIN, self._before)
 
     def size(self) -> tuple[int, int]:
-        """(cells, rows) now."""
+        """The current size as (columns, rows)."""
         size = os.get_terminal_size(self.target)  # OSError if it is gone
         return size.columns or 80, size.lines or 24
 
     def write(self, text: str) -> None:
-        """Writes all of it. Raises ``OSError`` if nobody is there any more."""
+        """Writes all of ``text``. Raises ``OSError`` if the terminal is closed."""
         data = text.encode("utf-8", "replace")
         while data:
             try:
@@ -63,7 +59,7 @@ class Terminal:
                 select.select([], [self.target], [])
 
     def read(self) -> bytes:
-        """What was typed; empty if the terminal is gone."""
+        """Reads pending input; empty if the terminal is closed."""
         try:
             return os.read(self.source, 4096)
         except BlockingIOError:
@@ -86,7 +82,7 @@ def opened() -> Iterator[Terminal]:
 
 
 def usable() -> bool:
-    """Whether a person sits at a terminal that can be drawn on."""
+    """Whether standard input and output are a terminal that supports full-screen drawing."""
     there = sys.stdin.isatty() and sys.stdout.isatty()
     return there and os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")
 

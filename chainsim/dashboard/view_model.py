@@ -1,7 +1,7 @@
-"""What a run looks like so far: follows the trace records, knows no world and no terminal (law 4).
+"""The dashboard's model of a run, built from trace records only.
 
-``ViewModel.on_record`` is on the simulation's hot path: it counts and remembers, and leaves all
-wording and sorting to whoever draws a frame.
+The record handlers are on the simulation's hot path: they only count and store, and leave
+formatting and sorting to the panels.
 """
 
 from __future__ import annotations
@@ -37,13 +37,13 @@ from consensus.types import Committee, NodeId, Sequence, View
 BLOCKS_KEPT: Final = 64
 SLOTS_KEPT: Final = 64
 LOG_KEPT: Final = 4_000
-"""Records that the log can be filtered for; older ones are forgotten."""
+"""Number of recent records that the event filter can search."""
 NEWS_KEPT: Final = 1_000
-"""Of those, what is shown without a filter."""
+"""Number of recent important records, which the event log shows when it has no filter."""
 
 RECENT_US: Final = 10_000_000
-"""What was over longer ago than this explains nothing any more."""
-TROUBLES: Final = {
+"""Faults that ended longer ago than this are not cited as the cause of a view change."""
+FAULT_PHRASES: Final = {
     "byzantine": "is hostile",
     "pause": "is frozen",
     "slow": "is slow",
@@ -59,37 +59,37 @@ TROUBLES: Final = {
     "drift": "has a clock that drifts",
     "jump": "has a clock that jumped",
 }
-"""What a fault does to whom it hits, in words."""
+"""Fault kind -> phrase that describes an affected node."""
 
 
 class ViewModel:
-    """Listens to one execution from its first record on."""
+    """Slots, blocks, view changes, faults and events accumulated from one execution's trace."""
 
     def __init__(self, cast: Cast, honest: frozenset[NodeId]) -> None:
         self.cast = cast
         agreement = (*cast.protocol.votes, cast.protocol.proposal)
         self._agreement: Final = frozenset(kind.TYPE for kind in agreement)
-        """Signed messages that are about a slot."""
+        """Message types that refer to a slot: proposals and votes."""
         *first, last = (vote.TYPE for vote in cast.protocol.votes)
         self._first_votes: Final = frozenset(first)
         self._last_vote: Final = last
         self._proposer: NodeId = ""
-        """Who proposed the last block first, if that matters."""
+        """Original proposer of the last block, from which some protocols derive the leader."""
         self.slots: Final[dict[Sequence, Slot]] = {}
         self.blocks: Final[deque[BlockRow]] = deque(maxlen=BLOCKS_KEPT)
         self.epochs: Final = Epochs(cast.committee)
-        """Which committee decides which height."""
+        """The committee for each height."""
         self.committee = cast.committee
-        """The one in force: the newest whose epoch an honest node entered."""
+        """The committee of the newest epoch that an honest node has entered."""
         self.since_us = 0
-        """When it came into force."""
+        """Time at which the current committee took over."""
         self.height: Sequence = 0
-        """Of the highest block that anybody executed."""
+        """Height of the highest block that an honest node has executed."""
         self.phase: Final[dict[NodeId, tuple[str, Sequence]]] = dict.fromkeys(cast.ids, ("", 0))
         """The last milestone of each validator, and its sequence number."""
         self.view_changes: Final[list[ViewChange]] = []
         self.idle: Final[dict[int, str]] = {}
-        """By fault: why it did nothing so far; empty if it did something."""
+        """Fault index -> reason why the fault has had no effect; empty once it has had one."""
         self.faults: Final[list[FaultRow]] = []
         self.down: Final[dict[NodeId, None]] = {}
         self.accused: Final[dict[tuple[NodeId, str], None]] = {}
@@ -101,18 +101,17 @@ class ViewModel:
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
-        """When faults, view changes and proofs of misbehaviour happened, in order."""
+        """Times of faults, view changes and proofs of misbehaviour, in order."""
         self.log_entries = self.executions = self.moves = 0
-        """How often something was added to the log, executed, said about views: whoever drew any
-        of these knows by them whether it changed."""
+        """Counters of log entries, executions and view events, used as panel cache keys."""
         self._bit: Final = {id_: 1 << place for place, id_ in enumerate(cast.ids)}
         self._honest: Final = honest
         self._up_us: Final[dict[NodeId, int]] = {}
-        """When each process started last."""
+        """Time of each process's latest start."""
         self._follows: Final[dict[NodeId, Committee]] = dict.fromkeys(cast.ids, cast.committee)
-        """The committee that each node knows as the newest."""
+        """The newest committee known to each node."""
         self._changes: Final[dict[tuple[int, Sequence, View], ViewChange]] = {}
-        """By epoch, height (where views are rounds) and view."""
+        """View changes by (epoch, height or 0 if views span heights, view)."""
         self.readers: Final[dict[type[Record], Callable[[Any], None]]] = {
             Signed: self._on_signed,
             Reached: self._on_reached,
@@ -127,18 +126,18 @@ class ViewModel:
             NodeChanged: self._on_node,
             Accused: self._on_accused,
         }
-        """Whom to tell of which type of record, in trace order."""
+        """The handler for each record type; records must arrive in trace order."""
 
     def on_record(self, record: Record) -> None:
-        """Takes one record of a type in ``readers``."""
+        """Dispatches a record to its handler in ``readers``."""
         self.readers[type(record)](record)
 
     def among(self, committee: Committee, bits: int) -> tuple[bool, ...]:
-        """Which members, in proposer order, are among ``bits`` by position in the cast."""
+        """Expands a node bitmask into one flag per committee member, in proposer order."""
         return tuple(bool(bits & self._bit.get(id_, 0)) for id_ in committee.ids)
 
     def leader(self, committee: Committee, view: View) -> NodeId:
-        """Who leads that view, after the last block."""
+        """The leader of ``view`` at the next height."""
         return self.cast.protocol.leader(committee, view, self._proposer)
 
     # Agreement
@@ -158,7 +157,7 @@ class ViewModel:
             slot.commits |= self._bit[record.node]
 
     def _slot(self, record: Signed | Reached) -> Slot | None:
-        """The slot that a vote is for; None if it is over, or the vote of a view long past."""
+        """Finds or creates the record's slot; None if the slot was pruned or is in a later view."""
         sequence = record.sequence
         slot = self.slots.get(sequence)
         if slot is None:
@@ -196,9 +195,9 @@ class ViewModel:
                 self.stable = record.sequence
                 self.news.append(record)
         else:
-            self._tell(record)
+            self._mark_notable(record)
 
-    def _place(self, record: Reached) -> tuple[int, Sequence, View]:
+    def _change_key(self, record: Reached) -> tuple[int, Sequence, View]:
         height = record.sequence if self.cast.protocol.rounds else 0
         return self._follows[record.node].epoch, height, record.view
 
@@ -206,7 +205,7 @@ class ViewModel:
         self.phase[record.node] = ("view-change", record.view)
         self.moves += 1
         committee = self._follows[record.node]
-        place = self._place(record)
+        place = self._change_key(record)
         change = self._changes.get(place)
         if change is None:
             before = self.leader(committee, record.view - 1)
@@ -216,13 +215,13 @@ class ViewModel:
                 record.at_us,
                 record.node,
                 record.cause,
-                self._trouble_of(before, record.at_us),
+                self._fault_phrase(before, record.at_us),
                 self.leader(committee, record.view),
                 before,
             )
             self._changes[place] = change
             self.view_changes.append(change)
-            self._tell(record)
+            self._mark_notable(record)
         else:
             self.news.append(record)
         change.callers |= self._bit[record.node]
@@ -230,13 +229,13 @@ class ViewModel:
     def _on_view_entered(self, record: Reached) -> None:
         self.phase[record.node] = ("new-view", record.view)
         self.moves += 1
-        change = self._changes.get(self._place(record))
+        change = self._changes.get(self._change_key(record))
         if change is None:
             return
         change.entered |= self._bit[record.node]
         if change.entered_us is None:
             change.entered_us = record.at_us
-            self._tell(record)
+            self._mark_notable(record)
         else:
             self.news.append(record)
 
@@ -245,16 +244,16 @@ class ViewModel:
         self._follows[record.node] = committee
         if committee.epoch > self.committee.epoch and record.node in self._honest:
             self.committee, self.since_us = committee, record.at_us
-        self._tell(record)
+        self._mark_notable(record)
 
-    def _trouble_of(self, node: NodeId, now_us: int) -> str:
-        """What faults are doing to a node, in words; empty if nothing."""
+    def _fault_phrase(self, node: NodeId, now_us: int) -> str:
+        """Describes the current or recent fault affecting a node; empty if there is none."""
         if node in self.down:
             return "is down"
         acted = [row for row in reversed(self.faults) if not self.idle.get(row.index)]
         rows = [row for row in acted if node in row.nodes]
         acting = [row.kind for row in rows if row.until_us is None]
-        named = [TROUBLES[kind] for kind in acting if kind in TROUBLES]
+        named = [FAULT_PHRASES[kind] for kind in acting if kind in FAULT_PHRASES]
         if named or acting:
             return named[0] if named else f"amid {acting[0]}"
         up_us = self._up_us.get(node, -RECENT_US)
@@ -305,7 +304,7 @@ class ViewModel:
         if record.code != "OK":
             self.news.append(record)
 
-    # What goes wrong
+    # Faults and violations
 
     def _on_fault(self, record: FaultChanged) -> None:
         if record.active:
@@ -316,7 +315,7 @@ class ViewModel:
                 if row.index == record.index and row.until_us is None:
                     row.until_us = record.at_us
                     break
-        self._tell(record)
+        self._mark_notable(record)
 
     def _on_touched(self, record: FaultTouched) -> None:
         if record.touched:
@@ -344,17 +343,17 @@ class ViewModel:
             self.notable.append(record.at_us)
 
     def on_violation(self, record: Violation) -> None:
-        """A check found a broken property; told once for each property."""
+        """Logs the first violation of each property."""
         if record.check not in self.violated:
             self.violated[record.check] = None
-            self._tell(record)
+            self._mark_notable(record)
 
     def _log(self, record: Record) -> None:
         self.log_entries += 1
         self.log.append(record)
 
-    def _tell(self, record: Record) -> None:
-        """News, and a place to jump to."""
+    def _mark_notable(self, record: Record) -> None:
+        """Logs a record as important and makes its time a target for the n and p keys."""
         if not self.log or self.log[-1] is not record:
             self._log(record)
         self.news.append(record)

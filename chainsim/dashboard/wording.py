@@ -1,4 +1,4 @@
-"""Trace records as lines of the event log, and numbers as a dashboard shows them. Pure."""
+"""Formats trace records and numbers for the dashboard."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ _REACHED: Final[dict[str, Callable[[Reached], str]]] = {
 
 
 def _reached(record: Reached) -> str:
-    word = _REACHED.get(record.event)
-    if word is not None:
-        return word(record)
+    formatter = _REACHED.get(record.event)
+    if formatter is not None:
+        return formatter(record)
     return record.event.replace("-", " ") + (f": {record.cause}" if record.cause else "")
 
 
@@ -50,11 +50,11 @@ def _executed(record: Executed) -> str:
 
 
 def _fault(record: FaultChanged) -> str:
-    whom = ", ".join(record.nodes)
-    return f"{record.kind} {'begins' if record.active else 'is over'}{': ' if whom else ''}{whom}"
+    targets = ", ".join(record.nodes)
+    return f"{record.kind} {'begins' if record.active else 'is over'}{': ' if targets else ''}{targets}"
 
 
-_WORDS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
+_FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
     Executed: ("▪", "dim", _executed),
     Reached: ("•", "", _reached),
     TimerExpired: ("◷", "dim", lambda r: f"timer {r.key} ran out"),
@@ -64,14 +64,14 @@ _WORDS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
     Accused: ("‼", "bad", lambda r: f"proves that {r.culprit} lied: {r.kind}"),
     Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {r.detail}"),
 }
-"""Mark, style and words, by type of record."""
+"""Record type -> (symbol, style, formatter)."""
 
 _VIEWS: Final = ("view-change-started", "new-view-entered")
 
 
 def worded(record: Record) -> tuple[str, str, str]:
-    """(mark, style, text) of a record; the text doesn't name the node."""
-    mark, style, words = _WORDS[type(record)]
+    """Formats a record for the event log as (symbol, style, text without the node's name)."""
+    mark, style, formatter = _FORMATS[type(record)]
     if isinstance(record, Reached):
         if record.event in _VIEWS:
             mark, style = "⟳", "warn"
@@ -79,11 +79,11 @@ def worded(record: Record) -> tuple[str, str, str]:
             mark, style = "✗", "bad"
         elif record.event == "checkpoint-stable":
             mark, style = "■", "dim"
-    return mark, style, words(record)
+    return mark, style, formatter(record)
 
 
 def clock(at_us: int, digits: int = 3) -> str:
-    """Virtual seconds, cut after ``digits`` places: ``12.345``."""
+    """Formats microseconds as seconds, truncated to ``digits`` decimals: ``12.345``."""
     whole, part = divmod(at_us, 1_000_000)
     return f"{whole}.{part:06d}"[: -(6 - digits) or None] if digits else str(whole)
 
@@ -102,7 +102,7 @@ def span(us: int | None) -> str:
 
 
 def amount(minor: int) -> str:
-    """Minor units as a short number of units: ``1,521.15 m``, ``30.00 bn``."""
+    """Formats minor currency units compactly as major units: ``521.15 m``, ``30.00 bn``."""
     units, sign = abs(minor) // 100, "-" if minor < 0 else ""
     for size, name in ((10**9, " bn"), (10**6, " m")):
         if units >= size:
@@ -112,7 +112,7 @@ def amount(minor: int) -> str:
 
 
 def sparkline(values: Sequence[int | None]) -> str:
-    """One character per value, by the largest; a gap for None."""
+    """One bar character per value, scaled to the maximum; a space for None."""
     top = max((value for value in values if value is not None), default=0)
     bars = "▁▂▃▄▅▆▇█"
     return "".join(

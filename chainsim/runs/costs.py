@@ -1,6 +1,6 @@
-"""What a network costs to run: bytes between cities, disk, signatures and CPU of its nodes.
+"""Operating costs of a network: traffic between cities, disk, signatures and CPU.
 
-Measured in a run, not estimated from formulas, and then scaled from the run's time to a day.
+Costs are measured in a run and scaled from its duration to a day.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ YEAR_DAYS: Final = 365
 
 
 class Work(msgspec.Struct, kw_only=True):
-    """What a node's CPU did."""
+    """A node's signature counts and CPU time."""
 
     signatures: int = 0
     verifications: int = 0
@@ -32,13 +32,13 @@ class Work(msgspec.Struct, kw_only=True):
 
 
 class Meter:
-    """Listens to a run: what is sent, and what the nodes that keep the ledger work."""
+    """Counts a run's traffic, and the CPU work of the nodes that keep the ledger."""
 
     def __init__(self, scenario: Scenario) -> None:
         self.work: Final = {node.id: Work() for node in ledger_nodes(scenario)}
         self.messages: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
         self.bytes: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
-        """Both by sender and receiver."""
+        """Bytes sent, by (sender, receiver)."""
         self.recorder: Final = Recorder()
         self.recorder.subscribe(MessageMoved, self._on_moved)
         self.recorder.subscribe(Worked, self._on_worked)
@@ -56,36 +56,34 @@ class Meter:
 
 
 class Costs(msgspec.Struct, frozen=True, kw_only=True):
-    """Of one run. Bytes on lines are those of messages, without what TLS and TCP add."""
+    """Resource use of one run. Traffic counts message bytes, without TLS and TCP overhead."""
 
     virtual_time_us: int
     final: int
     """Transactions that became final."""
     blocks: int
     lines: dict[str, int]
-    """``karachi > dubai``: bytes sent, clients included."""
+    """Bytes sent per link (``karachi > dubai``), including client traffic."""
     work: dict[NodeId, Work]
-    """Of each validator."""
     chain_bytes: int
-    """That all blocks take on a validator's disk."""
+    """Size of all blocks on one validator's disk."""
     state_bytes: int
-    """What a newcomer fetches: the ledger's state and the table of replies, at the end."""
+    """Final size of the ledger state and reply table, which a joining validator must fetch."""
     grown_bytes: int
-    """By how much the ledger's state grew in the run. (The table of replies holds the last ones of
-    each client, and so doesn't grow for long.)"""
+    """Growth of the ledger state during the run; excludes the reply table, which is bounded."""
 
     def per_day(self, amount: int) -> int:
-        """``amount`` of the run as what a day of it would bring."""
+        """Scales ``amount`` from the run's duration to 24 hours."""
         return amount * DAY_US // max(1, self.virtual_time_us)
 
     @property
     def state_after_a_year(self) -> int:
-        """What a newcomer fetches after a year like this run."""
+        """``state_bytes`` extrapolated to one year at this run's growth rate."""
         return self.state_bytes + YEAR_DAYS * max(0, self.per_day(self.grown_bytes))
 
 
 def measure(scenario: Scenario) -> Costs:
-    """Runs the scenario, and counts."""
+    """Runs the scenario and returns its resource use."""
     meter = Meter(scenario)
     simulation = build(scenario, meter.recorder)
     cities = {name: host.city for name, host in simulation.world.network.hosts.items()}
@@ -100,7 +98,7 @@ def measure(scenario: Scenario) -> Costs:
         virtual_time_us=result.virtual_time_us,
         final=result.measures.transactions.final,
         blocks=result.height,
-        lines=dict(sorted(lines.items(), key=lambda line: (-line[1], line[0]))),
+        lines=dict(sorted(lines.items(), key=lambda link: (-link[1], link[0]))),
         work=meter.work,
         chain_bytes=sum(len(encode(block)) for block in result.chain),
         state_bytes=sum(after),
@@ -111,7 +109,7 @@ def measure(scenario: Scenario) -> Costs:
 
 
 def _state_bytes(node: object) -> tuple[int, int]:
-    """Of the ledger, and of the table of replies."""
+    """Sizes of a node's ledger state and of its reply table."""
     if not isinstance(node, Validator):
         return 0, 0
     entries, replies = node.ledger.trees

@@ -1,9 +1,8 @@
-"""Evidence files: the signed messages that prove misbehaviour, and all that is needed to check
-them.
+"""Evidence files: self-contained proofs of misbehaviour, made of signed messages.
 
-A file is checked without the run that made it: it names the chain, the committee with its keys,
-and the window. That these are the true ones is for whoever relies on the proof to compare; the
-chain id is the hash of a genesis that holds the first committee's keys.
+A file can be verified without its run, because it names the chain, the committee's keys and the
+window. The verifier must confirm that these are authentic; the chain id is the hash of the genesis,
+which contains the first committee's keys.
 """
 
 from __future__ import annotations
@@ -27,10 +26,10 @@ from consensus.protocol import DEFAULT, PROTOCOLS, declaration_of
 from consensus.types import Committee, Member
 
 MAX_EVIDENCE_BYTES: Final = 1 << 26
-"""A file of evidence that is larger is refused unread: 64 MiB."""
+"""Larger evidence files are rejected without being read (64 MiB)."""
 
 MAX_WINDOW: Final = 1 << 20
-"""A file that names a larger window is refused: what follows from V has as many slots."""
+"""Largest window accepted from a file; verifying a view change allocates that many slots."""
 
 PUBLIC: Final = "Anybody can check this with the public keys of the committee."
 PRIVATE: Final = (
@@ -41,21 +40,21 @@ PRIVATE: Final = (
 
 
 class Malformed(Refused):
-    """A file that is no evidence, whole and unchanged; the message says where it fails."""
+    """An evidence file is unreadable, incomplete or modified."""
 
 
 class Origin(msgspec.Struct, frozen=True, kw_only=True):
-    """What signed messages of a run are held against."""
+    """The chain parameters and keys needed to verify a run's signed messages."""
 
     chain: bytes
     committees: Mapping[int, Committee]
-    """By epoch."""
+    """The committee of each epoch."""
     window: int
     scheme: Scheme
     protocol: str = DEFAULT
 
     def rules(self, epoch: int) -> Rules:
-        """For messages of ``epoch``. Raises ``KeyError`` if that committee isn't known."""
+        """Verification rules for ``epoch``. Raises ``KeyError`` if its committee is unknown."""
         before = self.committees.get(epoch - 1)
         verifier = self.scheme.verifier()
         kinds = declaration_of(self.protocol).evidence
@@ -64,38 +63,38 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
-    """What a file in ``evidence/`` holds; bytes are base64."""
+    """The JSON content of a file in ``evidence/``; bytes are base64."""
 
     format: Literal[1] = 1
     culprit: str
     kind: str
     proven: str
-    """Why it is proof, in words."""
+    """Explanation of how the messages prove the misbehaviour."""
     who_can_check: str
     signatures: Literal["ed25519", "fast"]
     chain: bytes
     """The chain id: hash of the genesis."""
     epoch: int
     committee: tuple[Member, ...]
-    """The validators of that epoch in proposer order, with their public keys."""
+    """The validators of ``epoch`` in proposer order, with their public keys."""
     committee_before: tuple[Member, ...] = ()
-    """Those of the epoch before, whose CHECKPOINTs a VIEW-CHANGE may show; of epoch 0 nobody."""
+    """Previous epoch's validators, whose CHECKPOINTs a VIEW-CHANGE may cite; empty in epoch 0."""
     window: int
-    """L of the scenario."""
+    """The scenario's log window (L in the PBFT paper)."""
     misbehaviour: Misbehaviour[M_co]
     protocol: str | msgspec.UnsetType = msgspec.UNSET
     """The protocol, unless it is PBFT."""
     sha256: str = ""
-    """Over all of the above, so that damage is told from a lie; it proves nothing by itself."""
+    """Checksum of the other fields. Detects corruption, not forgery."""
 
     def sealed(self) -> Self:
-        """The same with its checksum."""
+        """A copy with ``sha256`` filled in."""
         bare = msgspec.structs.replace(self, sha256="")
         return msgspec.structs.replace(bare, sha256=sha256(_text(bare)).hexdigest())
 
 
 def evidence_file(misbehaviour: Misbehaviour, origin: Origin) -> EvidenceFile | None:
-    """The file for a proof, or None if it proves nothing."""
+    """Builds the evidence file for a proof; None if the proof doesn't verify."""
     epoch = misbehaviour.first.epoch
     if epoch not in origin.committees or (epoch and epoch - 1 not in origin.committees):
         return None
@@ -115,14 +114,14 @@ def evidence_file(misbehaviour: Misbehaviour, origin: Origin) -> EvidenceFile | 
         committee_before=origin.committees[epoch - 1].members if epoch else (),
         window=origin.window,
         misbehaviour=misbehaviour,
-        protocol=_named(origin.protocol),
+        protocol=_protocol_field(origin.protocol),
     ).sealed()
 
 
 def write_evidence(
     folder: Path, proofs: Mapping[tuple[str, str], Misbehaviour | None], origin: Origin
 ) -> tuple[MisbehaviourLine, ...]:
-    """One file for each (culprit, kind), in the order given; makes ``evidence/`` in any case."""
+    """Creates ``evidence/`` and writes a file per valid proof; returns the summary entries."""
     place = folder / EVIDENCE
     place.mkdir(exist_ok=True)
     lines = []
@@ -139,7 +138,7 @@ def write_evidence(
 
 
 def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> tuple[Path, ...]:
-    """Files of proofs that were found after the run; names of files that exist are used again."""
+    """Writes the proofs found by forensics, overwriting files of the same name."""
     place = folder / EVIDENCE
     place.mkdir(exist_ok=True)
     paths = []
@@ -152,8 +151,8 @@ def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> 
     return tuple(paths)
 
 
-def _named(protocol: str) -> str | msgspec.UnsetType:
-    """Nothing where PBFT's rules say what is proven."""
+def _protocol_field(protocol: str) -> str | msgspec.UnsetType:
+    """A file's ``protocol`` field: unset if the protocol uses PBFT's evidence rules."""
     same = declaration_of(protocol).evidence is declaration_of(DEFAULT).evidence
     return msgspec.UNSET if same else protocol
 
@@ -163,15 +162,15 @@ def _declared(name: str | msgspec.UnsetType) -> Declaration:
 
 
 class _Head(msgspec.Struct, frozen=True):
-    """What is read of a file first: the type of the rest depends on it."""
+    """The field of an evidence file that is decoded first, to select the message type."""
 
     protocol: str | msgspec.UnsetType = msgspec.UNSET
 
 
 def read_evidence(path: Path, protocol: str = DEFAULT) -> EvidenceFile:
-    """Reads a file of evidence, whole and unchanged. Raises ``Malformed``.
+    """Reads an evidence file and checks its integrity. Raises ``Malformed``.
 
-    ``protocol`` is that of its run, if it is known: a file alone may not have a module imported.
+    ``protocol`` is the run's protocol, if known: an untrusted file must not trigger an import.
     """
     try:
         if path.stat().st_size > MAX_EVIDENCE_BYTES:
@@ -198,7 +197,7 @@ def read_evidence(path: Path, protocol: str = DEFAULT) -> EvidenceFile:
 
 
 def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
-    """Whether the file's messages prove what it says, under the file's own keys."""
+    """Checks that the file's messages prove its claim, using the keys in the file."""
     what = content.misbehaviour
     if (what.culprit, what.kind) != (content.culprit, content.kind):
         return Verdict(False, "the file's headings name another culprit or kind than its proof")

@@ -1,11 +1,10 @@
-"""Finds who broke safety: executes a run again and reads the logs of its honest validators.
+"""Attributes a fork: replays a run and examines the logs of its honest validators.
 
-Runs are deterministic, so nothing has to be kept for this: the run is executed anew, what every
-honest validator decided and what else its protocol has it recall is archived on the way, and
-``consensus.forensics`` judges. Watching changes nothing (law 4).
+Runs are deterministic, so logs need not be stored. The replay archives each honest validator's
+decisions and protocol-specific records, and ``consensus.forensics`` analyses them.
 
-A run that another version recorded may come out differently. Up to the first difference its logs
-are still those of the recording; forks after that are known from the recorded milestones.
+A run recorded by another version may diverge on replay. The logs are valid up to the first
+difference; later forks are taken from the recorded milestones.
 """
 
 from __future__ import annotations
@@ -41,34 +40,32 @@ from scenarios.schema import Scenario
 
 
 class NotTheRun(Exception):
-    """Played again, the run is another than the one that was recorded; the message says so. Of the
-    recorded one there are the proofs that were written then."""
+    """The recorded run can't be reproduced, so only its saved evidence is available."""
 
 
 FOREVER_US: Final = 1 << 62
 
 _Decided = tuple[int, Certificate]
-"""When, and what."""
+"""(decision time in microseconds, commit certificate)"""
 
 
 class Investigation(msgspec.Struct, frozen=True, kw_only=True):
-    """What was found, and what it takes to write it down."""
+    """The forks and proofs found in a run, with the context needed to write evidence files."""
 
     findings: Findings
     honest: tuple[NodeId, ...]
-    """Whose logs were read."""
+    """The validators whose logs were read."""
     f: int
     origin: Origin
     interrupted: bool
     parted: str = ""
-    """Where it comes out differently than recorded; empty if it doesn't."""
+    """Description of where the replay diverged from the recording; empty if it didn't."""
     recorded: tuple[MisbehaviourLine, ...] = ()
-    """Proofs in the run's folder, against others than the logs convict, if those aren't whole."""
+    """After a divergence: saved proofs against validators that the partial logs don't convict."""
 
 
 class Archive:
-    """Listens to a run, and keeps what its honest validators decided, and what else their
-    protocol's forensics has them recall."""
+    """Collects the decisions and forensic records of a run's honest validators."""
 
     def __init__(self, simulation: Simulation) -> None:
         self._hosts: Final = simulation.world.network.hosts
@@ -84,7 +81,7 @@ class Archive:
         simulation.recorder.subscribe(Reached, self._reached)
 
     def logs(self, before_us: int = FOREVER_US) -> tuple[Log, ...]:
-        """Of all honest validators, in proposer order; ``before_us``: as they were by then."""
+        """The honest validators' logs up to ``before_us``, in proposer order."""
         return tuple(
             Log(
                 node=id_,
@@ -103,11 +100,11 @@ class Archive:
         if record.node not in self._decisions or not isinstance(running, Validator):
             return
         where = record.event, record.view, record.sequence
-        held = self.forensics.recall(running.replica, *where)
-        if isinstance(held, Certificate):
-            self._decided(record, held)
-        elif held is not None:
-            self._records[record.node].append((record.at_us, held))
+        recalled = self.forensics.recall(running.replica, *where)
+        if isinstance(recalled, Certificate):
+            self._decided(record, recalled)
+        elif recalled is not None:
+            self._records[record.node].append((record.at_us, recalled))
 
     def _decided(self, record: Executed | Reached, certificate: Certificate) -> None:
         if record.node in self._decisions:
@@ -118,7 +115,7 @@ class Archive:
 def investigate_scenario(
     scenario: Scenario, progress: Callable[[Progress], None] | None = None
 ) -> tuple[Investigation, str]:
-    """Runs ``scenario`` and investigates it; with the run's digest."""
+    """Runs and investigates ``scenario``; also returns the run's digest."""
     simulation = build(scenario, Recorder())
     archive = Archive(simulation)
     result, _ = play(simulation, progress)
@@ -146,10 +143,9 @@ def _judged(
 def investigate_run(
     scenario: Scenario, folder: Path, progress: Callable[[Progress], None] | None = None
 ) -> Investigation:
-    """Plays the run in ``folder`` again and investigates it; writes nothing.
+    """Replays and investigates the run in ``folder``; writes nothing.
 
-    Raises ``NotTheRun`` if what is played differs from what was recorded, and the folder has no
-    trace that says how.
+    Raises ``NotTheRun`` for a real run, or if the replay diverges and no trace shows where.
     """
     recorded = recorded_of(folder)
     if recorded is not None and recorded.real:
@@ -158,8 +154,8 @@ def investigate_run(
     comparison = comparison_with(folder, recorded, simulation.recorder)
     archive = Archive(simulation)
     result, _ = play(simulation, progress)
-    whole = recorded is not None and "interrupted" not in (recorded.ended, result.ended)
-    if recorded is None or not whole or recorded.digest == result.digest:
+    complete = recorded is not None and "interrupted" not in (recorded.ended, result.ended)
+    if recorded is None or not complete or recorded.digest == result.digest:
         return _judged(simulation, archive, result)
     difference = None if comparison is None else comparison.finish()
     if difference is None or difference.at_us is None:
@@ -175,7 +171,7 @@ def investigate_run(
 
 
 def _completed(known: Investigation, folder: Path, parted: str) -> Investigation:
-    """With the forks that only the recorded milestones show, and the proofs that were kept."""
+    """Adds the forks that only the recorded milestones show, and the saved proofs."""
     seen = {fork.first.sequence for fork in known.findings.forks}
     decided = _decisions(folder / run_folder.TRACE, frozenset(known.honest))
     forks = (*known.findings.forks, *(f for f in forks_of(decided) if f.first.sequence not in seen))
@@ -191,8 +187,10 @@ def _completed(known: Investigation, folder: Path, parted: str) -> Investigation
 
 
 def _decisions(trace: Path, honest: frozenset[NodeId]) -> list[Decision]:
-    """What honest validators committed, without the votes: no file has them. Heights go on through
-    all epochs, so these are taken for one."""
+    """The honest validators' commits in a trace, without votes, which are not recorded.
+
+    Heights continue across epochs, so all decisions are assigned to epoch 0.
+    """
     found = {
         (record.sequence, record.view, record.digest)
         for record in milestones(trace)

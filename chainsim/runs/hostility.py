@@ -1,8 +1,7 @@
-"""Which validators count as hostile.
+"""Determines which validators count as Byzantine in a run.
 
-Checks must know before the first event which validators they can't rely on. Most scenarios say so.
-Where it depends on the run (``primary``, five seconds in), a dry run without checks finds out; it
-decides nothing else (law 4).
+Checks need this set before the first event. Most scenarios name the nodes. If a selector depends on
+the run (``primary`` at five seconds), a dry run without checks resolves it.
 """
 
 from __future__ import annotations
@@ -18,12 +17,11 @@ from scenarios.validation.fault_budget import clocks_apart, is_foreseen
 
 
 def hostile_validators(
-    world: World, scenario: Scenario, rehearse: Callable[[Recorder], None]
+    world: World, scenario: Scenario, dry_run: Callable[[Recorder], None]
 ) -> frozenset[NodeId]:
-    """All validators that some fault makes hostile at some time (``Fault.makes_hostile``), or whose
-    clock is apart from the others'.
+    """The validators that a fault ever makes Byzantine, or whose clocks deviate too far.
 
-    ``rehearse`` runs the scenario with a given recorder, if that is the only way to know.
+    ``dry_run`` runs the scenario with a given recorder; it is called only if necessary.
     """
     apart = frozenset(clocks_apart(scenario))
     known = world.director.hostile(scenario.duration)
@@ -38,5 +36,5 @@ def hostile_validators(
 
     recorder = Recorder()
     recorder.subscribe(FaultChanged, note)
-    rehearse(recorder)
+    dry_run(recorder)
     return frozenset(found) & {host.id for host in world.validators}

@@ -26,7 +26,7 @@ from scenarios.workload.evidence import EvidenceDesk, Prosecutor
 
 
 class NodeFactories:
-    """Makes the nodes of one scenario; a node is made anew whenever its process starts."""
+    """Creates a scenario's nodes: a new instance each time a node's process starts."""
 
     def __init__(
         self,
@@ -35,35 +35,37 @@ class NodeFactories:
         keys: Keys,
         memo_of: Callable[[NodeId], Memo | None],
     ) -> None:
-        """``memo_of``: what a validator may look up of executions (see ``Ledger``)."""
+        """``memo_of`` returns a validator's cache of execution results (see ``Ledger``)."""
         self._scenario: Final = scenario
         self._genesis: Final = spec.genesis
         self._keys: Final = keys
         self._memo_of: Final = memo_of
-        self._keepers: Final = spec.directory
+        self._ledger_nodes: Final = spec.directory
         self._spec: Final = spec
         terms = later_terms(scenario)
         self.key_rings: Final[dict[NodeId, KeyRing]] = {
-            id_: KeyRing(partial(keys.validator, id_), terms[id_]) for id_ in self._keepers
+            id_: KeyRing(partial(keys.validator, id_), terms[id_]) for id_ in self._ledger_nodes
         }
         """The keys of each validator."""
 
     def add_to(self, world: World, plan: Iterable[Submission]) -> dict[NodeId, str]:
-        """Validators in proposer order, then a client for every party that does something in the
-        scenario or in ``plan``; returns the clients, each with the party that it speaks for."""
+        """Adds validators, one client per active party, and light observers to ``world``.
+
+        Returns client id -> party.
+        """
         self._add_validators(world)
         cosigners = self._cosigners(tuple(plan), world)
         self._add_clients(world, cosigners)
-        # Last, so that who watches shifts nobody else's draws.
+        # Added last, so that observers don't shift the other nodes' random draws.
         self._add_observers(world)
         return {self.client_of(party): party for party in cosigners}
 
     def client_of(self, party: str) -> NodeId:
-        """The node that speaks for a party."""
-        return client_id(party, self._keepers)
+        """The id of the client node that submits a party's requests."""
+        return client_id(party, self._ledger_nodes)
 
     def validator(self, id_: NodeId) -> Validator:
-        """A validator whose process starts, with the keys that it holds by now."""
+        """Creates a validator at process start, with the keys currently in its key ring."""
         return Validator(
             id_,
             self._spec,
@@ -88,7 +90,7 @@ class NodeFactories:
             poll_us=interval_us,
             answer_us=interval_us,
             max_age_us=observer.max_age,
-            directory=self._keepers,
+            directory=self._ledger_nodes,
         )
 
     def _add_validators(self, world: World) -> None:
@@ -110,8 +112,8 @@ class NodeFactories:
     def _cosigners(
         self, plan: tuple[Submission, ...], world: World
     ) -> dict[str, dict[str, Signer]]:
-        """By party that acts, whose keys it may cosign with; tells the world whom the council and
-        the evidence desks act through."""
+        """Returns each active party's cosigning keys, and registers with ``world`` the clients that
+        submit reconfigurations and evidence."""
         scenario = self._scenario
         cosigners: dict[str, dict[str, Signer]] = {party: {} for party in client_cities(scenario)}
         secretary = council_secretary(scenario, plan)
@@ -138,7 +140,7 @@ class NodeFactories:
                     kind="client",
                     city=cities.get(party, elsewhere),
                     party=party,
-                    house=party if party in self._keepers else "",
+                    house=party if party in self._ledger_nodes else "",
                     formats=CLIENT_FORMATS,
                 )
             )

@@ -38,7 +38,7 @@ from scenarios.schema import Scenario
 
 
 class RunFailed(Exception):
-    """A bug of ours ended a run; its cause is chained, and ``folder`` holds what was done."""
+    """An unexpected exception (the chained cause) ended a run; ``folder`` has partial output."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__("the run failed")
@@ -46,7 +46,7 @@ class RunFailed(Exception):
 
 
 class Played(NamedTuple):
-    """A run that is over, and what was run in the end: live faults are part of the scenario."""
+    """A finished run; ``scenario`` includes the faults injected from the dashboard."""
 
     scenario: Scenario
     simulation: Simulation
@@ -54,7 +54,7 @@ class Played(NamedTuple):
 
 
 Player = Callable[[Scenario, Callable[[], Recorder]], Played]
-"""Runs a scenario; asks for a new recorder at each start, which ends the one before."""
+"""Runs a scenario, requesting a recorder for each execution; a request closes the previous one."""
 
 
 def run_recorded(
@@ -67,17 +67,18 @@ def run_recorded(
     further: tuple[str, ...] = (),
     listen: Callable[[Simulation], None] | None = None,
 ) -> RunSummary:
-    """Runs ``scenario`` and leaves a folder in ``runs``. ``player``: who runs it; left out, it
-    runs through, telling ``progress``, with the ``further`` checks that are asked for, and
-    ``listen`` may subscribe to it first.
+    """Runs ``scenario`` and writes its run folder under ``runs``.
 
-    Raises ``run_folder.Unwritable``, and ``RunFailed`` for anything unforeseen.
+    ``player``, if given, drives the run. Otherwise ``listen`` may subscribe first, and the run goes
+    to its end with the optional checks in ``further``, reporting to ``progress``.
+
+    Raises ``run_folder.Unwritable``, or ``RunFailed`` for any unexpected error.
     """
     with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         recorder = Recorder()
 
         def new_recorder() -> Recorder:
-            """Each writes the one trace file anew."""
+            """Closes the current recorder and opens one that overwrites the trace file."""
             nonlocal recorder
             recorder.close()
             recorder = Recorder(level, folder / run_folder.TRACE if level != "off" else None)
@@ -100,7 +101,7 @@ def run_recorded(
                 result, wall_s = play(simulation, progress)
                 played = Played(scenario, simulation, result)
             recorder.close()
-            return _keep(folder, played, wall_s)
+            return _save(folder, played, wall_s)
         except RunFailed:
             raise  # after the folder got its name
         except BaseException as error:
@@ -118,9 +119,9 @@ def play(
     progress: Callable[[Progress], None] | None = None,
     until_us: int | None = None,
 ) -> tuple[RunResult, float]:
-    """Runs to the end, or until ``progress`` raises ``Interrupted``; with the wall seconds.
+    """Runs a simulation; returns its result and the elapsed wall-clock seconds.
 
-    With ``until_us`` it goes no further than that, like a run that was interrupted there.
+    The run ends as interrupted at ``until_us``, or when ``progress`` raises ``Interrupted``.
     """
     start_ns = wall_clock.now_ns()
     try:
@@ -133,8 +134,8 @@ def play(
     return result, wall_clock.seconds_since(start_ns)
 
 
-def _keep(folder: Path, played: Played, wall_s: float) -> RunSummary:
-    """Writes the rest of the folder and gives it its name."""
+def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
+    """Writes evidence, chain and summary, and gives the run folder its final name."""
     scenario, simulation, result = played
     (folder / run_folder.SCENARIO).write_text(resolved_toml(scenario), encoding="utf-8")
     misbehaviour = write_evidence(folder, result.measures.evidence, origin_of(simulation))
@@ -157,7 +158,7 @@ def _keep(folder: Path, played: Played, wall_s: float) -> RunSummary:
 
 
 def origin_of(simulation: Simulation) -> Origin:
-    """What the messages of a run are held against, when they are used as evidence."""
+    """The chain parameters and keys needed to verify the simulation's messages as evidence."""
     return Origin(
         chain=simulation.genesis.hash,
         committees=_committees(simulation),
@@ -168,7 +169,7 @@ def origin_of(simulation: Simulation) -> Origin:
 
 
 def _committees(simulation: Simulation) -> dict[int, Committee]:
-    """By epoch, as the honest validators that are up can prove them (rule 29)."""
+    """The committee of each epoch that a running honest validator can prove (rule 29)."""
     if simulation.world.KIND == "processes":  # they are gone, but their chain tells
         return {committee.epoch: committee for committee in simulation.epochs.all()}
     known = {0: simulation.genesis.committee}
@@ -188,7 +189,7 @@ def summarise(
     run_dir: str = "",
     misbehaviour: tuple[MisbehaviourLine, ...] = (),
 ) -> RunSummary:
-    """The plain value that is printed and saved."""
+    """Converts a run's result into the summary that is printed and saved."""
     measures, messages = result.measures, result.messages
     return RunSummary(
         scenario=scenario.name,
@@ -246,7 +247,7 @@ def summarise(
 
 
 def _faults(scenario: Scenario, lines: tuple[FaultLine, ...]) -> tuple[FaultLine, ...]:
-    """With what no trace record holds: the groups of partitions, what hostile nodes did."""
+    """Adds fault details that the trace lacks: partition groups and Byzantine behaviours."""
     validators = [validator.id for validator in scenario.validators]
 
     def completed(line: FaultLine) -> FaultLine:
@@ -262,9 +263,9 @@ def _faults(scenario: Scenario, lines: tuple[FaultLine, ...]) -> tuple[FaultLine
 
 
 def _sides(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
-    """Its groups as the scenario names them, and the validators that it leaves out as one more.
+    """A partition's groups, plus one group of the validators that it doesn't name.
 
-    Who is left out of ``primary`` or ``role:exchange`` isn't known here: then nobody is added.
+    No group is added if it uses selectors such as ``primary``, which can't be resolved here.
     """
     named = partition.selectors()
     rest = tuple(id_ for id_ in validators if id_ not in named)

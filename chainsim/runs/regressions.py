@@ -1,7 +1,6 @@
-"""Scenarios that failed once; the tests run each of them.
+"""Saves failing scenarios in ``regressions/``, where the test suite runs them.
 
-A file holds what failed, as small as it got, with the expectations that it failed: it is red until
-the bug is mended, and red again if it comes back.
+Each file keeps the expectations that failed, so its test fails for as long as the bug exists.
 """
 
 from __future__ import annotations
@@ -15,12 +14,14 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 FOLDER: Final = Path("regressions")
-"""Beside the packages: from the root of a checkout."""
+"""The regression folder, relative to the root of a checkout."""
 
 
 def keep(scenario: Scenario, check: str, origin: str, folder: Path = FOLDER) -> Path:
-    """Writes a scenario that violates ``check``; ``origin`` says how it was found. The same one
-    is kept once. Raises ``OSError``."""
+    """Saves a scenario that violates ``check``, named by content so that it is stored once.
+
+    ``origin`` describes how it was found. Raises ``OSError``.
+    """
     text = resolved_toml(scenario)
     digest = sha256(text.encode()).hexdigest()[:8]
     path = folder / f"{scenario.name}-{check}-{digest}.toml"

@@ -1,8 +1,7 @@
-"""Executes a recorded run again and compares it with its recording, record by record.
+"""Replays a recorded run and compares it with its trace, record by record.
 
-``Comparison`` listens to a run that is played again and reads the recorded trace along with
-it. Message records and violations are passed over: neither is part of the digest, and whether
-messages were recorded must not matter.
+Message records and violations are skipped: neither is part of the digest, and the trace level must
+not affect the result.
 """
 
 from __future__ import annotations
@@ -27,26 +26,26 @@ from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Record
 from scenarios.schema import Scenario
 
 UNREADABLE: Final = (OSError, EOFError, zlib.error, msgspec.MsgspecError, UnicodeDecodeError)
-"""What reading a damaged or unfinished trace raises."""
+"""Exceptions raised by reading a damaged or truncated trace."""
 
 
 CHANGED: Final = "the scenario, the code of its protocol or the recording was changed since"
-"""Why a run differs that this version recorded."""
+"""Explanation shown when a run recorded by this version diverges on replay."""
 
 
 REAL: Final = "real processes made the run, and what they did can't be repeated"
-"""Why a run can't be played again."""
+"""Explanation shown on an attempt to replay a run of real processes."""
 
 
 class Difference(msgspec.Struct, frozen=True):
-    """The first place where a replay and its recording part; empty text stands for "nothing"."""
+    """The first milestone at which replay and recording differ; "" for a side that has ended."""
 
     index: int
-    """Counting milestones from 0."""
+    """Zero-based index of the milestone."""
     recorded: str
     replayed: str
     at_us: int | None = None
-    """Up to then the two are the same; None if that isn't known."""
+    """Virtual time of the divergence; None if unknown."""
 
     def __str__(self) -> str:
         recorded = self.recorded or "nothing more"
@@ -54,36 +53,36 @@ class Difference(msgspec.Struct, frozen=True):
         return f"milestone {self.index}\n  recorded: {recorded}\n  replayed: {replayed}"
 
 
-class Judged(msgspec.Struct, frozen=True):
-    """A check of a recorded run."""
+class RecordedCheck(msgspec.Struct, frozen=True):
+    """A check listed in a recorded summary."""
 
     name: str
 
 
 class Recorded(msgspec.Struct, frozen=True):
-    """As much of a ``summary.json`` as a replay is held against."""
+    """The fields of ``summary.json`` that a replay needs."""
 
     digest: str
     ended: str
     version: str
     format: int | None = None
-    """None of a version that didn't name it yet."""
-    checks: tuple[Judged, ...] = ()
+    """Summary format version; None if the summary predates the field."""
+    checks: tuple[RecordedCheck, ...] = ()
     world: WorldKind = "simulated"
 
     @property
     def real(self) -> bool:
-        """Whether it was no simulation, so that it can't be played again."""
+        """Whether the run used real processes, and so can't be replayed."""
         return self.world == "processes"
 
     @property
     def further(self) -> tuple[str, ...]:
-        """The checks that somebody had asked for."""
+        """Names of the optional checks that were enabled in the run."""
         return tuple(check.name for check in self.checks if check.name in ON_REQUEST)
 
     @property
     def by_another(self) -> str:
-        """Which other version recorded the run, in words; empty if it was this one."""
+        """A notice that another chainsim version recorded the run; otherwise empty."""
         if self.version != __version__:
             return f"another version recorded the run: {self.version}, this is {__version__}"
         if self.format is None:
@@ -92,46 +91,48 @@ class Recorded(msgspec.Struct, frozen=True):
 
 
 class Replayed(msgspec.Struct, frozen=True, kw_only=True):
-    """A run played again, beside what its folder says of it."""
+    """The result of a replay, and of comparing it with the recording."""
 
     summary: RunSummary
     recorded: Recorded | None
-    """None if the run died before it wrote its summary."""
+    """The recorded summary; None if the run crashed before writing it."""
     compared: int | None
-    """Milestones held against the recorded trace; None if none was recorded."""
+    """Number of milestones that matched the trace; None if no trace was recorded."""
     difference: Difference | None
 
     @property
     def interrupted(self) -> bool:
-        """Whether it is the replay that was cut short, so that nothing can be said."""
+        """Whether the replay was interrupted, which makes the comparison inconclusive."""
         return self.summary.ended == "interrupted"
 
     @property
     def comparable(self) -> bool:
-        """Whether the folder holds anything to compare with."""
-        return self.compared is not None or self._whole is not None
+        """Whether the run folder has a trace or a complete summary to compare with."""
+        return self.compared is not None or self._complete is not None
 
     @property
     def equal(self) -> bool:
-        """Nothing differs."""
-        whole = self._whole
-        return self.difference is None and (whole is None or whole.digest == self.summary.digest)
+        """Whether the replay matches the recorded milestones and digest."""
+        complete = self._complete
+        return self.difference is None and (
+            complete is None or complete.digest == self.summary.digest
+        )
 
     @property
     def by_another(self) -> str:
-        """Which other version recorded the run, in words; empty if it was this one."""
+        """A notice that another chainsim version recorded the run; otherwise empty."""
         return "" if self.recorded is None else self.recorded.by_another
 
     @property
-    def _whole(self) -> Recorded | None:
-        """The recording, if its digest is that of a whole run."""
+    def _complete(self) -> Recorded | None:
+        """The recorded summary, unless the recorded run was interrupted."""
         recorded = self.recorded
         return None if recorded is None or recorded.ended == "interrupted" else recorded
 
     def __str__(self) -> str:
         milestones = "" if self.compared is None else f"{self.compared:,} milestones, "
         if self.equal:
-            if self._whole is None:
+            if self._complete is None:
                 return f"equal as far as it was recorded: {milestones}then it was cut short"
             return f"equal: {milestones}digest {self.summary.digest}"
         lines = ["the replay differs from the recording"]
@@ -139,13 +140,13 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
             lines.append(self.by_another)
         if self.difference is not None:
             lines.append(f"first at {self.difference}")
-        elif self._whole is not None:
-            lines.append(f"recorded digest: {self._whole.digest}")
+        elif self._complete is not None:
+            lines.append(f"recorded digest: {self._complete.digest}")
             lines.append(f"replayed digest: {self.summary.digest}")
         return "\n".join(lines)
 
     def verdict(self, run: str) -> dict[str, object]:
-        """For ``--json``."""
+        """The object printed by ``replay --verify --json``."""
         return {
             "run": run,
             "equal": self.equal,
@@ -166,10 +167,9 @@ def replay(
     listen: Callable[[Recorder], None] | None = None,
     until_us: int | None = None,
 ) -> Replayed:
-    """Plays ``scenario`` and compares with what ``folder`` recorded of it; writes nothing.
+    """Runs ``scenario`` and compares it with the recording in ``folder``; writes nothing.
 
-    ``listen`` may subscribe to the run before it starts. ``until_us``: only so far, as a run
-    that was cut short.
+    ``listen`` may subscribe before the run starts. ``until_us`` interrupts the run at that time.
     """
     recorded = recorded_of(folder)
     recorder = Recorder()
@@ -192,7 +192,7 @@ def replay(
 def comparison_with(
     folder: Path, recorded: Recorded | None, recorder: Recorder
 ) -> Comparison | None:
-    """Compares what ``recorder`` will take with the trace in ``folder``; None if it has none."""
+    """Subscribes a ``Comparison`` with the folder's trace to ``recorder``; None without a trace."""
     trace = folder / run_folder.TRACE
     if not trace.exists():
         return None
@@ -202,7 +202,7 @@ def comparison_with(
 
 
 def recorded_of(folder: Path) -> Recorded | None:
-    """What a run's summary says; None if there is none, or no whole one."""
+    """Reads a run folder's summary; None if it is missing or damaged."""
     try:
         return msgspec.json.decode((folder / run_folder.SUMMARY).read_bytes(), type=Recorded)
     except (OSError, msgspec.MsgspecError):
@@ -210,9 +210,9 @@ def recorded_of(folder: Path) -> Recorded | None:
 
 
 class Comparison:
-    """Compares each milestone as it comes; keeps the first that differs.
+    """Compares a replay's milestones with a recorded trace, and keeps the first difference.
 
-    ``prefix``: the recording may end early (an interrupted run's).
+    With ``prefix``, the trace may end early, as that of an interrupted run does.
     """
 
     def __init__(self, trace: Path, *, prefix: bool = False) -> None:
@@ -223,12 +223,12 @@ class Comparison:
         self._ended = False
 
     def listen_to(self, recorder: Recorder) -> None:
-        """Subscribes to all milestones of the run to come."""
+        """Subscribes to all milestone records."""
         for kind in MILESTONES:
             recorder.subscribe(kind, self.on_record)
 
     def on_record(self, record: Record) -> None:
-        """Takes one record of the replay, in trace order."""
+        """Compares the replay's next record with the next recorded one."""
         if self.difference is not None or self._ended:
             return
         recorded = next(self._recorded, None)
@@ -237,19 +237,19 @@ class Comparison:
             return
         replayed = without_shared(record)
         if recorded != replayed:
-            self._part(recorded, replayed)
+            self._diverge(recorded, replayed)
         else:
             self.compared += 1
 
     def finish(self) -> Difference | None:
-        """The replay is over: the recording must be too."""
+        """Checks that no recorded milestone is left over; returns the first difference."""
         if self.difference is None and not self._ended:
             left = next(self._recorded, None)
             if left is not None:
-                self._part(left, None)
+                self._diverge(left, None)
         return self.difference
 
-    def _part(self, recorded: Record | str | None, replayed: Record | None) -> None:
+    def _diverge(self, recorded: Record | str | None, replayed: Record | None) -> None:
         times = [record.at_us for record in (recorded, replayed) if isinstance(record, Record)]
         self.difference = Difference(
             self.compared, record_text(recorded), record_text(replayed), min(times, default=None)
@@ -257,8 +257,7 @@ class Comparison:
 
 
 def milestones(trace: Path, *, prefix: bool = False) -> Iterator[Record | str]:
-    """The recorded ones. A damaged file ends with a text that says so, unless it is known to be
-    only a ``prefix`` of its run."""
+    """Yields a trace's milestones, then an error string if it is damaged (unless ``prefix``)."""
     try:
         for record in read_trace(trace):
             if not isinstance(record, (MessageMoved, *NOTES)):
@@ -269,7 +268,7 @@ def milestones(trace: Path, *, prefix: bool = False) -> Iterator[Record | str]:
 
 
 def record_text(record: Record | str | None) -> str:
-    """One side of a ``Difference``."""
+    """Formats a record as JSON for a ``Difference``; None becomes empty text."""
     if record is None or isinstance(record, str):
         return record or ""
     return msgspec.json.encode(record).decode()

@@ -1,4 +1,4 @@
-"""What varied settings and their values are called in a table or a chart."""
+"""Short labels for varied settings and their values, for tables and charts."""
 
 from __future__ import annotations
 
@@ -12,26 +12,27 @@ if TYPE_CHECKING:
 
 
 def headings(point: Point) -> list[str]:
-    """Of each setting the last part of its path, if that tells them apart."""
+    """A heading per setting: the last part of its path, or the full path if that is ambiguous."""
     paths = [setting.partition("=")[0] for setting in point]
     last = [path.rpartition(".")[2] for path in paths]
     return last if len(set(last)) == len(last) else paths
 
 
 def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
-    """Of each point its values; those that differ have labels that differ."""
+    """Labels for each point's values; distinct values get distinct labels."""
     columns = zip(*points, strict=True)
-    called = (_called([setting.partition("=")[2] for setting in column]) for column in columns)
-    return list(zip(*called, strict=True))
+    labelled = (
+        _value_labels([setting.partition("=")[2] for setting in column]) for column in columns
+    )
+    return list(zip(*labelled, strict=True))
 
 
-def _called(values: Sequence[str]) -> Sequence[str]:
-    """Faults and workloads are called by what they are and whom they hit, and only if that doesn't
-    tell them apart by their other fields too."""
+def _value_labels(values: Sequence[str]) -> Sequence[str]:
+    """Labels fault and workload lists by kind and target, or by all fields if that is ambiguous."""
     entries = [_entries(value) for value in values]
-    for words in (_briefly, _fully):
+    for describe in (_kind_and_targets, _all_fields):
         found = [
-            value if listed is None else " + ".join(" ".join(words(e)) for e in listed) or "none"
+            value if listed is None else " + ".join(" ".join(describe(e)) for e in listed) or "none"
             for value, listed in zip(values, entries, strict=True)
         ]
         if len(set(found)) == len(set(values)):
@@ -40,18 +41,18 @@ def _called(values: Sequence[str]) -> Sequence[str]:
 
 
 def _entries(value: str) -> list[Mapping[str, Any]] | None:
-    """The tables of a list in which each has a kind."""
+    """Parses ``value`` as a list of tables that each have a ``kind``; None if it isn't one."""
     listed = parse_value(value)
     if not isinstance(listed, list):
         return None
     return listed if all(isinstance(e, dict) and "kind" in e for e in listed) else None
 
 
-def _briefly(entry: Mapping[str, Any]) -> Iterator[str]:
+def _kind_and_targets(entry: Mapping[str, Any]) -> Iterator[str]:
     yield str(entry.get("behaviour", entry["kind"]))
     nodes = entry.get("nodes", ())
     yield from map(str, (entry["node"],) if "node" in entry else nodes)
 
 
-def _fully(entry: Mapping[str, Any]) -> Iterator[str]:
+def _all_fields(entry: Mapping[str, Any]) -> Iterator[str]:
     return map(str, entry.values())

@@ -23,7 +23,7 @@ from scenarios.tuning import tuning
 
 
 def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> ChainSpec:
-    """What all its nodes know before the first block."""
+    """The configuration that all nodes of a scenario share from genesis."""
     return ChainSpec(
         genesis=genesis,
         verifier=verifier,
@@ -36,7 +36,7 @@ def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> Chai
 
 
 def parameters(scenario: Scenario) -> Parameters:
-    """The protocol's tuning."""
+    """The scenario's consensus parameters that apply to every protocol."""
     settings = scenario.consensus
     return Parameters(
         block_max_txs=settings.block_max_txs,
@@ -50,7 +50,7 @@ def parameters(scenario: Scenario) -> Parameters:
 
 
 def own_tuning(scenario: Scenario) -> Any:
-    """What the protocol alone is set to, as it declares it; None if it has no such settings."""
+    """The scenario's protocol-specific settings; None if the protocol declares none."""
     settings = scenario.consensus
     given, wrong = tuning(declaration_of(settings.protocol), settings.tuning)
     assert not wrong, "the scenario was checked"
@@ -58,7 +58,7 @@ def own_tuning(scenario: Scenario) -> Any:
 
 
 def world_settings(scenario: Scenario) -> WorldSettings:
-    """What the simulated machines and lines are like."""
+    """The scenario's settings for the simulated network, CPUs and disks."""
     network = scenario.network
     return WorldSettings(
         seed=scenario.seed,

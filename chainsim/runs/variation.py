@@ -1,4 +1,4 @@
-"""One scenario under several settings: what changes, and up to which value a limit holds.
+"""Runs a scenario under several settings, and finds the highest value that meets a limit.
 
     points = grid([("workload[0].rate", ("100/s", "200/s"))])
     row = measure(load("quick", points[0]), points[0])
@@ -26,50 +26,49 @@ from scenarios.metrics import METRICS, comparable, shown
 from scenarios.schema import Scenario
 
 Point = tuple[str, ...]
-"""Overrides, like ``("network.loss=0.05",)``."""
+"""One combination of overrides, such as ``("network.loss=0.05",)``."""
 
-MOST_RUNS: Final = 16
-"""What a search runs at most, besides the two ends."""
-CLOSE: Final = Decimal("0.02")
-"""A search ends when the two values left are this close, relative to the larger."""
+MAX_RUNS: Final = 16
+"""Maximum number of values that a search tries, besides the two ends of the range."""
+TOLERANCE: Final = Decimal("0.02")
+"""A search ends when its interval is this small, relative to the upper bound."""
 _QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([^0-9.\s].*)?")
 _LIMIT: Final = re.compile(r"\s*(\w+)\s*(<=|>=|<|>|==|!=)\s*(\S.*?)\s*")
 Verdict = Literal["holds", "not judged", "unmet", "STALLS", "UNSAFE"]
-"""What the checks found, whatever the scenario expects of them; the worst last. ``unmet``: only an
-expectation fails."""
+"""Outcome of a run's checks, expected or not, best first. ``unmet``: only an expectation fails."""
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
-    """What one run came to."""
+    """The measurements of one run with one setting and seed."""
 
     point: Point
     seed: int
     exit_code: int
-    """Of the run: 0 also if it fails as its scenario expects."""
+    """The run's exit code; 0 also for a failure that the scenario expects."""
     verdict: Verdict
     metrics: dict[str, int]
-    """By the names of ``scenarios.metrics``; times in microseconds, rates per hour."""
+    """Values keyed as in ``scenarios.metrics``; times in microseconds, rates per hour."""
     rising: frozenset[str]
-    """Those metrics that are waiting times of open requests, and higher in truth."""
+    """Metrics that are only lower bounds, because requests were still pending at the end."""
     idle: tuple[str, ...]
     """Faults that had no effect, each with the reason."""
     offered_per_hour: int | None
     sent_per_hour: int | None
     final_per_hour: int | None
     bytes_sent: int
-    """Clients and observers included."""
+    """Total traffic, including clients and observers."""
     agreement_messages: int
-    """Between nodes that keep the ledger: proposals, votes, checkpoints, status, answers."""
+    """Messages between ledger nodes: proposals, votes, checkpoints, status and responses."""
     agreement_bytes: int
-    """Of those messages."""
+    """Total size of the messages between ledger nodes."""
     signatures: int
-    """Made by nodes that keep the ledger."""
+    """Signatures made by ledger nodes."""
     verifications: int
-    """Signatures that those nodes checked."""
+    """Signatures verified by ledger nodes."""
 
     @property
     def works(self) -> bool:
-        """Neither safety nor liveness is violated, expected or not."""
+        """Whether the checks ran and found no safety or liveness violation, expected or not."""
         return self.verdict in ("holds", "unmet")
 
 
@@ -84,7 +83,7 @@ class Limit(msgspec.Struct, frozen=True):
         return f"{self.metric} {self.sign} {shown(self.metric, self.bound)}"
 
     def holds(self, row: Row) -> bool:
-        """Whether a run works and keeps to it; one without a figure doesn't."""
+        """Whether a run has no violation and meets the bound; False if it lacks the metric."""
         value = row.metrics.get(self.metric)
         if value is None or not row.works:
             return False
@@ -92,7 +91,7 @@ class Limit(msgspec.Struct, frozen=True):
 
 
 def parse_limit(text: str) -> Limit:
-    """``finality_p99 <= 1s``. Raises ``ValueError`` with what is wrong."""
+    """Parses a limit such as ``finality_p99 <= 1s``. Raises ``ValueError``."""
     found = _LIMIT.fullmatch(text)
     if found is None:
         raise ValueError(f'wanted METRIC OPERATOR VALUE, like "finality_p99 <= 1s", got "{text}"')
@@ -112,7 +111,7 @@ def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
 
 
 def measure(scenario: Scenario, point: Point) -> Row:
-    """Runs a scenario that has the settings of ``point`` already."""
+    """Runs and measures a scenario to which the overrides in ``point`` are already applied."""
     meter = Meter(scenario)
     simulation = build(scenario, meter.recorder, memoise=True)
     result = simulation.run()
@@ -130,8 +129,8 @@ def measure(scenario: Scenario, point: Point) -> Row:
         sent_per_hour=load.sent_per_hour,
         final_per_hour=load.final_per_hour,
         bytes_sent=meter.bytes.total(),
-        agreement_messages=sum(meter.messages[line] for line in inner),
-        agreement_bytes=sum(meter.bytes[line] for line in inner),
+        agreement_messages=sum(meter.messages[link] for link in inner),
+        agreement_bytes=sum(meter.bytes[link] for link in inner),
         signatures=sum(work.signatures for work in meter.work.values()),
         verifications=sum(work.verifications for work in meter.work.values()),
     )
@@ -157,8 +156,7 @@ def _idle(faults: Iterable[FaultLine]) -> Iterator[str]:
 
 
 class Search:
-    """Finds the highest value up to which a limit holds, by halving; what holds at a value is
-    taken to hold at lower ones.
+    """Bisects a range for the highest value that meets a limit, assuming that lower values do.
 
     >>> search = Search("100/s", "1600/s")
     >>> next(search.open()), search.tell("400/s", True)
@@ -166,7 +164,7 @@ class Search:
     """
 
     def __init__(self, low: str, high: str) -> None:
-        """Raises ``ValueError`` unless both are numbers of one unit, the lower first."""
+        """Raises ``ValueError`` unless ``low`` < ``high`` and both have the same unit."""
         one, other = _QUANTITY.fullmatch(low), _QUANTITY.fullmatch(high)
         if one is None or other is None or one[2] != other[2]:
             raise ValueError(
@@ -178,12 +176,12 @@ class Search:
         self._unit = one[2] or ""
         is_share = (low, high) == ("0", "1")
         is_time = self._unit in ("s", "m", "h", "d")
-        self._whole = not (is_share or is_time or "." in one[1] + other[1])
+        self._integral = not (is_share or is_time or "." in one[1] + other[1])
         self._runs = 0
 
     def open(self) -> Iterator[str]:
-        """Value after value to try; ``tell`` what came of each before asking for the next."""
-        while self._runs < MOST_RUNS and self._high - self._low > CLOSE * self._high:
+        """Yields the values to try; call ``record`` with each result before taking the next."""
+        while self._runs < MAX_RUNS and self._high - self._low > TOLERANCE * self._high:
             middle = self._middle()
             if not self._low < middle < self._high:
                 return
@@ -191,7 +189,7 @@ class Search:
             yield f"{middle:f}{self._unit}"
 
     def tell(self, value: str, holds: bool) -> None:
-        """Whether the limit holds at ``value``."""
+        """Narrows the range, given whether the limit holds at ``value``."""
         number = self.number(value)
         if holds:
             self._low = number
@@ -206,12 +204,12 @@ class Search:
 
     @property
     def answer(self) -> tuple[str, str]:
-        """The highest value that held, and the lowest one that didn't."""
+        """The highest value that met the limit, and the lowest that didn't."""
         return f"{self._low:f}{self._unit}", f"{self._high:f}{self._unit}"
 
     def _middle(self) -> Decimal:
-        """Of values far apart the one as many times larger as smaller; in three digits."""
+        """The range's midpoint to three significant digits; geometric if the range is wide."""
         far = self._low > 0 and self._high > 4 * self._low
         middle = (self._low * self._high).sqrt() if far else (self._low + self._high) / 2
         middle = Context(prec=3, rounding=ROUND_HALF_EVEN).plus(middle)
-        return middle.to_integral_value() if self._whole else middle
+        return middle.to_integral_value() if self._integral else middle

@@ -1,1 +1,1 @@
-"""Formats quantities for people, and text from outside so that it stays text."""
+"""Formats quantities for display, and sanitises untrusted text."""

@@ -1,7 +1,7 @@
-"""Text that others wrote stays text: on a terminal, in a page, in a spreadsheet, in XML.
+"""Sanitises untrusted text for terminals, HTML, XML and spreadsheets.
 
-A title, an account's name or a refused transaction's field may hold anything. What would act there
-instead of being read is left out, or marked as text.
+Titles, account names and fields of rejected transactions may contain anything. Control characters
+are removed, and spreadsheet formulas are escaped.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 _KEPT: Final = "\t\n"
-_ACTING: Final = (
+_UNSAFE_RANGES: Final = (
     (0x00, 0x1F),  # ASCII control codes, escape among them
     (0x7F, 0x9F),  # delete, and control codes of eight bits
     (0x061C, 0x061C),  # marks, embeddings, overrides and isolates of writing direction …
@@ -21,22 +21,24 @@ _ACTING: Final = (
     (0xFFF9, 0xFFFB),
     (0xFFFE, 0xFFFF),  # no characters at all; XML forbids them
 )
-"""Ranges of code points that move the cursor, colour, reorder or break what stands beside them."""
+"""Code point ranges that can move the cursor, or recolour, reorder or break adjacent text."""
 
-_LEFT_OUT: Final = {
-    code: None for low, high in _ACTING for code in range(low, high + 1) if chr(code) not in _KEPT
+_DELETIONS: Final = {
+    code: None
+    for low, high in _UNSAFE_RANGES
+    for code in range(low, high + 1)
+    if chr(code) not in _KEPT
 }
 
 _FORMULA: Final = ("=", "+", "-", "@", "\t", "\r", "\n", "\uff1d", "\uff0b", "\uff0d", "\uff20")
-"""How a cell begins that a spreadsheet works out; the last four, of full width, in East Asia."""
+"""Prefixes that make a spreadsheet evaluate a cell; the last four are full-width forms."""
 
 
 def harmless(text: str) -> str:
-    """``text`` without the characters that act instead of being shown."""
-    return text if text.isprintable() else text.translate(_LEFT_OUT)
+    """Removes control and text-direction characters, except tab and newline."""
+    return text if text.isprintable() else text.translate(_DELETIONS)
 
 
 def as_cell(value: object) -> object:
-    """A value for a CSV file: text that a spreadsheet would take for a formula gets an apostrophe
-    in front, the spreadsheet's own mark for text. Numbers stay numbers."""
+    """Escapes a CSV value: a string that looks like a formula gets a leading apostrophe."""
     return f"'{value}" if isinstance(value, str) and value.startswith(_FORMULA) else value

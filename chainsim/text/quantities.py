@@ -1,11 +1,10 @@
-"""Rounded quantities for people; ``scenarios.units`` writes exact ones."""
+"""Formats rounded quantities for display; ``scenarios.units`` formats exact ones."""
 
 from __future__ import annotations
 
 
 def seconds(us: int | None) -> str:
-    """A duration for people: ``812 us``, ``41.3 ms``, ``2.5 s``, ``120 s``; rounded half up.
-    None is ``never``."""
+    """Formats microseconds, rounding half up: ``41.3 ms``, ``2.5 s``; ``never`` for None."""
     if us is None:
         return "never"
     if us < 1000:
@@ -24,7 +23,7 @@ def _tenths(us: int, unit: int, places: int = 1) -> str:
 
 
 def per_second(per_hour: int) -> str:
-    """A rate for people: ``19.8/s``; below one a second ``12/m``, below one a minute ``7/h``."""
+    """Formats an hourly rate as ``19.8/s``, or as ``12/m`` or ``7/h`` if it is low."""
     if per_hour < 60:
         return f"{per_hour}/h"
     if per_hour < 3600:
@@ -33,7 +32,7 @@ def per_second(per_hour: int) -> str:
 
 
 def percent(part: int | None, whole: int | None) -> str:
-    """``62 %``, or ``21 times`` from three times on; "-" of nothing."""
+    """Formats a ratio as ``62 %``, or from 300 % as ``21 times``; "-" if it is undefined."""
     if part is None or not whole:
         return "-"
     if part >= 3 * whole:
@@ -42,7 +41,7 @@ def percent(part: int | None, whole: int | None) -> str:
 
 
 def byte_count(count: int) -> str:
-    """``812 B``, ``41.3 kB``, ``2.5 MB``; a kB is 1,000 bytes."""
+    """Formats a size in decimal units: ``812 B``, ``41.3 kB``, ``2.5 MB``."""
     for unit, size in (("TB", 10**12), ("GB", 10**9), ("MB", 10**6), ("kB", 10**3)):
         if count >= size:
             return f"{_tenths(count, size)} {unit}"
@@ -50,10 +49,10 @@ def byte_count(count: int) -> str:
 
 
 def ppm_percent(ppm: int) -> str:
-    """``999_500`` as ``99.95 %``."""
+    """Formats parts per million as a percentage: ``999_500`` gives ``99.95 %``."""
     return f"{ppm // 10_000}.{ppm % 10_000 // 100:02d} %"
 
 
 def plural(count: int, noun: str) -> str:
-    """``1 request``, ``2,000 requests``."""
+    """Formats a count with its noun: ``1 request``, ``2,000 requests``."""
     return f"{count:,} {noun}{'' if count == 1 else 's'}"

@@ -1,4 +1,4 @@
-"""The dashboard's frames, exactly, at telling moments and in three sizes."""
+"""Golden frames of the dashboard in typical states and several sizes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.unit.dashboard.support import finish, live, screen, small, until
 
 Golden = Callable[[str, str], None]
 HASHES = re.compile(r"\b(?=[0-9a-f]*[a-f])(?=[0-9a-f]*[0-9])[0-9a-f]{8}\b")
-"""They change with every field that a block hashes: a frame is about its layout."""
+"""Block hashes, which are masked because the frames test layout and not block contents."""
 
 
 def frame(app: App, width: int, height: int) -> str:
@@ -39,26 +39,28 @@ for = "1s"
         ("halted", 3_500_000, (100, 30)),
     ],
 )
-def test_moments(golden: Golden, name: str, at_us: int, size: tuple[int, int]) -> None:
+def test_frames_during_crash_and_partition_match_golden_files(
+    golden: Golden, name: str, at_us: int, size: tuple[int, int]
+) -> None:
     app = App(live(small(SPLIT)), 1_000)
     until(app.run, at_us)
     golden(f"dashboard-{name}-{size[0]}.txt", frame(app, *size))
 
 
-def test_a_run_that_is_over(golden: Golden) -> None:
+def test_frame_of_a_finished_run_matches_golden_file(golden: Golden) -> None:
     app = App(live(), 1_000)
     finish(app.run)
     golden("dashboard-over-120.txt", frame(app, 120, 40))
 
 
-def test_money_on_a_wide_screen(golden: Golden) -> None:
+def test_three_column_frame_matches_golden_file(golden: Golden) -> None:
     app = App(live(load("sovereign-day")), 1_000)
     until(app.run, 52_000_000)
     golden("dashboard-wide-200.txt", frame(app, 200, 60))
 
 
 @pytest.mark.parametrize("key", ["?", "b", "f", "enter"])
-def test_pages_that_keys_open(golden: Golden, key: str) -> None:
+def test_overlays_match_golden_files(golden: Golden, key: str) -> None:
     app = App(live(), 1_000)
     until(app.run, 2_600_000)
     app.press("down")
@@ -68,7 +70,7 @@ def test_pages_that_keys_open(golden: Golden, key: str) -> None:
 
 
 @pytest.mark.parametrize(("key", "name"), [("?", "help"), ("b", "hostile")])
-def test_the_last_of_several_pages(golden: Golden, key: str, name: str) -> None:
+def test_last_overlay_page_matches_golden_file(golden: Golden, key: str, name: str) -> None:
     app = App(live(), 1_000)
     until(app.run, 2_600_000)
     app.press(key)
@@ -77,7 +79,7 @@ def test_the_last_of_several_pages(golden: Golden, key: str, name: str) -> None:
 
 
 @pytest.mark.parametrize("size", [(40, 10), (60, 16), (79, 23), (109, 33), (170, 45), (300, 90)])
-def test_no_size_breaks_it(size: tuple[int, int]) -> None:
+def test_status_lines_are_shown_at_every_supported_size(size: tuple[int, int]) -> None:
     app = App(live(small(SPLIT)), 1_000)
     for at_us in (0, 1_500_000, 3_500_000):
         until(app.run, at_us)
@@ -91,11 +93,11 @@ def test_no_size_breaks_it(size: tuple[int, int]) -> None:
             app.press("escape")
 
 
-def test_too_small() -> None:
+def test_too_small_terminal_shows_a_size_notice() -> None:
     assert "too small: 39x9" in screen(App(live(), 1_000), 39, 9)
 
 
-def test_many_validators_scroll_with_the_selection() -> None:
+def test_long_validator_list_scrolls_to_the_selection() -> None:
     text = resolved_toml(small()).partition("[[validators]]")[0]
     scenario = load_text(f"validators = 40\n{text}")
     app = App(live(scenario), 1_000)

@@ -1,4 +1,4 @@
-"""``chainsim show``: whole pages, narrow and wide, and for a terminal that knows only ASCII."""
+"""Golden output of ``chainsim show`` for narrow, wide and ASCII-only terminals."""
 
 from __future__ import annotations
 
@@ -34,13 +34,15 @@ def page(name: str, width: int, encoding: str = "utf-8") -> str:
         ("forced-view-changes", 80),
     ],
 )
-def test_pages(golden: Callable[[str, str], None], name: str, width: int) -> None:
+def test_show_output_fits_the_width_and_matches_golden_file(
+    golden: Callable[[str, str], None], name: str, width: int
+) -> None:
     text = page(name, width)
     assert max(map(len, text.splitlines())) <= width
     golden(f"show-{name}-{width}.txt", text)
 
 
-def test_a_terminal_without_unicode_gets_the_same_chart_in_ascii(
+def test_show_falls_back_to_ascii_on_a_terminal_without_unicode(
     golden: Callable[[str, str], None],
 ) -> None:
     text = page("chaotic-start", 80, "ascii")

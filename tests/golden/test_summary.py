@@ -1,4 +1,4 @@
-"""The terminal's summary, frame by frame, narrow and wide, good and bad."""
+"""Golden summaries of a passing and a failing run, at two terminal widths."""
 
 from __future__ import annotations
 
@@ -222,7 +222,7 @@ def frame(summary: RunSummary, width: int, encoding: str = "utf-8") -> str:
 
 @pytest.mark.parametrize("width", [80, 160])
 @pytest.mark.parametrize(("name", "summary"), [("good", GOOD), ("bad", BAD)])
-def test_frames(
+def test_summary_fits_the_width_and_matches_golden_file(
     golden: Callable[[str, str], None], name: str, summary: RunSummary, width: int
 ) -> None:
     text = frame(summary, width)
@@ -231,13 +231,13 @@ def test_frames(
     golden(f"summary-{name}-{width}.txt", text)
 
 
-def test_an_ascii_terminal_gets_ascii() -> None:
+def test_summary_uses_ascii_symbols_on_an_ascii_terminal() -> None:
     text = frame(BAD, 80, encoding="ascii")
     assert "X FAILS" in text
     assert "ok equal" not in text
 
 
-def test_of_a_run_cut_short_nothing_that_was_to_come_is_judged() -> None:
+def test_interrupted_summary_shows_safety_violations_but_no_unmet_expectations() -> None:
     unseen = CheckLine(name="sometimes", kind="coverage", ok=False, detail="never saw crash")
     violation = FirstViolation(check="sometimes", at_us=1, node="", height=0, meaning="never")
     cut = msgspec.structs.replace(
@@ -255,10 +255,10 @@ def test_of_a_run_cut_short_nothing_that_was_to_come_is_judged() -> None:
     assert "first violation: agreement at 12.3 s" in frame(broken, 80)
 
 
-def test_the_command_to_copy_is_one_line() -> None:
+def test_summary_does_not_wrap_the_suggested_command() -> None:
     assert any(line.endswith("--verify") for line in frame(GOOD, 40).splitlines())
 
 
-def test_json_brings_back_the_same_frame() -> None:
+def test_summary_renders_identically_after_a_json_round_trip() -> None:
     again = from_json(to_json(GOOD).encode())
     assert frame(again, 80) == frame(GOOD, 80)

@@ -1,4 +1,4 @@
-"""Scripted interactions whose whole text is committed: read the diff when one changes.
+"""Golden transcripts of scripted runs; review the diff when one changes.
 
 After etcd-io/raft's interaction tests: a transcript shows every milestone, delivery and loss of
 the messages that matter, in order of execution.
@@ -60,21 +60,21 @@ def _transcript(stop: str, faults: str = "", protocol: str = "pbft") -> str:
     return f"{c.transcript()}digest {c.digest}\n"
 
 
-def test_happy_path(golden: Callable[[str, str], None]) -> None:
+def test_pbft_normal_case_matches_golden_transcript(golden: Callable[[str, str], None]) -> None:
     """Two transfers, two blocks, one checkpoint."""
     golden("happy-path.txt", _transcript("2s"))
 
 
-def test_view_change(golden: Callable[[str, str], None]) -> None:
-    """The primary dies after its first block: view 1 starts with that block and goes on."""
+def test_pbft_view_change_matches_golden_transcript(golden: Callable[[str, str], None]) -> None:
+    """The primary crashes after its first block, which view 1 carries over."""
     golden("view-change.txt", _transcript("2s", CRASH))
 
 
-def test_qbft_happy_path(golden: Callable[[str, str], None]) -> None:
+def test_qbft_normal_case_matches_golden_transcript(golden: Callable[[str, str], None]) -> None:
     """Two transfers, two blocks of two proposers, one checkpoint."""
     golden("qbft-happy-path.txt", _transcript("2s", protocol="qbft"))
 
 
-def test_qbft_round_change(golden: Callable[[str, str], None]) -> None:
+def test_qbft_round_change_matches_golden_transcript(golden: Callable[[str, str], None]) -> None:
     """The proposer of the second block dies: the next one proposes in round 1."""
     golden("qbft-round-change.txt", _transcript("2s", CRASH, protocol="qbft"))

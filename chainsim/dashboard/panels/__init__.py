@@ -16,9 +16,9 @@ Key = Callable[[Scene], object]
 
 
 class Panel(msgspec.Struct, frozen=True):
-    """``draw(scene, width, height)`` gives rows, cut at ``height``; no title, no title row.
+    """A panel's optional title, and ``draw(scene, width, height)``, which returns its rows.
 
-    ``key``: what the rows depend on besides the size; while it is equal, they aren't drawn again.
+    ``key`` computes a cache key: the panel is redrawn only when the key or its size changes.
     """
 
     title: str
@@ -26,16 +26,16 @@ class Panel(msgspec.Struct, frozen=True):
     key: Key | None = None
 
 
-def _of_log(scene: Scene) -> object:
+def _log_key(scene: Scene) -> object:
     return scene.model.log_entries, scene.filter, scene.log_back
 
 
-def _of_network(scene: Scene) -> object:
+def _network_key(scene: Scene) -> object:
     probe = scene.probe
     return probe.lines, probe.messages, probe.dropped, scene.groups
 
 
-def _of_faults(scene: Scene) -> object:
+def _faults_key(scene: Scene) -> object:
     acted = tuple(row.until_us for row in scene.model.faults)
     idle = tuple(scene.model.idle.items())
     return acted, idle, scene.cast.faults, scene.now_us * 1_000 // scene.cast.duration_us
@@ -48,18 +48,18 @@ PANELS: Final[dict[str, Panel]] = {
     "slots": Panel("Slots: votes towards the quorum", agreement.slots),
     "chain": Panel("Chain", agreement.chain, lambda scene: scene.model.executions),
     "views": Panel("View changes", agreement.views, lambda scene: scene.model.moves),
-    "network": Panel("Network", network.network, _of_network),
+    "network": Panel("Network", network.network, _network_key),
     "money": Panel("Money", money.money, lambda scene: (scene.model.height, scene.ledger)),
     "finality": Panel("Finality and throughput", flow.finality),
-    "timeline": Panel("Faults", flow.timeline, _of_faults),
-    "log": Panel("Events", events.log, _of_log),
+    "timeline": Panel("Faults", flow.timeline, _faults_key),
+    "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Properties", events.properties, lambda scene: scene.properties),
 }
-"""By the name that ``layout`` uses."""
+"""All panels, by the names that ``layout`` uses."""
 
 
 class PanelCache:
-    """Remembers each panel as it was drawn last."""
+    """Caches each panel's rendered rows."""
 
     def __init__(self) -> None:
         self._known: dict[tuple[str, int, int], tuple[object, list[Row]]] = {}
@@ -69,7 +69,7 @@ class PanelCache:
         key = PANELS[name].key
         if key is None:
             return self._draw(name, scene, width, height)
-        # A model is of one execution: another one is another run.
+        # Each execution has its own model, so rewinding invalidates the cache.
         wanted = (scene.model, key(scene))
         place = (name, width, height)
         known = self._known.get(place)

@@ -1,4 +1,4 @@
-"""Agreement as it happens: slots that fill with votes, the chain they become, views that change."""
+"""Consensus panels: votes per slot, recent blocks and view changes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from consensus.types import Committee
 
 
 def slots(scene: Scene, width: int, height: int) -> list[Row]:
-    """The open sequence numbers and the last ones closed: votes towards the quorum."""
+    """Draws the votes of the pending and most recently decided sequence numbers."""
     model = scene.model
     top = max(model.slots, default=0)
     shown = [s for s in range(max(1, top - height + 2), top + 1) if s in model.slots]
@@ -57,8 +57,10 @@ def _slot(
 def _votes(
     signed: tuple[bool, ...], reached: bool, wanted: int, form: tuple[int, int, int]
 ) -> list[tuple[str, str]]:
-    """Votes signed towards those wanted; ✓ once somebody holds enough; then whose they are (★:
-    the primary, whose proposal stands for its PREPARE)."""
+    """Draws a vote gauge, ✓ once a node has a quorum, and a mark per signer.
+
+    ★ marks the primary, whose proposal counts as its PREPARE.
+    """
     gauge, each, primary = form
     count = sum(signed)
     style = "ok" if reached else "warn" if count else "dim"

@@ -1,4 +1,4 @@
-"""One validator from inside: its log, certificates, timers, mempool and machine. Reads only."""
+"""The detail overlay: one validator's log, certificates, timers, mempool and host."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from nodes.validator import Validator
 
 
 def detail(world: World, id_: str, width: int, height: int) -> list[Row]:
-    """Rows about a validator; its log and chain fill what is left of ``height``."""
+    """Draws a validator's internal state; its log and blocks fill the remaining ``height``."""
     host = world.network.hosts[id_]
     rows = [heading(f"{id_}, {host.role} in {host.city}", width)]
     node = host.node
@@ -63,16 +63,16 @@ def _mempool(node: Validator, width: int) -> Iterator[Row]:
     yield row(span(" mempool   ", "head"), cells(words, width - 12))
 
 
-def _replica(node: Validator, most: int) -> Iterator[Row]:
-    for label, words in node.full.inside(most):
+def _replica(node: Validator, max_rows: int) -> Iterator[Row]:
+    for label, words in node.full.inside(max_rows):
         yield row(span(f" {label:<9} " if words else label, "head"), words) if label else row(words)
 
 
-def _chain(node: Validator, most: int) -> Iterator[Row]:
-    if most < 2:
+def _chain(node: Validator, max_rows: int) -> Iterator[Row]:
+    if max_rows < 2:
         return
     yield row(span(" blocks    ", "head"), f"{len(node.chain)} in the store; the last:")
-    for block in node.chain.last(most - 1):
+    for block in node.chain.last(max_rows - 1):
         header = block.header
         signers = ", ".join(vote.sender for vote in block.certificate.votes)
         yield row(

@@ -1,4 +1,4 @@
-"""The event log, and the properties, each green until it isn't."""
+"""Panels for the event log and the status of the checked properties."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from chainsim.trace.records import FaultChanged, Record
 
 
 def log(scene: Scene, width: int, height: int) -> list[Row]:
-    """The newest at the bottom; with a filter, everything that matches, else the news."""
+    """Draws the events that match the filter, or else the important ones, newest last."""
     found = _matching(scene)
     end = len(found) - min(scene.log_back, max(0, len(found) - height))
     rows = [_event(scene, record, width) for record in found[max(0, end - height) : end]]
@@ -35,7 +35,7 @@ def _event(scene: Scene, record: Record, width: int) -> Row:
     mark, style, text = worded(record)
     if isinstance(record, FaultChanged) and record.index < len(scene.cast.faults):
         planned = scene.cast.faults[record.index]
-        # Who is cut off from whom says more than that all are concerned.
+        # For a partition, show its groups instead of the list of all affected nodes.
         text = text if "|" not in planned.what else f"{text.partition(':')[0]}: {planned.what}"
     who = f"{cells(record.node, 10)} " if record.node else ""
     at = f"{clock(record.at_us):>9} "
@@ -43,7 +43,7 @@ def _event(scene: Scene, record: Record, width: int) -> Row:
 
 
 def properties(scene: Scene, width: int, height: int) -> list[Row]:
-    """Broken ones first, in full; the others as room allows."""
+    """Draws the violated properties in full, then the others as space allows."""
     broken = [p for p in scene.properties if p.breaches]
     fine = [p for p in scene.properties if not p.breaches]
     rows: list[Row] = []

@@ -1,4 +1,4 @@
-"""Time: finality and throughput as sparklines, and faults on a timeline."""
+"""Time-series panels: finality and throughput sparklines, and the fault timeline."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from chainsim.dashboard.wording import span as shown
 
 
 def finality(scene: Scene, width: int, height: int) -> list[Row]:
-    """p50 and p99 of finality, and transactions, per second of virtual time."""
+    """Draws sparklines of p50 and p99 finality and of throughput, a column per virtual second."""
     pulse, now_us = scene.model.pulse, scene.now_us
     p50, p99, rate = pulse.recent(now_us)
     count = max(10, width - 30)
@@ -35,7 +35,7 @@ def finality(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def timeline(scene: Scene, width: int, height: int) -> list[Row]:
-    """Faults that were, are and will be, over the whole duration; │ is now."""
+    """Draws past, active and planned faults over the run's duration; │ marks the current time."""
     faults = scene.cast.faults
     if not faults:
         return [row(span(" none planned: press c, i, b or f to do something", "dim"))]

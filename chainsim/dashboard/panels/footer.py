@@ -1,4 +1,4 @@
-"""The bottom row, and the pages that keys open: help and menus."""
+"""The footer row, and the help and menu overlays."""
 
 from __future__ import annotations
 
@@ -28,23 +28,23 @@ HINTS = (
 )
 REPLAY_LACKS = ("c", "i", "b", "f", "u")
 REAL_LACKS = (" ", "space", "+-", "n/p", *".>+-gnpkub")
-"""Keys and hints that stop time or turn it back."""
+"""Keys and hints unavailable with real processes, because they pause or rewind the run."""
 
 
 def footer(scene: Scene, width: int) -> Row:
-    """A question, a message, or what the keys do, as many as fit."""
+    """Draws the prompt, the current message, or as many key hints as fit."""
     if scene.typing:
-        # What is being typed stays in sight, whatever the width.
+        # Keep the end of the input visible at any width.
         return row(span(f" {scene.footer[-(width - 2) :]}", "strong"), span(" ", "selected"))
     if scene.footer:
         return row(span(cells(" " + scene.footer, width), "warn"))
     spans = [span(" q", "key"), span(" quit", "dim")]
-    room = width - 8
+    space = width - 8
     for key, what in HINTS:
         if (scene.recorded and key in REPLAY_LACKS) or (scene.real and key in REAL_LACKS):
             continue
-        room -= len(key) + len(what) + 3
-        if room < 0:
+        space -= len(key) + len(what) + 3
+        if space < 0:
             break
         spans += [span(f"  {key}", "key"), span(f" {what}", "dim")]
     return row(*spans)
@@ -53,19 +53,19 @@ def footer(scene: Scene, width: int) -> Row:
 def help_rows(
     keys: list[tuple[str, str]], width: int, height: int, page: int, protocol: Declaration
 ) -> list[Row]:
-    """All keys (those that do the same in one line), then how to read the screen."""
+    """Draws a page of the help: key bindings grouped by action, then the legend."""
     named: dict[str, list[str]] = {}
     for key, what in keys:
         named.setdefault(what, []).append("space" if key == " " else key)
     say = protocol.say
     parts = [_item(f"{' '.join(same):>11} ", say(what), width) for what, same in named.items()]
-    reading = [_item("  ", say(text), width) for text in (*MARKS, _votes(protocol), *READING)]
-    parts += [[heading("Reading", width), *reading[0]], *reading[1:]]
+    legend = [_item("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
+    parts += [[heading("Reading", width), *legend[0]], *legend[1:]]
     return _paged("Keys (? or Escape goes back)", parts, width, height, page)
 
 
 def _votes(protocol: Declaration) -> str:
-    """What a block needs."""
+    """A help sentence naming the vote quorums that the protocol needs for a block."""
     *first, last = (f"{vote.TYPE.upper()}s" for vote in protocol.votes)
     counts = " (one less, the proposal counts)" if protocol.proposal_votes else ""
     return (
@@ -77,7 +77,7 @@ MARKS = (
     "★ primary   ✗ down or cut   ≠ cut off   ! hostile   ‖ frozen",
     "⟳ changing view   ↑ behind   · backup, or observer",
 )
-READING = (
+LEGEND = (
     "OUT lists who is out; QUORUM says how many more failures halt the network.",
     "Your faults begin at once. w writes them to a file that gives the same digest.",
 )
@@ -86,31 +86,33 @@ READING = (
 def menu_rows(
     live_faults: tuple[LiveFault, ...], node: str, width: int, height: int, page: int
 ) -> list[Row]:
-    """A menu of things to do to a validator; doing one again ends it."""
+    """Draws a page of the fault menu for ``node``."""
     parts = [_item(f"  {choice.key}  ", choice.label, width) for choice in live_faults]
     title = f"Fault for {node} (press again to end it; any other key goes back)"
     return _paged(title, parts, width, height, page)
 
 
 def _item(key: str, text: str, width: int) -> list[Row]:
-    """A key and what it does, in as many lines as that takes."""
+    """A key and its description, wrapped to ``width``."""
     first, *more = wrapped(text, width - len(key) - 1, len(text))
     return [row(span(key, "key"), first), *(row(" " * len(key), line) for line in more)]
 
 
 def _paged(title: str, parts: list[list[Row]], width: int, height: int, page: int) -> list[Row]:
-    """What fits below the title; if that isn't all, a page of it, and which one. After the last
-    page comes the first. A part is on one page, unless it is longer than that."""
+    """Paginates ``parts`` under a title and returns page ``page``, modulo the page count.
+
+    A part is split only if it is longer than a page.
+    """
     head = heading(title, width)
     if 1 + sum(map(len, parts)) <= height:
         return [head, *(one for part in parts for one in part)]
-    room = max(1, height - 2)
+    space = max(1, height - 2)
     pages: list[list[Row]] = [[]]
     for part in parts:
-        if len(pages[-1]) + len(part) > room and pages[-1]:
+        if len(pages[-1]) + len(part) > space and pages[-1]:
             pages.append([])
         for one in part:
-            if len(pages[-1]) == room:
+            if len(pages[-1]) == space:
                 pages.append([])
             pages[-1].append(one)
     page %= len(pages)

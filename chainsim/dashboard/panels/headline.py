@@ -1,4 +1,4 @@
-"""The top of the screen: where the run stands, and the four answers that people look for first."""
+"""The top of the screen: the header bar and the four status lines."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from chainsim.dashboard.wording import clock
 from chainsim.results.coalitions import Coalition
 
 LABEL: Final = 8
-FOLLOWS: Final = {
+CONSEQUENCES: Final = {
     "DOWN": "nothing is proposed until the view changes",
     "HALTED": "nothing is proposed until the view changes",
     "FROZEN": "nothing is proposed until the view changes",
@@ -24,12 +24,12 @@ FOLLOWS: Final = {
     "HOSTILE": "it may propose anything, or nothing",
     "": "its proposals come late",
 }
-"""What a primary's state means."""
+"""State of a faulty primary -> its consequence."""
 MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶▶", "again": "◀◀"}
 
 
 def header(scene: Scene, width: int, _height: int) -> list[Row]:
-    """One row: what runs, how far it is, and how fast."""
+    """Draws the header bar: scenario, playback state, time, height and view."""
     mode = scene.mode
     state = {"ahead": "to the goal", "again": "executing again"}.get(mode, mode)
     if mode == "running":
@@ -55,7 +55,7 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
 
 
 def answers(scene: Scene, width: int, height: int) -> list[Row]:
-    """Who leads, who is out, how many more failures halt the network, is money safe."""
+    """Draws the status lines: primary, quorum margin, faulty validators and money safety."""
     rows = [_leading(scene), _quorum(scene, width), _out(scene), _money(scene)]
     if scene.verdict:
         rows.append(_answer("RESULT", "alarm" if scene.bad else "calm", scene.verdict))
@@ -72,18 +72,18 @@ def _leading(scene: Scene) -> Row:
     primary = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
     wrong = "DOWN"  # the ledger gives seats to parties, also to one without a machine
     if primary is not None:
-        wrong = _troubles(scene, primary)
+        wrong = _fault_labels(scene, primary)
     words = f" leads view {scene.view}; height {scene.model.height + 1} is next"
     if wrong:
-        follows = next((what for state, what in FOLLOWS.items() if state in wrong), "")
+        follows = next((what for state, what in CONSEQUENCES.items() if state in wrong), "")
         words = f" of view {scene.view} is {wrong}: {follows}".replace(
             "is DISK LIES", "has a DISK that LIES"
         )
     style = "warn" if wrong else "calm"
     spans: list[str | tuple[str, str]] = [span(f"★ {scene.primary}", "primary"), words]
-    lonely = [node for node in scene.changing if node.view > scene.view]
-    if lonely:
-        names = ", ".join(f"{node.id} (view {node.view})" for node in lonely)
+    ahead = [node for node in scene.changing if node.view > scene.view]
+    if ahead:
+        names = ", ".join(f"{node.id} (view {node.view})" for node in ahead)
         spans.append(span(f"; a higher view is wanted only by {names}", "dim"))
     else:
         since = _since(scene)
@@ -92,7 +92,7 @@ def _leading(scene: Scene) -> Row:
 
 
 def _since(scene: Scene) -> str:
-    """Since when it leads, and why; empty: from the start."""
+    """Describes when and why the current primary took over; empty if it has led from the start."""
     model = scene.model
     epoch = model.committee.epoch
     change = next((c for c in reversed(model.view_changes) if c.committee.epoch == epoch), None)
@@ -158,9 +158,11 @@ def _quorum(scene: Scene, width: int) -> Row:
         lead = f"{part} of {margin.n}, {margin.quorum} needed; "
         some = f"{margin.more} more halt{'s' if margin.more == 1 else ''} it"
         present = {seat.role for seat in scene.cast.seats if seat.id in margin.taking_part}
-        # Where any three are enough, three roles with a seat each are nothing special.
-        telling = [c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members]
-        roles = briefly(telling, present)
+        # If any k validators suffice, k roles with one validator each add no information.
+        informative = [
+            c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members
+        ]
+        roles = briefly(informative, present)
         if margin.more == 1:
             words = f": {enough}"
         elif margin.anyone:
@@ -171,8 +173,10 @@ def _quorum(scene: Scene, width: int) -> Row:
 
 
 def briefly(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
-    """The roles that are enough alone or in pairs; a role that is so with every other one is told
-    once. ``present``: the roles of all who take part."""
+    """Summarises the roles that can halt the network alone or in pairs.
+
+    A role that pairs with every other role in ``present`` is listed once.
+    """
     alone = [c.groups[0] for c in coalitions if len(c.groups) == 1]
     pairs = [c.groups for c in coalitions if len(c.groups) == 2]
     found = [f"{role} alone" for role in alone]
@@ -180,8 +184,8 @@ def briefly(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
         counts = Counter(role for pair in pairs for role in pair)
         role = max(counts, key=lambda one: (counts[one], one))
         others = [a if b == role else b for a, b in pairs if role in (a, b)]
-        everybody = set(others) == set(present) - {role} and len(others) > 1
-        found.append(f"{role} + {'any other role' if everybody else '/'.join(others)}")
+        with_all = set(others) == set(present) - {role} and len(others) > 1
+        found.append(f"{role} + {'any other role' if with_all else '/'.join(others)}")
         pairs = [pair for pair in pairs if role not in pair]
     return ", ".join(found) or " + ".join(coalitions[0].groups if coalitions else ())
 
@@ -189,9 +193,9 @@ def briefly(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
 def _out(scene: Scene) -> Row:
     found: dict[str, list[str]] = {}
     for node in scene.probe.nodes:
-        if troubles := _troubles(scene, node):
+        if labels := _fault_labels(scene, node):
             name = node.id if node.id in scene.committee else f"{node.id} (no seat)"
-            found.setdefault(troubles, []).append(name)
+            found.setdefault(labels, []).append(name)
     if not found:
         return _answer("OUT", "calm", "nobody: all run and are connected")
     words = "; ".join(f"{', '.join(ids)} {what}" for what, ids in found.items())
@@ -218,11 +222,11 @@ def _money(scene: Scene) -> Row:
     return _answer("MONEY", "calm", span("✓ safe", "ok"), words_)
 
 
-# How a validator is
+# Validator states
 
 
-def _troubles(scene: Scene, node: NodeProbe) -> str:
-    """What is wrong with a validator, the worst first; empty if nothing is."""
+def _fault_labels(scene: Scene, node: NodeProbe) -> str:
+    """Labels of the faults affecting a validator, worst first; empty if there are none."""
     if not node.up:
         return "DOWN"
     states = {
@@ -238,13 +242,13 @@ def _troubles(scene: Scene, node: NodeProbe) -> str:
 
 
 def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str, str]:
-    """(mark, words, style) of a validator's state; the worst first."""
+    """(symbol, label, style) of a validator's state; faults take precedence over its role."""
     if not node.up:
         return "✗", "DOWN", "alarm"
-    if troubles := _troubles(scene, node):
+    if labels := _fault_labels(scene, node):
         bad = node.hostile or node.halted or node.lying_disk
         mark = "!" if bad else "≠" if node.id in scene.cut_off else "‖"
-        return mark, troubles, "bad" if bad else "fault"
+        return mark, labels, "bad" if bad else "fault"
     if not node.active and node.epoch == scene.committee.epoch and node.view > scene.view:
         return "⟳", "changing view", "warn"
     if node.id not in scene.committee:  # it follows from checkpoint to checkpoint: never behind

@@ -1,4 +1,4 @@
-"""Money at a glance: what is accounted for, reserved and due, and who may trade."""
+"""The money panel: supply, trades, programme cap, coupons and licences."""
 
 from __future__ import annotations
 
@@ -17,26 +17,26 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
     books, ledger = scene.model.money, scene.ledger
     rows: list[Row] = []
     for asset in books.issued:
-        held, issued = books.total.get(asset, 0), books.issued[asset]
-        equal = held == issued
+        balance, issued = books.total.get(asset, 0), books.issued[asset]
+        equal = balance == issued
         mark = span(" ✓", "ok") if equal else span(" ✗ UNEQUAL", "alarm")
-        words = f" {amount(held)} = issued"
+        words = f" {amount(balance)} = issued"
         if not equal:
-            words = f" {amount(held)} held, {amount(issued)} issued"
+            words = f" {amount(balance)} held, {amount(issued)} issued"
         rows.append(row(f" {cells(asset, 16)}", mark, words))
     rows.append(_dvp(scene))
     if ledger.cap_cents:
         rows.append(_cap(ledger))
     rows += [_series(each, ledger) for each in ledger.series]
     rows += [_licence(firm, state) for firm, state in ledger.licences]
-    room = height - len(rows)
-    if room > 1:
+    space = height - len(rows)
+    if space > 1:
         rows.append(row(span(" largest accounts", "head")))
-        ranked = sorted(books.held.items(), key=lambda item: (-item[1], item[0]))
+        ranked = sorted(books.balance.items(), key=lambda item: (-item[1], item[0]))
         rows += [
-            row(f" {cells(account, 18)} {amount(held):>13} ", span(asset, "dim"))
-            for (account, asset), held in ranked[: room - 1]
-            if held
+            row(f" {cells(account, 18)} {amount(balance):>13} ", span(asset, "dim"))
+            for (account, asset), balance in ranked[: space - 1]
+            if balance
         ]
     return rows[:height]
 

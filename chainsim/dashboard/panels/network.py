@@ -1,4 +1,4 @@
-"""The network as a matrix, and why messages were lost."""
+"""The network panel: link matrix, partitions and message losses."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ from typing import Final
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 
-MOST_IN_MATRIX: Final = 24
+MAX_MATRIX_NODES: Final = 24
 STYLES: Final = {"·": "dim", "✗": "alarm", "~": "warn", " ": ""}
 
 
 def network(scene: Scene, width: int, height: int) -> list[Row]:
-    """Who reaches whom (from a row to a column), then the sides, then losses."""
+    """Draws the link matrix (rows send to columns), then partitions, then message losses."""
     rows: list[Row] = []
     n = len(scene.cast.seats)
     step = 3 if width >= 24 + 3 * n else 2
-    if n <= MOST_IN_MATRIX and 15 + step * n <= width and n + 1 <= height:
+    if n <= MAX_MATRIX_NODES and 15 + step * n <= width and n + 1 <= height:
         rows += _matrix(scene, step)
     rows += _sides(scene, width)
     probe = scene.probe
@@ -42,7 +42,7 @@ def _matrix(scene: Scene, step: int) -> list[Row]:
 
 
 def _sides(scene: Scene, width: int) -> list[Row]:
-    """Who can talk with whom."""
+    """Summarises connectivity: the sides of a partition, or the number of faulty links."""
     if len(scene.groups) > 1:
         words = "≠ SPLIT " + " | ".join(", ".join(group) for group in scene.groups)
         return [row(span(f" {line}", "bad")) for line in wrapped(words, width - 1, 3)]

@@ -1,4 +1,4 @@
-"""The validators: who they are, what state they are in, how far they got, how busy they are."""
+"""The validators panel: role, state, progress and queue lengths of each validator."""
 
 from __future__ import annotations
 
@@ -17,41 +17,41 @@ PHASES: Final = {
     "new-view": "in view",
 }
 NARROW: Final = 90
-"""Below this width the city gives way."""
+"""Panel width below which the city column is omitted."""
 
 
 def validators(scene: Scene, width: int, height: int) -> list[Row]:
-    """A head and one row per validator; the selected one is always among them."""
+    """Draws a header and one row per validator, scrolled to keep the selected one visible."""
     seats = scene.cast.seats
     wide = width >= NARROW
-    room = max(1, height - 1)
-    first = max(0, min(scene.selected - room // 2, len(seats) - room))
-    name = min(14, max(9, *(len(seat.id) for seat in seats)))
-    role = min(12, max(4, *(len(seat.role) for seat in seats)))
+    visible = max(1, height - 1)
+    first = max(0, min(scene.selected - visible // 2, len(seats) - visible))
+    name = min(14, max(9, *(len(config.id) for config in seats)))
+    role = min(12, max(4, *(len(config.role) for config in seats)))
     head = f"   {'node':<{name}} {'role':<{role}} "
     if wide:
         head += f"{'city':<10} "
     head += f"{'state':<16} view {'phase':<13} height  cpu disk"
     rows = [row(span(head, "head"))]
-    for place in range(first, min(first + room, len(seats))):
+    for place in range(first, min(first + visible, len(seats))):
         rows.append(_validator(scene, place, name, role, wide=wide))
     return rows
 
 
 def _validator(scene: Scene, place: int, name: int, role: int, *, wide: bool) -> Row:
     """``name`` and ``role`` are the widths of their columns."""
-    seat, node = scene.cast.seats[place], scene.probe.nodes[place]
+    config, node = scene.cast.seats[place], scene.probe.nodes[place]
     chosen = place == scene.selected
     mark, words, style = state_of(scene, node)
     leads = node.id == scene.primary
     text = [
         span("▸" if chosen else " ", "strong"),
         span("★ " if leads else "  ", "primary"),
-        span(cells(seat.id, name), "selected" if chosen else "primary" if leads else ""),
-        span(f" {cells(seat.role, role)} ", "dim"),
+        span(cells(config.id, name), "selected" if chosen else "primary" if leads else ""),
+        span(f" {cells(config.role, role)} ", "dim"),
     ]
     if wide:
-        text.append(span(f"{cells(seat.city, 10)} ", "dim"))
+        text.append(span(f"{cells(config.city, 10)} ", "dim"))
     text.append(span(cells(f"{mark} {words}", 16), style))
     if not node.up:
         return row(*text)
@@ -64,7 +64,7 @@ def _validator(scene: Scene, place: int, name: int, role: int, *, wide: bool) ->
 
 
 def _load(waiting: int) -> str:
-    """A queue in four characters: how many wait."""
+    """Formats a queue length in four characters."""
     if not waiting:
         return "   ·"
     return f"{waiting:>4}" if waiting < 10_000 else ">9k "

@@ -1,7 +1,7 @@
-"""The command line as a person meets it, in an empty folder.
+"""Fixtures that run the command line in an empty folder.
 
-``chainsim`` runs it inside the test's process, which is quick; ``process`` runs a process of
-its own, for what only that can show (pipes, signals, hash seeds, start-up).
+``chainsim`` runs it in the test's process, which is fast. ``process`` uses a subprocess, for tests
+of pipes, signals, hash seeds and start-up.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from chainsim.cli import entry
 
 ROOT = Path(__file__).parents[3]
 UNWANTED = ("NO_COLOR", "FORCE_COLOR", "COLUMNS", "PYTHONOPTIMIZE", "TTY_COMPATIBLE")
-"""What would colour or widen the output."""
+"""Environment variables that would change the output's colour or width, or strip assertions."""
 
 SMALL = """
 schema = 1
@@ -44,7 +44,7 @@ Chainsim = Callable[..., Done]
 
 
 def environment(**extra: str) -> dict[str, str]:
-    """This process's environment, and the checkout's packages."""
+    """A clean subprocess environment that imports the checkout's packages."""
     kept = {name: value for name, value in os.environ.items() if name not in UNWANTED}
     return {**kept, "PYTHONPATH": str(ROOT), "TERM": "xterm", **extra}
 
@@ -53,7 +53,7 @@ def environment(**extra: str) -> dict[str, str]:
 def chainsim(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Chainsim:
-    """``chainsim("run", "quick", NO_COLOR="1")``: arguments, then environment."""
+    """Runs a command in-process; keyword arguments set environment variables."""
     monkeypatch.chdir(tmp_path)
     for name in UNWANTED:
         monkeypatch.delenv(name, raising=False)
@@ -64,16 +64,16 @@ def chainsim(
             for name, value in extra.items():
                 changed.setenv(name, value)
             entry.main(arguments)
-        told = capsys.readouterr()
+        captured = capsys.readouterr()
         assert isinstance(end.value.code, int)
-        return Done(arguments, end.value.code, told.out, told.err)
+        return Done(arguments, end.value.code, captured.out, captured.err)
 
     return run
 
 
 @pytest.fixture
 def small(tmp_path: Path) -> str:
-    """A scenario file that takes a moment, in the folder in which ``chainsim`` runs."""
+    """Writes a short scenario into the working folder and returns its path."""
     (tmp_path / "small.toml").write_text(SMALL)
     return "./small.toml"
 

@@ -70,7 +70,7 @@ def query(path: Path, sql: str) -> list[tuple[object, ...]]:
         return connection.execute(sql).fetchall()
 
 
-def test_every_table_tells_the_chain(tmp_path: Path) -> None:
+def test_sqlite_export_writes_a_block_to_every_table(tmp_path: Path) -> None:
     path = tmp_path / "chain.sqlite"
     only = block(1, msgspec.msgpack.encode({"type": "TRANSFER", "amount": 5}))
     write_chain(path, [only], OPENING, {"scenario": "quick"})
@@ -93,7 +93,7 @@ def test_every_table_tells_the_chain(tmp_path: Path) -> None:
     assert query(path, "SELECT validator, view FROM votes") == [("a", 3), ("b", 3), ("c", 3)]
 
 
-def test_what_a_hostile_client_sends_is_kept_as_it_is(tmp_path: Path) -> None:
+def test_sqlite_export_preserves_malformed_requests_and_64_bit_numbers(tmp_path: Path) -> None:
     path = tmp_path / "chain.sqlite"
     write_chain(path, [block(1, b"\xc1\xff", number=2**64 - 1)], {}, {})
     (row,) = query(path, "SELECT number, body FROM transactions")

@@ -1,4 +1,4 @@
-"""``chainsim compare``: what differs, and nothing else."""
+"""``chainsim compare``: tables, JSON, HTML and exit codes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.unit.cli.conftest import SMALL, Chainsim
 
 @pytest.fixture(scope="module")
 def originals(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
-    """Two equal runs, and one with slower lines."""
+    """Two identical runs, and one with more network jitter."""
     file = tmp_path_factory.mktemp("originals") / "small.toml"
     file.write_text(SMALL)
     scenarios = (load(str(file), changes) for changes in ([], [], ["network.jitter=0.3"]))
@@ -27,18 +27,20 @@ def originals(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
 
 @pytest.fixture
 def runs(chainsim: Chainsim, originals: list[Path]) -> list[str]:
-    """Copies of them, where ``chainsim`` runs."""
+    """Copies of the recorded runs in the working folder."""
     return [shutil.copytree(run, f"runs/{run.name}") for run in originals]
 
 
-def test_equal_runs(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_exits_0_for_identical_runs(chainsim: Chainsim, runs: list[str]) -> None:
     done = chainsim("compare", runs[0], runs[1])
     assert done.returncode == 0
     assert done.stdout.startswith("equal: ")
     assert " milestones" in done.stdout
 
 
-def test_different_runs(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_lists_only_differing_values_and_exits_1(
+    chainsim: Chainsim, runs: list[str]
+) -> None:
     done = chainsim("compare", runs[0], runs[2], COLUMNS="160")
     assert done.returncode == 1
     assert "≠ network.jitter" in done.stdout
@@ -48,7 +50,7 @@ def test_different_runs(chainsim: Chainsim, runs: list[str]) -> None:
     assert done.stdout.rstrip().endswith("values differ")
 
 
-def test_everything_and_json_agree_with_the_summaries(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_json_matches_the_run_summaries(chainsim: Chainsim, runs: list[str]) -> None:
     done = chainsim("compare", *runs, "--json")
     assert done.returncode == 1
     found = json.loads(done.stdout)
@@ -74,10 +76,7 @@ def test_everything_and_json_agree_with_the_summaries(chainsim: Chainsim, runs: 
     assert all(row["equal"] == (len(set(row["values"])) == 1) for row in rows.values())
 
 
-def test_only_the_first_record_that_differs_makes_them_different(
-    chainsim: Chainsim, runs: list[str]
-) -> None:
-    """One byte in the trace, all else equal."""
+def test_compare_detects_a_single_changed_trace_record(chainsim: Chainsim, runs: list[str]) -> None:
     trace = Path(runs[1]) / "trace.jsonl.gz"
     lines = gzip.decompress(trace.read_bytes()).decode().splitlines()
     changed = json.loads(lines[7])
@@ -91,7 +90,7 @@ def test_only_the_first_record_that_differs_makes_them_different(
     assert chainsim("compare", runs[0], runs[1]).returncode == 1
 
 
-def test_changes_are_told_in_numbers(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_gives_the_size_of_numeric_changes(chainsim: Chainsim, runs: list[str]) -> None:
     summary = Path(runs[1]) / "summary.json"
     changed = json.loads(summary.read_text())
     before = changed["messages"]["sent"]
@@ -108,7 +107,9 @@ def test_changes_are_told_in_numbers(chainsim: Chainsim, runs: list[str]) -> Non
     assert len(rows) == 3
 
 
-def test_changes_are_whole_on_a_narrow_terminal(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_does_not_truncate_changes_at_80_columns(
+    chainsim: Chainsim, runs: list[str]
+) -> None:
     asked = ("compare", runs[0], runs[2])
     rows = json.loads(chainsim(*asked, "--json").stdout)["rows"]
     changes = [row["change"] for row in rows if not row["equal"]]
@@ -117,7 +118,9 @@ def test_changes_are_whole_on_a_narrow_terminal(chainsim: Chainsim, runs: list[s
     assert [change for change in changes if change not in shown] == []
 
 
-def test_as_html(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_html_has_full_digests_and_marks_differing_rows(
+    chainsim: Chainsim, runs: list[str]
+) -> None:
     done = chainsim("compare", runs[0], runs[2], "-o", "differences.html")
     assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "differences.html")
     html = Path("differences.html").read_text("utf-8")
@@ -136,7 +139,7 @@ def test_as_html(chainsim: Chainsim, runs: list[str]) -> None:
         (["@last", "@last", "-o", "no/such.html"], "can't write no/such.html"),
     ],
 )
-def test_bad_usage(
+def test_compare_rejects_invalid_arguments(
     chainsim: Chainsim, runs: list[str], arguments: list[str], complaint: str
 ) -> None:
     done = chainsim("compare", *arguments)
@@ -144,7 +147,7 @@ def test_bad_usage(
     assert complaint in done.stderr
 
 
-def test_a_run_without_summary(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_rejects_a_run_without_a_summary(chainsim: Chainsim, runs: list[str]) -> None:
     shutil.rmtree(Path(runs[1]) / "evidence")
     (Path(runs[1]) / "summary.json").unlink()
     done = chainsim("compare", runs[0], runs[1])
@@ -152,7 +155,7 @@ def test_a_run_without_summary(chainsim: Chainsim, runs: list[str]) -> None:
     assert "holds no summary.json" in done.stderr
 
 
-def test_the_table_needs_no_bokeh(
+def test_compare_needs_bokeh_only_for_html(
     chainsim: Chainsim, runs: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(report, "find_spec", lambda name: None)
@@ -162,8 +165,9 @@ def test_the_table_needs_no_bokeh(
     assert "needs Bokeh" in done.stderr
 
 
-def test_it_opens_in_words(chainsim: Chainsim, runs: list[str]) -> None:
-    """First what users had of it, then what was set otherwise; equal runs have nothing to tell."""
+def test_compare_starts_with_user_impact_and_changed_settings(
+    chainsim: Chainsim, runs: list[str]
+) -> None:
     labels = ("--label", "calm", "--label", "shaky")
     summary = Path(runs[2]) / "summary.json"
     changed = json.loads(summary.read_text())
@@ -184,7 +188,7 @@ def test_it_opens_in_words(chainsim: Chainsim, runs: list[str]) -> None:
     assert done.stdout.startswith("Users were served alike. The runs differ in network.jitter")
 
 
-def test_both_are_in_the_same_charts(chainsim: Chainsim, runs: list[str]) -> None:
+def test_compare_html_draws_both_runs_in_each_chart(chainsim: Chainsim, runs: list[str]) -> None:
     labels = ("--label", "calm", "--label", "shaky <b>")
     asked = ("compare", runs[0], runs[2], *labels, "-o", "both.html")
     assert chainsim(*asked).returncode == 1
@@ -192,8 +196,8 @@ def test_both_are_in_the_same_charts(chainsim: Chainsim, runs: list[str]) -> Non
     final = json.loads((Path(runs[0]) / "summary.json").read_text())["transactions"]["final"]
     captions = re.findall("<figcaption>(.*?)</figcaption>", html)
     assert len(captions) == html.count('src="data:image/svg+xml') == 3
-    told = f"{final} of {final} transactions were answered"
-    assert captions[0] == f"calm: {told}; shaky &lt;b&gt;: {told}."
+    caption = f"{final} of {final} transactions were answered"
+    assert captions[0] == f"calm: {caption}; shaky &lt;b&gt;: {caption}."
     (Path(runs[2]) / "trace.jsonl.gz").unlink()
     assert chainsim(*asked).returncode == 1
     html = Path("both.html").read_text("utf-8")
@@ -204,7 +208,9 @@ def test_both_are_in_the_same_charts(chainsim: Chainsim, runs: list[str]) -> Non
 @pytest.mark.parametrize(
     ("labels", "complaint"), [(["a"], "wanted one for each"), (["a", "a"], "the same --label")]
 )
-def test_labels_name_each_run(chainsim: Chainsim, labels: list[str], complaint: str) -> None:
+def test_compare_rejects_missing_or_duplicate_labels(
+    chainsim: Chainsim, labels: list[str], complaint: str
+) -> None:
     done = chainsim("compare", "x", "y", *(word for name in labels for word in ("--label", name)))
     assert done.returncode == 2
     assert complaint in done.stderr

@@ -1,4 +1,4 @@
-"""``chainsim costs``: what is measured is what the run did, and a day scales it by time alone."""
+"""``chainsim costs``: measurements match the run, and scale to a day by duration."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 
 
-def test_it_counts_what_the_run_sends_signs_and_stores() -> None:
+def test_costs_match_the_traffic_signatures_and_blocks_of_the_run() -> None:
     scenario = load("quick", ["consensus.signatures=fast"])
     costs, result = measure(scenario), build(scenario).run()
     assert (costs.final, costs.blocks) == (200, result.height)
@@ -25,7 +25,7 @@ def test_it_counts_what_the_run_sends_signs_and_stores() -> None:
     assert sum(costs.lines.values()) > 200 * 100
 
 
-def test_a_day_of_trades_is_a_day_of_trades(chainsim: Chainsim) -> None:
+def test_trades_option_simulates_the_requested_daily_volume(chainsim: Chainsim) -> None:
     cheap = ("--set", "consensus.signatures=fast", "--set", "consensus.status_interval=30s")
     done = chainsim("costs", "quick", *cheap, "--trades", "10,000/day", "--json")
     assert done.returncode == 0, done.stderr
@@ -37,7 +37,7 @@ def test_a_day_of_trades_is_a_day_of_trades(chainsim: Chainsim) -> None:
 
 
 @pytest.mark.parametrize("trades", ["many", "5/day", "10/s", "0/hour"])
-def test_what_is_no_rate_is_refused(chainsim: Chainsim, trades: str) -> None:
+def test_costs_rejects_an_invalid_trade_rate(chainsim: Chainsim, trades: str) -> None:
     done = chainsim("costs", "quick", "--trades", trades)
     assert done.returncode == 2
     assert "--trades wants" in done.stderr

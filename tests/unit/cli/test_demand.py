@@ -1,4 +1,4 @@
-"""When users had what they wanted, and what held it up: counted from the plan."""
+"""``Demand``: request latency measured from the planned submission time, and causes of delay."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def final(at_us: int, number: int) -> Final:
     return Final(at_us, "a", number, "OK", 1, b"")
 
 
-def test_clients_are_told_by_their_longest_wait() -> None:
+def test_demand_reports_the_longest_wait_of_each_client() -> None:
     others = [Offered(500, "b", 1), Submitted(500, "b", 1, b"b1")]
     demand = feed(*wanted(0, 10), sent(0, 1), final(100, 1), sent(100, 2), *others, final(900, 2))
     assert demand.clients() == (
@@ -45,7 +45,7 @@ def test_clients_are_told_by_their_longest_wait() -> None:
     )
 
 
-def test_a_held_back_request_counts_from_its_planned_moment() -> None:
+def test_latency_of_a_queued_request_counts_from_its_planned_time() -> None:
     """With a window of one request each waits for the one before it."""
     demand = feed(
         *wanted(0, 10, 20),
@@ -64,7 +64,7 @@ def test_a_held_back_request_counts_from_its_planned_moment() -> None:
     }
 
 
-def test_a_client_that_is_down_is_the_reason_and_no_outage() -> None:
+def test_client_downtime_is_excluded_from_latency_and_outages() -> None:
     demand = feed(
         *wanted(0, 10),
         sent(0, 1),
@@ -79,7 +79,7 @@ def test_a_client_that_is_down_is_the_reason_and_no_outage() -> None:
     assert list(demand.owed()) == [(0, 5, False), (50, 60, True), (50, 70, True)]
 
 
-def test_what_is_refused_is_not_open() -> None:
+def test_refused_requests_are_not_counted_as_pending() -> None:
     demand = feed(
         *wanted(0, 1, 2),
         sent(0, 1),
@@ -95,8 +95,8 @@ def test_what_is_refused_is_not_open() -> None:
     assert demand.finality() == Finality(p50=7, p99=7, max=7)
 
 
-def test_who_still_waits_counts_with_the_time_so_far() -> None:
-    """Else a network that serves half of its clients would look quick."""
+def test_pending_requests_count_towards_latency_with_their_wait_so_far() -> None:
+    """Otherwise a network that serves only half of its clients would look fast."""
     served = [r for n in range(1, 51) for r in (sent(n, n), final(n + 10, n))]
     demand = feed(*wanted(*range(1, 101)), *served)
     demand.now_us = 10_000
@@ -110,11 +110,11 @@ def test_who_still_waits_counts_with_the_time_so_far() -> None:
 @pytest.mark.parametrize(
     ("moments", "rate"), [([], None), ([5], None), ([5, 5], None), ([0, 1_000_000], 3600)]
 )
-def test_a_rate_needs_two_moments(moments: list[int], rate: int | None) -> None:
+def test_rate_is_undefined_without_two_distinct_times(moments: list[int], rate: int | None) -> None:
     assert per_hour(moments) == rate
 
 
-def test_a_dead_network_keeps_no_rate() -> None:
+def test_throughput_includes_the_time_after_the_network_halts() -> None:
     """Three of four payments are final within 2 s, and nothing is in the 8 s after that."""
     demand = feed(
         *wanted(0, 1_000_000, 2_000_000, 3_000_000),
@@ -136,7 +136,9 @@ Steps = st.lists(
 
 
 @given(Steps, st.integers(1, 4))
-def test_whatever_happens_the_figures_add_up(steps: list[tuple[str, int]], window: int) -> None:
+def test_demand_figures_are_consistent_for_any_event_sequence(
+    steps: list[tuple[str, int]], window: int
+) -> None:
     at_us, tickets, number, done = 0, 0, 0, 0
     records: list[Record] = []
     for what, later_us in steps:

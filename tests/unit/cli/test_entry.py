@@ -1,4 +1,4 @@
-"""What every command shares: help, mistakes, bugs of ours, closed pipes, start-up."""
+"""Behaviour common to all commands: help, usage errors, crashes, closed pipes and start-up."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.unit.cli.conftest import Chainsim, environment
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_every_command_explains_itself(name: str) -> None:
+def test_every_command_has_a_help_page(name: str) -> None:
     result = CliRunner().invoke(cli, [name, "--help"])
     assert result.exit_code == 0
     assert f"Usage: chainsim {name}" in result.output.replace("cli ", "chainsim ")
@@ -30,7 +30,7 @@ def test_help_names_every_command(chainsim: Chainsim) -> None:
     assert [name for name in COMMANDS if f" {name} " not in done.stdout] == ["goals"]
 
 
-def test_version(process: Chainsim) -> None:
+def test_version_option_prints_the_version(process: Chainsim) -> None:
     done = process("--version")
     assert (done.returncode, done.stdout, done.stderr) == (0, "chainsim 0.2.0\n", "")
 
@@ -48,7 +48,7 @@ def test_version(process: Chainsim) -> None:
         (["validate", "/dev/null"], "duration: missing"),
     ],
 )
-def test_a_mistake_is_explained_on_standard_error(
+def test_usage_error_exits_2_with_a_message_on_stderr(
     chainsim: Chainsim, arguments: list[str], message: str
 ) -> None:
     done = chainsim(*arguments)
@@ -63,7 +63,7 @@ def test_no_command_at_all_shows_the_help(chainsim: Chainsim) -> None:
     assert "Commands" in done.stdout
 
 
-def test_a_bug_of_ours_is_70_with_the_traceback_in_a_file(
+def test_internal_error_exits_70_and_saves_the_traceback(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def broken(_arguments: list[str]) -> int:
@@ -73,14 +73,14 @@ def test_a_bug_of_ours_is_70_with_the_traceback_in_a_file(
     with pytest.raises(SystemExit) as end:
         entry.main(["list"])
     assert end.value.code == 70
-    told = capsys.readouterr().err
-    assert "ZeroDivisionError: ours" in told
-    assert "Traceback" not in told
-    file = Path(told.split("The traceback is in ")[1].strip().removesuffix("."))
+    stderr = capsys.readouterr().err
+    assert "ZeroDivisionError: ours" in stderr
+    assert "Traceback" not in stderr
+    file = Path(stderr.split("The traceback is in ")[1].strip().removesuffix("."))
     assert "raise ZeroDivisionError" in file.read_text()
 
 
-def test_a_full_disk_is_no_bug_of_ours(
+def test_full_disk_is_not_reported_as_an_internal_error(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def full(_arguments: list[str]) -> int:
@@ -90,8 +90,8 @@ def test_a_full_disk_is_no_bug_of_ours(
     with pytest.raises(SystemExit) as end:
         entry.main(["list"])
     assert end.value.code == 70
-    told = capsys.readouterr().err
-    assert told == "Error: no space is left on the disk. Free some, or write to another place.\n"
+    stderr = capsys.readouterr().err
+    assert stderr == "Error: no space is left on the disk. Free some, or write to another place.\n"
 
 
 def printed_to(stream: IO[str] | int, arguments: list[str]) -> subprocess.CompletedProcess[bytes]:
@@ -107,7 +107,7 @@ def printed_to(stream: IO[str] | int, arguments: list[str]) -> subprocess.Comple
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="Linux has a disk that is always full")
 @pytest.mark.parametrize("arguments", [["--help"], ["validate", "quick"], ["seats", "quick"]])
-def test_a_full_disk_behind_the_output_is_said_once(arguments: list[str]) -> None:
+def test_full_disk_on_stdout_is_reported_once(arguments: list[str]) -> None:
     with Path("/dev/full").open("w") as full:
         done = printed_to(full, arguments)
     assert done.returncode == 70
@@ -115,7 +115,9 @@ def test_a_full_disk_behind_the_output_is_said_once(arguments: list[str]) -> Non
     assert b"Traceback" not in done.stderr
 
 
-def test_ctrl_c_is_130(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_ctrl_c_exits_130(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     def interrupted(_arguments: list[str]) -> int:
         raise KeyboardInterrupt
 
@@ -127,7 +129,7 @@ def test_ctrl_c_is_130(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFi
 
 
 @pytest.mark.parametrize("arguments", [["schema"], ["--help"], ["seats", "quick"]])
-def test_a_reader_who_left_is_no_error(arguments: list[str]) -> None:
+def test_closed_stdout_pipe_is_not_an_error(arguments: list[str]) -> None:
     reading, writing = os.pipe()
     os.close(reading)
     try:
@@ -144,7 +146,7 @@ def test_colour_follows_the_environment(process: Chainsim) -> None:
     assert "\x1b[3" not in process("--help", FORCE_COLOR="1", NO_COLOR="1").stdout
 
 
-def test_a_narrow_encoding_is_no_error(process: Chainsim) -> None:
+def test_help_prints_on_an_ascii_only_stream(process: Chainsim) -> None:
     done = process("--help", PYTHONIOENCODING="ascii")
     assert (done.returncode, done.stderr) == (0, "")
 
@@ -161,7 +163,7 @@ def test_a_narrow_encoding_is_no_error(process: Chainsim) -> None:
         ("report quick", ["plain,quick-1-0a1b2c3d"]),
     ],
 )
-def test_the_shell_completes_names(
+def test_shell_completion_offers_commands_scenarios_and_runs(
     chainsim: Chainsim, tmp_path: Path, words: str, completions: list[str]
 ) -> None:
     run = tmp_path / "runs" / "quick-1-0a1b2c3d"

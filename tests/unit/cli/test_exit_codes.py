@@ -1,4 +1,4 @@
-"""Several outcomes at once: the contract's order decides."""
+"""Precedence of exit codes when several outcomes apply."""
 
 from __future__ import annotations
 
@@ -21,5 +21,5 @@ from chainsim.exit_codes import ExitCode, decisive
         ((1, 4, 3, 5, 2, 130, 70), 70),
     ],
 )
-def test_the_first_that_applies(codes: tuple[int, ...], expected: int) -> None:
+def test_exit_code_with_the_highest_precedence_wins(codes: tuple[int, ...], expected: int) -> None:
     assert decisive(ExitCode(code) for code in codes) == expected

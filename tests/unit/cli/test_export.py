@@ -74,7 +74,7 @@ SCENARIO = CASH + "\n".join(
         "]",
     )
 )
-"""A large one, two below the threshold on two days, two of one day that together reach it."""
+"""Cash movements: large ones, two below the reporting threshold, and a same-day pair above it."""
 
 
 @pytest.fixture(scope="module")
@@ -87,7 +87,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def run(original: Path, tmp_path: Path) -> Path:
-    """A copy of it, where ``chainsim`` runs."""
+    """A copy of the recorded run in the working folder."""
     return shutil.copytree(original, tmp_path / "runs" / original.name)
 
 
@@ -120,8 +120,8 @@ def test_bean_check_accepts_the_journal_and_rejects_one_paisa_more(
         assert words in checked.stderr
 
 
-def test_any_names_make_a_journal(tmp_path: Path) -> None:
-    """Beancount has fewer letters, and counts what lies below an account as its own."""
+def test_journal_is_valid_for_unusual_account_and_asset_names(tmp_path: Path) -> None:
+    """Beancount allows fewer characters, and includes sub-accounts in an account's balance."""
     parts = ("a", "A", "free", "Free", "reserved", "a.b", "a+b", "a_b-", "9")
     accounts = [*parts, *(f"{one}/{other}" for one in parts for other in parts), "a//b", "a" * 64]
     assets = [
@@ -146,7 +146,9 @@ def test_any_names_make_a_journal(tmp_path: Path) -> None:
     assert len(opened) == len({(account, part) for account, _, part in keys})
 
 
-def test_tables(run: Path, chainsim: Chainsim, tmp_path: Path) -> None:
+def test_csv_export_writes_one_file_per_table(
+    run: Path, chainsim: Chainsim, tmp_path: Path
+) -> None:
     done = chainsim("export", run.name, "--format", "csv", "-o", "tables")
     assert done.returncode == 0
     names = [Path(line).name for line in done.stdout.splitlines()]
@@ -180,7 +182,7 @@ def test_a_workbook_keeps_text_and_numbers(tmp_path: Path, monkeypatch: pytest.M
     ]
 
 
-def test_reports_go_to_the_firm_that_keeps_the_account(
+def test_goaml_reports_are_filed_under_the_firm_that_keeps_the_account(
     run: Path, chainsim: Chainsim, tmp_path: Path
 ) -> None:
     done = chainsim("export", run.name, "--format", "goaml")
@@ -220,10 +222,10 @@ SEQUENCES = {
     "person": "first_name! last_name!",
     "entity": "name!",
 }
-"""Of goAML's schema 4.0, as far as it is used: the order of elements; "!" marks mandatory ones."""
+"""Element order in the used part of goAML schema 4.0; "!" marks mandatory elements."""
 
 
-def test_reports_follow_the_schema(run: Path, chainsim: Chainsim, tmp_path: Path) -> None:
+def test_goaml_reports_follow_the_schema(run: Path, chainsim: Chainsim, tmp_path: Path) -> None:
     assert chainsim("export", run.name, "--format", "goaml").returncode == 0
     reports = list((tmp_path / "runs" / "private" / "fmu" / run.name).rglob("*.xml"))
     assert len(reports) == 3
@@ -247,7 +249,7 @@ def test_reports_follow_the_schema(run: Path, chainsim: Chainsim, tmp_path: Path
             assert sides in (["t_from", "t_to_my_client"], ["t_from_my_client", "t_to"])
 
 
-def test_a_report_says_what_is_in_the_account(
+def test_goaml_report_states_the_account_balance(
     run: Path, chainsim: Chainsim, tmp_path: Path
 ) -> None:
     """Client 3 began with 50 million, and paid in 0.9 and 1.2."""
@@ -257,7 +259,7 @@ def test_a_report_says_what_is_in_the_account(
 
 
 def everything(folder: Path) -> bytes:
-    """All that a run has written down, unpacked."""
+    """The concatenated, decompressed contents of all files in a folder."""
     found = b""
     for path in sorted(folder.rglob("*")):
         if path.is_file():
@@ -266,7 +268,9 @@ def everything(folder: Path) -> bytes:
     return found
 
 
-def test_nobody_else_learns_of_a_report(run: Path, chainsim: Chainsim, tmp_path: Path) -> None:
+def test_goaml_reports_leak_neither_to_the_run_folder_nor_to_other_firms(
+    run: Path, chainsim: Chainsim, tmp_path: Path
+) -> None:
     assert chainsim("report", run.name).returncode == 0
     before = everything(run)
     assert b"CASH_MINT" in before
@@ -284,7 +288,7 @@ def test_nobody_else_learns_of_a_report(run: Path, chainsim: Chainsim, tmp_path:
             assert (client.encode() in content) == (firm == store.name)
 
 
-def test_not_into_the_run_folder(run: Path, chainsim: Chainsim) -> None:
+def test_goaml_export_into_the_run_folder_is_rejected(run: Path, chainsim: Chainsim) -> None:
     inside = str(run / "reports")
     done = chainsim("export", run.name, "--format", "goaml", "-o", inside)
     assert done.returncode == 2
@@ -292,7 +296,7 @@ def test_not_into_the_run_folder(run: Path, chainsim: Chainsim) -> None:
     assert not (run / "reports").exists()
 
 
-def test_a_run_without_a_chain(run: Path, chainsim: Chainsim) -> None:
+def test_export_rejects_a_missing_or_corrupt_chain_database(run: Path, chainsim: Chainsim) -> None:
     for content in (None, b"no database"):
         (run / "chain.sqlite").unlink()
         if content is not None:
@@ -305,13 +309,15 @@ def test_a_run_without_a_chain(run: Path, chainsim: Chainsim) -> None:
     assert chainsim("export", "nothing", "--format", "csv").returncode == 2
 
 
-def test_opening_balances_are_those_of_genesis(run: Path) -> None:
+def test_exported_opening_balances_match_genesis(run: Path) -> None:
     opening = read_chain(run / "chain.sqlite").opening()
     assert opening["client-1/main", "PKR", "free"] == 5_000_000_000
     assert not any(partition != "free" for _, _, partition in opening)
 
 
-def test_any_folder_will_do(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_export_handles_special_characters_in_the_folder_name(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     odd = tmp_path / "a b #1 50%?"
     odd.mkdir()
     (odd / "small.toml").write_text(

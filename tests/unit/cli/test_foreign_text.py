@@ -1,4 +1,4 @@
-"""Whatever a scenario or a hostile client writes is shown as text, wherever it goes."""
+"""Untrusted text from scenarios and clients is sanitised in every output format."""
 
 from __future__ import annotations
 
@@ -30,24 +30,28 @@ tx = "ACCOUNT_OPEN"
 expect_code = "E_UNVERIFIED"
 body = { id = "x1", owner = "=1+1 [/x] \\u001b[2J \\u202e" }
 """
-ACTING = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u200e\u200f\u2028-\u202e\u2066-\u2069]")
+CONTROL_CHARACTERS = re.compile(
+    "[\x00-\x08\x0b-\x1f\x7f-\x9f\u200e\u200f\u2028-\u202e\u2066-\u2069]"
+)
 
 
-def test_terminal_page_and_table(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     (tmp_path / "foreign.toml").write_text(SCENARIO, encoding="utf-8")
     for command in ("show", "run"):
         done = chainsim(command, "./foreign.toml")
         assert done.returncode == 0, done.stderr
         assert SHOWN in done.stdout
-        assert not ACTING.search(done.stdout + done.stderr)
+        assert not CONTROL_CHARACTERS.search(done.stdout + done.stderr)
     written = chainsim("show", "./foreign.toml", "--toml").stdout
-    assert not ACTING.search(written)
+    assert not CONTROL_CHARACTERS.search(written)
     assert tomllib.loads(written)["title"] == TITLE
     assert chainsim("report", "@last", "-o", "report.html").returncode == 0
     page = (tmp_path / "report.html").read_text(encoding="utf-8")
     assert "abc2J [/x] [bold]:smile: &lt;/script&gt;&lt;b&gt;&amp;" in page
     own = re.sub(r"<script>.*?</script>", "", page, flags=re.DOTALL)
-    assert not ACTING.search(own)
+    assert not CONTROL_CHARACTERS.search(own)
     assert chainsim("export", "@last", "--format", "csv", "-o", "tables").returncode == 0
     with (tmp_path / "tables" / "receipts.csv").open(encoding="utf-8", newline="") as file:
         [receipt] = csv.DictReader(file)
@@ -55,15 +59,15 @@ def test_terminal_page_and_table(chainsim: Chainsim, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("text", ["=1+1", "+1", "-1", "@SUM(1)", "\t=1", "\r=1"])
-def test_a_formula_is_marked_as_text(text: str) -> None:
+def test_csv_cell_that_looks_like_a_formula_is_escaped(text: str) -> None:
     assert as_cell(text) == f"'{text}"
 
 
 @pytest.mark.parametrize("value", [-5, 0, None, "1-1", "", "a=b"])
-def test_other_cells_stay(value: object) -> None:
+def test_csv_cell_that_is_not_a_formula_is_unchanged(value: object) -> None:
     assert as_cell(value) == value
 
 
-def test_what_is_only_read_stays() -> None:
+def test_sanitising_keeps_printable_unicode_tabs_and_newlines() -> None:
     text = "مرحبا, 🏦, ünï\tcode\n"
     assert harmless(text) == text

@@ -1,4 +1,4 @@
-"""``forensics`` as a process: what it prints, leaves behind, and exits with."""
+"""``chainsim forensics``: output, evidence files and exit codes."""
 
 from __future__ import annotations
 
@@ -15,11 +15,13 @@ from tests.unit.cli.conftest import Chainsim
 
 @pytest.fixture(scope="module")
 def forked(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A run of the control that forks."""
+    """The folder of a run in which colluding validators fork the chain."""
     return Path(run_recorded(load("colluders-fork"), tmp_path_factory.mktemp("a"), "off").run_dir)
 
 
-def test_it_names_the_guilty_with_proofs_that_verify(chainsim: Chainsim, forked: Path) -> None:
+def test_forensics_names_the_culprits_of_a_fork_with_valid_proofs(
+    chainsim: Chainsim, forked: Path
+) -> None:
     done = chainsim("forensics", str(forked))
     assert done.returncode == 0, done.stderr
     assert "Provably guilty: exchange-a, exchange-b." in done.stdout
@@ -33,13 +35,13 @@ def test_it_names_the_guilty_with_proofs_that_verify(chainsim: Chainsim, forked:
         assert checked.stdout.startswith(f"Proven: {proof['node']}, {proof['kind']}")
 
 
-def test_it_speaks_as_the_protocol_does(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_forensics_uses_qbft_terms_for_a_qbft_run(chainsim: Chainsim, tmp_path: Path) -> None:
     scenario = load("colluders-fork", ["consensus.protocol=qbft"])
     done = chainsim("forensics", run_recorded(scenario, tmp_path, "off").run_dir)
     assert done.stdout.startswith("First fork at height 1: two batches, both of round 0. Forks: ")
 
 
-def test_a_run_without_a_fork_accuses_nobody(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_forensics_accuses_no_validator_without_a_fork(chainsim: Chainsim, tmp_path: Path) -> None:
     summary = run_recorded(load("quick", ["workload[0].stop=2s"]), tmp_path, "off")
     done = chainsim("forensics", summary.run_dir)
     assert done.returncode == 0
@@ -47,7 +49,7 @@ def test_a_run_without_a_fork_accuses_nobody(chainsim: Chainsim, tmp_path: Path)
     assert list((Path(summary.run_dir) / "evidence").iterdir()) == []
 
 
-def test_another_run_is_not_taken_for_the_recorded_one(
+def test_forensics_exits_5_if_the_replay_diverges_without_saved_proofs(
     chainsim: Chainsim, forked: Path, tmp_path: Path
 ) -> None:
     copy = tmp_path / "copy"
@@ -60,10 +62,10 @@ def test_another_run_is_not_taken_for_the_recorded_one(
     assert "differs from its recording" in done.stderr
 
 
-def test_of_a_run_that_comes_out_otherwise_by_now_the_recorded_proofs_are_told(
+def test_forensics_reports_saved_proofs_if_the_replay_diverges(
     chainsim: Chainsim, forked: Path, tmp_path: Path
 ) -> None:
-    """As of one that an earlier version recorded."""
+    """Simulates a run recorded by an earlier version."""
     copy = tmp_path / "copy"
     shutil.copytree(forked, copy)
     scenario = copy / "scenario.toml"
@@ -79,7 +81,7 @@ def test_of_a_run_that_comes_out_otherwise_by_now_the_recorded_proofs_are_told(
     assert (found["forks"], found["culprits"]) == (None, ["exchange-a", "exchange-b"])
 
 
-def test_no_run_is_said_so(chainsim: Chainsim) -> None:
+def test_forensics_rejects_an_unknown_run(chainsim: Chainsim) -> None:
     done = chainsim("forensics", "nothing")
     assert done.returncode == 2
     assert "no run" in done.stderr

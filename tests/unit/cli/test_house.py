@@ -1,4 +1,4 @@
-"""chainsim refuses to start where it can't be trusted."""
+"""Start-up checks reject a broken installation and disabled assertions."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from chainsim.cli import house
 ROOT = Path(__file__).parents[3]
 
 
-def test_this_checkout_is_in_order() -> None:
+def test_this_checkout_passes_the_startup_checks() -> None:
     assert house.complaint() == ""
 
 
-def test_a_package_from_elsewhere_is_named() -> None:
+def test_startup_check_names_a_shadowed_or_missing_package() -> None:
     here, elsewhere = Path("/here"), Path("/elsewhere")
     folders: dict[str, Path | None] = {name: here / name for name in house.PACKAGES}
     assert house.misplaced(folders) == ""

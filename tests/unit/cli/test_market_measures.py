@@ -1,4 +1,4 @@
-"""Measures of a market infrastructure: business time is virtual time, not the ledger's own date."""
+"""Market infrastructure metrics, which count business days in virtual time, not ledger dates."""
 
 from __future__ import annotations
 
@@ -40,12 +40,14 @@ def owed(paid_us: int | None) -> Obligation:
         (None, END_OF_THIRD_US + 3 * DAY_US, 3),
     ],
 )
-def test_late_days_are_business_time(paid_us: int | None, end_us: int, days: int) -> None:
+def test_coupon_lateness_is_counted_in_started_business_days(
+    paid_us: int | None, end_us: int, days: int
+) -> None:
     scenario = load("coupon-day-partition")
     assert late_coupon_days(scenario, [owed(paid_us)], end_us) == days
 
 
-def test_what_falls_due_in_a_run() -> None:
+def test_coupon_is_an_obligation_only_if_the_run_reaches_its_payment_day() -> None:
     scenario = load("coupon-day-partition")
     genesis = make_genesis(scenario, Keys(1, "fast"))
     [coupon] = obligations(scenario, genesis, ())
@@ -69,8 +71,8 @@ def measured(spans: list[tuple[int, int | None]], end_us: int) -> dict[str, int]
 SECOND = 1_000_000
 
 
-def test_an_outage_begins_a_time_out_after_the_last_sign_of_life() -> None:
-    """Sent at 10 and 12 s, final at 11 and 30: silent from 12 s, excused for 2, so 16 s."""
+def test_outage_starts_one_timeout_after_the_last_progress() -> None:
+    """Sent at 10 and 12 s, final at 11 and 30 s: an 18 s wait minus the 2 s timeout."""
     spans: list[tuple[int, int | None]] = [
         (10 * SECOND, 11 * SECOND),
         (12 * SECOND, 30 * SECOND),
@@ -81,13 +83,13 @@ def test_an_outage_begins_a_time_out_after_the_last_sign_of_life() -> None:
     assert found["submit_to_final_p99_us"] == 18 * SECOND
 
 
-def test_what_never_becomes_final_is_an_outage_to_the_end() -> None:
+def test_unanswered_request_is_an_outage_until_the_run_ends() -> None:
     found = measured([(10 * SECOND, None)], 20 * SECOND)
     assert found["longest_recovery_us"] == 8 * SECOND
     assert "submit_to_final_p50_us" not in found
 
 
-def test_nothing_waiting_is_no_outage() -> None:
+def test_idle_time_is_not_an_outage() -> None:
     found = measured([(SECOND, 2 * SECOND), (40 * SECOND, 41 * SECOND)], 60 * SECOND)
     assert (found["longest_recovery_us"], found["availability_ppm"]) == (0, 1_000_000)
 
@@ -109,8 +111,9 @@ Drawn = st.lists(
 
 
 @given(Drawn, st.integers(0, 120 * SECOND))
-def test_shares_lie_between_nothing_and_all(drawn: list[Any], end_us: int) -> None:
-    """Whatever was asked and answered, also of a run of no length in which nobody was answered."""
+def test_availability_figures_stay_in_range_for_any_request_history(
+    drawn: list[Any], end_us: int
+) -> None:
     known = sorted((since, took, served) for since, took, served in drawn if since <= end_us)
     owed = [
         (since, None if took is None or since + took > end_us else since + took, served)
@@ -126,8 +129,8 @@ def test_shares_lie_between_nothing_and_all(drawn: list[Any], end_us: int) -> No
     assert ("availability_ppm" in found) == (begun_us < end_us)
 
 
-def test_a_day_that_is_not_over_says_nothing_while_something_is_open() -> None:
-    """Else a network that dies after its first payment would have served all in time."""
+def test_value_date_share_ignores_an_unfinished_day_with_pending_requests() -> None:
+    """Otherwise a network that halts after its first payment would score 100 %."""
     spans: list[tuple[int, int | None]] = [(1, DAY_US + 1), (DAY_US, DAY_US + 2), (DAY_US, None)]
     assert measured(spans, DAY_US + 5)["final_by_value_date_ppm"] == 0
     spans = [(1, 2), (DAY_US, None)]
@@ -135,15 +138,15 @@ def test_a_day_that_is_not_over_says_nothing_while_something_is_open() -> None:
     assert "final_by_value_date_ppm" not in measured(spans[1:], DAY_US + 5)
 
 
-def test_who_goes_away_ends_the_wait_and_is_no_sign_of_life() -> None:
-    """The time-out is 2 s. One is down from 5 s, so nobody waits until the other comes at 20 s."""
+def test_outage_ends_when_the_only_waiting_client_goes_down() -> None:
+    """The timeout is 2 s. One client goes down at 5 s; the other submits at 20 s."""
     owed = [(0, 5 * SECOND, False), (20 * SECOND, 21 * SECOND, True)]
     scenario, genesis = quiet()
     found = market(scenario, genesis, (), [(0, None)], (), 30 * SECOND, owed)
     assert (found["longest_recovery_us"], found["availability_ppm"]) == (3 * SECOND, 900_000)
 
 
-def test_findings_are_counted() -> None:
+def test_stranded_reservations_are_counted_from_check_findings() -> None:
     scenario = load("coupon-day-partition")
     genesis = make_genesis(scenario, Keys(1, "fast"))
     stranded = Finding(1, "v0", 1, "5 of PKR reserved in x: stranded", STRANDED)
@@ -154,5 +157,5 @@ def test_findings_are_counted() -> None:
 
 
 @pytest.mark.parametrize(("ppm", "shown"), [(1_000_000, "100.00 %"), (999_590, "99.95 %")])
-def test_percent(ppm: int, shown: str) -> None:
+def test_ppm_percent_truncates_to_two_decimals(ppm: int, shown: str) -> None:
     assert ppm_percent(ppm) == shown

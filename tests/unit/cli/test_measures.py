@@ -1,4 +1,4 @@
-"""What is measured of a run, from hand-made records."""
+"""``Measures`` computed from synthetic trace records."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def feed(*records: Record, epochs: Epochs | None = None) -> Measures:
     return measures
 
 
-def test_transactions_and_finality() -> None:
+def test_measures_count_transactions_by_outcome_and_compute_finality() -> None:
     measures = feed(
         Submitted(10, "a", 1, b"1"),
         Submitted(10, "a", 2, b"2"),
@@ -51,19 +51,19 @@ def test_transactions_and_finality() -> None:
     done = measures.transactions
     assert (done.submitted, done.final, done.failed) == (3, 2, 1)
     assert done.by_code == {"E_LICENCE": 1, "OK": 1}
-    # Who still waits has waited for 40 by now.
+    # The pending request has waited 40 us so far.
     assert measures.finality == Finality(p50=40, p99=40, max=40)
     assert feed().finality == Finality()
 
 
-def test_a_view_counts_once_however_many_enter_it() -> None:
+def test_view_change_counts_once_however_many_nodes_enter_the_view() -> None:
     entered = [
         Reached(1, node, "new-view-entered", view, 0, b"") for node in "abc" for view in (0, 1, 3)
     ]
     assert feed(*entered).view_changes == 2
 
 
-def test_each_committee_counts_its_own_views() -> None:
+def test_view_changes_are_counted_separately_per_committee() -> None:
     data = (("epoch", "1"), ("a", "00"))
     last = Receipt(height=5, index=0, client="", number=0, type=EPOCH_END, code="OK", data=data)
     epochs = Epochs(Committee(0, (Member("a", b""),)))
@@ -77,7 +77,7 @@ def test_each_committee_counts_its_own_views() -> None:
     assert feed(*before, *begins, *after, epochs=epochs).view_changes == 2
 
 
-def test_faults_as_they_acted() -> None:
+def test_measures_list_each_active_interval_of_a_fault() -> None:
     measures = feed(
         FaultChanged(5, "", 1, "crash", True, ("mof",)),
         FaultChanged(3, "", 0, "partition", True, ("a", "b")),
@@ -103,7 +103,7 @@ def test_each_misbehaviour_is_kept_once_with_its_first_proof() -> None:
     ]
 
 
-def test_stages_follow_a_request_through_its_batch() -> None:
+def test_finality_is_split_into_the_stages_of_the_requests_batch() -> None:
     only = block(1, b"x")
     batch, (request,) = only.batch.digest, only.batch.requests
     measures = feed(

@@ -1,4 +1,4 @@
-"""What a protocol of somebody's own does wrong isn't called a bug of ours."""
+"""Errors in a custom protocol are attributed to that protocol and not to chainsim."""
 
 from __future__ import annotations
 
@@ -31,29 +31,31 @@ def nothing(environment):
 
 @pytest.fixture(autouse=True)
 def module(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """``somebodys``, which Python finds."""
-    file = tmp_path / "somebodys.py"
+    """Writes an importable module ``third_party`` with faulty protocols."""
+    file = tmp_path / "third_party.py"
     file.write_text(MODULE, encoding="utf-8")
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.delitem(sys.modules, "somebodys", raising=False)  # that of the test before
+    monkeypatch.delitem(sys.modules, "third_party", raising=False)  # that of the test before
     return file
 
 
-def test_what_it_raises_is_its_own_with_the_place(chainsim: Chainsim, module: Path) -> None:
-    done = chainsim("run", "quick", "--set", "consensus.protocol=somebodys:Raises")
+def test_exception_in_a_custom_protocol_is_reported_with_its_location(
+    chainsim: Chainsim, module: Path
+) -> None:
+    done = chainsim("run", "quick", "--set", "consensus.protocol=third_party:Raises")
     assert done.returncode == 70
     head, place, traceback = done.stderr.splitlines()
-    assert head == "The protocol somebodys:Raises raised ValueError: not today"
+    assert head == "The protocol third_party:Raises raised ValueError: not today"
     assert place == f"  in handle ({module}, line 7)"
     assert traceback.startswith("The traceback is in runs/quick-1-")
     again = chainsim("replay", "@last")
     assert (again.returncode, again.stderr.splitlines()[:2]) == (70, [head, place])
 
 
-def test_what_it_makes_us_raise_may_be_its_own(chainsim: Chainsim) -> None:
-    done = chainsim("run", "quick", "--set", "consensus.protocol=somebodys:Mute")
+def test_invalid_effect_names_the_custom_protocol_as_a_possible_cause(chainsim: Chainsim) -> None:
+    done = chainsim("run", "quick", "--set", "consensus.protocol=third_party:Mute")
     assert done.returncode == 70
-    assert done.stderr.startswith("A run of the protocol somebodys:Mute ended in KeyError")
+    assert done.stderr.startswith("A run of the protocol third_party:Mute ended in KeyError")
     assert "Either it doesn't keep to ConsensusProtocol" in done.stderr
 
 
@@ -61,20 +63,22 @@ def test_what_it_makes_us_raise_may_be_its_own(chainsim: Chainsim) -> None:
     ("name", "why"),
     [
         ("os:system", "it takes no Environment"),
-        ("somebodys:nothing", "what it makes handles no events"),
+        ("third_party:nothing", "what it makes handles no events"),
     ],
 )
-def test_what_is_no_protocol_is_a_wrong_scenario(chainsim: Chainsim, name: str, why: str) -> None:
+def test_scenario_naming_a_non_protocol_is_rejected(
+    chainsim: Chainsim, name: str, why: str
+) -> None:
     done = chainsim("run", "quick", "--set", f"consensus.protocol={name}")
     assert done.returncode == 2
     assert f'consensus.protocol: "{name}" is no protocol: {why}' in done.stderr
 
 
-def test_a_later_command_is_not_blamed_on_it(
+def test_error_in_a_later_command_is_not_blamed_on_the_custom_protocol(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    done = chainsim("run", "quick", "--set", "consensus.protocol=somebodys:Raises")
-    assert "The protocol somebodys:Raises raised" in done.stderr
+    done = chainsim("run", "quick", "--set", "consensus.protocol=third_party:Raises")
+    assert "The protocol third_party:Raises raised" in done.stderr
 
     def broken(_arguments: list[str]) -> int:
         raise ZeroDivisionError("ours")
@@ -83,10 +87,10 @@ def test_a_later_command_is_not_blamed_on_it(
     assert "a bug in chainsim: ZeroDivisionError: ours" in chainsim("list").stderr
 
 
-def test_a_module_of_the_current_folder_is_found(
+def test_custom_protocol_is_imported_from_the_current_folder(
     chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """By the installed command too, which has its own folder on the path and not this one."""
+    """An installed script doesn't have the current folder on ``sys.path``."""
     monkeypatch.setattr(sys, "path", [place for place in sys.path if place])
     text = "from chainsim.examples.two_phase import TwoPhase as Mine\n"
     (tmp_path / "mine_of_this_folder.py").write_text(text, encoding="utf-8")

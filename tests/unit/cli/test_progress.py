@@ -26,7 +26,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return now
 
 
-def test_plain_lines_come_now_and_then(
+def test_progress_without_a_terminal_prints_one_line_per_interval(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
     with watching(loader.load("quick")) as show:
@@ -41,7 +41,7 @@ def test_plain_lines_come_now_and_then(
     )
 
 
-def test_it_speaks_as_the_protocol_does(
+def test_progress_uses_qbft_terms_for_a_qbft_run(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
     with watching(loader.load("quick", ["consensus.protocol=qbft"])) as show:
@@ -51,19 +51,19 @@ def test_it_speaks_as_the_protocol_does(
 
 
 @pytest.mark.parametrize(("seconds", "speed"), [(15, "0.8/s"), (1, "12/s")])
-def test_a_slow_sweep_has_a_speed_too(
+def test_sweep_progress_shows_a_decimal_for_low_rates(
     clock: list[int], capsys: pytest.CaptureFixture[str], seconds: int, speed: str
 ) -> None:
     found = Sweep()
     found.runs, found.wall_ns = 12, seconds * 10**9
-    with watching_sweep("quick", 12) as tell:
+    with watching_sweep("quick", 12) as report:
         clock[0] += sweeping.LINE_NS
-        tell(found)
+        report(found)
     assert capsys.readouterr().err == f"quick: 12 of 12 seeds, {speed}\n"
 
 
 def test_ctrl_c_ends_the_run_between_two_events() -> None:
-    # A shell without job control starts what runs in the background deaf to Ctrl-C.
+    # A shell without job control starts background processes with SIGINT ignored.
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         _interrupt_twice()
@@ -83,8 +83,8 @@ def _interrupt_twice() -> None:
         os.kill(os.getpid(), signal.SIGINT)
 
 
-def test_ctrl_c_before_anything_ran_does_not_wait() -> None:
-    """The plan of a run is being made, which may take minutes."""
+def test_ctrl_c_before_the_first_event_interrupts_immediately() -> None:
+    """Planning the workload may take minutes."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         with watching(loader.load("quick")), pytest.raises(KeyboardInterrupt):

@@ -1,4 +1,4 @@
-"""A replay is held against its recording, record by record."""
+"""Record-by-record comparison of a replay with its recording."""
 
 from __future__ import annotations
 
@@ -49,12 +49,12 @@ def replayed(
     return comparison.finish(), comparison.compared
 
 
-def test_the_same_run_is_the_same_whatever_was_traced(tmp_path: Path) -> None:
+def test_replay_comparison_ignores_message_and_violation_records(tmp_path: Path) -> None:
     assert replayed(recorded(tmp_path / "t"), RUN) == (None, len(RUN))
 
 
 @pytest.mark.parametrize("index", range(len(RUN)))
-def test_the_first_record_that_differs_is_named(tmp_path: Path, index: int) -> None:
+def test_replay_comparison_reports_the_first_differing_record(tmp_path: Path, index: int) -> None:
     changed = list(RUN)
     changed[index] = msgspec.structs.replace(changed[index], at_us=99)
     difference, _ = replayed(recorded(tmp_path / "t"), changed)
@@ -75,14 +75,14 @@ def test_a_replay_that_ends_early_or_late_differs(tmp_path: Path) -> None:
     assert "nothing more" in str(long)
 
 
-def test_of_an_interrupted_run_the_beginning_counts(tmp_path: Path) -> None:
+def test_interrupted_recording_is_compared_as_a_prefix(tmp_path: Path) -> None:
     trace = recorded(tmp_path / "t", RUN[:2])
     assert replayed(trace, RUN, prefix=True) == (None, 2)
     difference, _ = replayed(trace, [RUN[0], RUN[2]], prefix=True)
     assert difference is not None
 
 
-def test_a_damaged_recording_is_told_and_raises_nothing(tmp_path: Path) -> None:
+def test_damaged_trace_is_reported_as_a_difference(tmp_path: Path) -> None:
     trace = recorded(tmp_path / "t")
     trace.write_bytes(trace.read_bytes()[:-12])
     difference, _ = replayed(trace, RUN)

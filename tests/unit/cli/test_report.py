@@ -1,4 +1,4 @@
-"""``chainsim report``: where its file goes, and what it says when it can't be drawn."""
+"""``chainsim report``: output files and error messages."""
 
 from __future__ import annotations
 
@@ -20,10 +20,9 @@ def recorded(chainsim: Chainsim, *options: str) -> Path:
     return folder
 
 
-def test_it_goes_into_the_runs_folder_and_is_the_same_each_time(
+def test_report_is_reproducible_and_defaults_to_the_run_folder(
     chainsim: Chainsim, process: Chainsim
 ) -> None:
-    """Nothing of the clock, the machine or the process is in it."""
     folder = recorded(chainsim)
     done = process("report", "@last", PYTHONHASHSEED="1")
     assert (done.returncode, done.stdout) == (0, f"{folder}/report.html\n")
@@ -36,13 +35,13 @@ def test_it_goes_into_the_runs_folder_and_is_the_same_each_time(
 
 
 @pytest.mark.parametrize("level", ["off", "messages"])
-def test_whatever_was_recorded(chainsim: Chainsim, level: str) -> None:
+def test_report_works_at_every_trace_level(chainsim: Chainsim, level: str) -> None:
     recorded(chainsim, "--trace", level)
     assert chainsim("report", "@last", "-o", "x.html").returncode == 0
     assert Path("x.html").exists()
 
 
-def test_another_run_than_the_recorded_one_is_not_drawn(chainsim: Chainsim) -> None:
+def test_report_exits_5_if_the_scenario_has_another_seed_than_the_run(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     text = (folder / "scenario.toml").read_text("utf-8").replace("seed = 5", "seed = 6")
     (folder / "scenario.toml").write_text(text)
@@ -52,8 +51,8 @@ def test_another_run_than_the_recorded_one_is_not_drawn(chainsim: Chainsim) -> N
     assert not (folder / "report.html").exists()
 
 
-def test_a_run_that_comes_out_otherwise_by_now_is_drawn_as_recorded(chainsim: Chainsim) -> None:
-    """As one that an earlier version recorded."""
+def test_report_uses_the_recording_if_the_replay_diverges(chainsim: Chainsim) -> None:
+    """Simulates a run recorded by an earlier version."""
     folder = recorded(chainsim)
     text = (folder / "scenario.toml").read_text("utf-8")
     changed = text.replace('fsync = "2ms"', 'fsync = "3ms"', 1)
@@ -65,7 +64,7 @@ def test_a_run_that_comes_out_otherwise_by_now_is_drawn_as_recorded(chainsim: Ch
     assert "drawn from the recording" in (folder / "report.html").read_text("utf-8")
 
 
-def test_a_run_without_summary(chainsim: Chainsim) -> None:
+def test_report_rejects_a_run_without_a_summary(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     (folder / "summary.json").unlink()
     done = chainsim("report", "small")
@@ -73,7 +72,7 @@ def test_a_run_without_summary(chainsim: Chainsim) -> None:
     assert "holds no summary.json" in done.stderr
 
 
-def test_without_bokeh_it_says_what_to_do(
+def test_report_without_bokeh_gives_install_advice(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recorded(chainsim)
@@ -85,7 +84,7 @@ def test_without_bokeh_it_says_what_to_do(
     assert "-m pip install bokeh" in done.stderr
 
 
-def test_wrong_targets_are_refused_before_the_run_is_played(
+def test_report_rejects_an_unwritable_target_before_replaying(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recorded(chainsim)
@@ -96,7 +95,7 @@ def test_wrong_targets_are_refused_before_the_run_is_played(
     assert "can't write no/such/folder.html" in done.stderr
 
 
-def test_a_damaged_recording_is_no_traceback(chainsim: Chainsim) -> None:
+def test_report_rejects_a_damaged_summary(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     summary = json.loads((folder / "summary.json").read_text("utf-8"))
     del summary["height"]
@@ -106,7 +105,9 @@ def test_a_damaged_recording_is_no_traceback(chainsim: Chainsim) -> None:
     assert "can't be read" in done.stderr
 
 
-def test_a_trace_for_perfetto(chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_perfetto_trace_is_written_without_bokeh(
+    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
+) -> None:
     folder = recorded(chainsim)
     monkeypatch.setattr(report, "find_spec", lambda name: None)  # Bokeh isn't needed
     done = chainsim("report", "@last", "--format", "perfetto")

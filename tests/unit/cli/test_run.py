@@ -1,4 +1,4 @@
-"""``run`` and ``replay`` as processes: what they print, leave behind, and exit with."""
+"""``chainsim run`` and ``replay``: output, run folders and exit codes."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def run_json(chainsim: Chainsim, *arguments: str, **extra: str) -> tuple[int, di
     return done.returncode, result
 
 
-def test_json_is_one_object_with_the_contract_s_fields(chainsim: Chainsim, small: str) -> None:
+def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, small: str) -> None:
     done = chainsim("run", small, "--json", FORCE_COLOR="1")
     assert done.returncode == 0
     assert done.stdout.count("\n") == 1
@@ -75,7 +75,7 @@ def test_json_is_one_object_with_the_contract_s_fields(chainsim: Chainsim, small
     assert result["views"] == {f"v{index}": 0 for index in range(4)}
 
 
-def test_the_folder_holds_what_the_contract_says(
+def test_run_folder_contains_the_documented_files(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
     _, result = run_json(chainsim, small)
@@ -98,7 +98,7 @@ def test_the_folder_holds_what_the_contract_says(
     assert (top, requests, negative) == (result["height"], 10, 0)
 
 
-def test_watching_and_recording_never_change_the_run(
+def test_digest_is_independent_of_trace_level_and_hash_seed(
     chainsim: Chainsim, process: Chainsim, small: str
 ) -> None:
     digests = {
@@ -115,7 +115,7 @@ def test_watching_and_recording_never_change_the_run(
     assert "everything holds" in plain.stdout
 
 
-def test_a_repeat_gets_a_number_and_last_finds_it(
+def test_repeated_run_gets_a_numbered_folder_and_becomes_the_last_run(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
     first = run_json(chainsim, small)[1]["run_dir"]
@@ -128,14 +128,18 @@ def test_a_repeat_gets_a_number_and_last_finds_it(
     assert chainsim("replay", f"{tmp_path}/{first}", "--verify").returncode == 0
 
 
-def test_out_chooses_the_place(chainsim: Chainsim, small: str, tmp_path: Path) -> None:
+def test_out_option_sets_the_parent_of_the_run_folder(
+    chainsim: Chainsim, small: str, tmp_path: Path
+) -> None:
     _, result = run_json(chainsim, small, "--out", "else/where")
     assert result["run_dir"].startswith("else/where/small-5-")
     assert not (tmp_path / "runs").exists()
     assert chainsim("replay", result["run_dir"], "--verify").returncode == 0
 
 
-def test_seed_and_set_are_in_the_run_s_file(chainsim: Chainsim, small: str, tmp_path: Path) -> None:
+def test_seed_and_overrides_are_saved_in_the_recorded_scenario(
+    chainsim: Chainsim, small: str, tmp_path: Path
+) -> None:
     arguments = ("--seed", "77", "--set", "network.loss=0.1", "--set", "network.loss=0.2")
     _, result = run_json(chainsim, small, *arguments)
     scenario = loader.load(str(tmp_path / result["run_dir"] / "scenario.toml"))
@@ -150,16 +154,14 @@ def test_seed_and_set_are_in_the_run_s_file(chainsim: Chainsim, small: str, tmp_
         ("expect.liveness=stalls", 1),
     ],
 )
-def test_an_expectation_that_fails_is_1(
-    chainsim: Chainsim, small: str, change: str, code: int
-) -> None:
+def test_failed_expectation_exits_1(chainsim: Chainsim, small: str, change: str, code: int) -> None:
     got, result = run_json(chainsim, small, "--set", change)
     assert (got, result["exit_code"], result["ok"]) == (code, code, False)
     assert [line["ok"] for line in result["expectations"]].count(False) == 1
 
 
 @pytest.mark.parametrize(("liveness", "code"), [("recovers", 4), ("stalls", 0), ("ignore", 0)])
-def test_a_stall_is_4_unless_it_is_expected(
+def test_stall_exits_4_unless_expected_or_ignored(
     chainsim: Chainsim, tmp_path: Path, liveness: str, code: int
 ) -> None:
     (tmp_path / "stall.toml").write_text(SMALL + STALL)
@@ -191,7 +193,7 @@ def test_a_stall_is_4_unless_it_is_expected(
         (["replay", "./small.toml"], "does not exist"),
     ],
 )
-def test_mistakes_are_2_and_nothing_runs(
+def test_invalid_run_or_replay_arguments_exit_2_without_running(
     chainsim: Chainsim, small: str, tmp_path: Path, arguments: list[str], message: str
 ) -> None:
     done = chainsim(*arguments)
@@ -201,7 +203,7 @@ def test_mistakes_are_2_and_nothing_runs(
     assert not (tmp_path / "runs").exists()
 
 
-def test_a_changed_recording_is_5_and_the_first_record_is_named(
+def test_diverging_replay_exits_5_and_names_the_first_difference(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
     folder = tmp_path / run_json(chainsim, small)[1]["run_dir"]
@@ -217,7 +219,7 @@ def test_a_changed_recording_is_5_and_the_first_record_is_named(
     assert json.loads(untraced.stdout)["equal"] is False
 
 
-def test_a_folder_without_anything_to_compare_is_refused(
+def test_replay_verify_rejects_a_folder_without_summary_or_trace(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
     folder = tmp_path / "runs" / "bare"
@@ -231,7 +233,7 @@ def test_a_folder_without_anything_to_compare_is_refused(
     assert "not valid TOML" in done.stderr
 
 
-def test_a_reader_who_left_costs_neither_the_run_nor_its_code(small: str, tmp_path: Path) -> None:
+def test_run_keeps_its_folder_and_exit_code_if_stdout_is_closed(small: str, tmp_path: Path) -> None:
     reading, writing = os.pipe()
     os.close(reading)
     try:
@@ -249,9 +251,9 @@ def test_a_reader_who_left_costs_neither_the_run_nor_its_code(small: str, tmp_pa
     assert (run_folder.find("@last", tmp_path / "runs") / "summary.json").exists()
 
 
-def test_ctrl_c_keeps_what_was_done_and_is_130(small: str, tmp_path: Path) -> None:
+def test_ctrl_c_saves_the_partial_run_and_exits_130(small: str, tmp_path: Path) -> None:
     long = ("workload[0].stop=900s", "duration=1000s")
-    # A line of progress comes at each chance, and not only after seconds.
+    # Print progress at every callback instead of every few seconds.
     program = "from chainsim.cli import main, progress; progress.LINE_NS = 1; main()"
     arguments = [word for change in long for word in ("--set", change)]
     process = subprocess.Popen(
@@ -273,7 +275,7 @@ def test_ctrl_c_keeps_what_was_done_and_is_130(small: str, tmp_path: Path) -> No
     assert (tmp_path / result["run_dir"] / "chain.sqlite").exists()
 
 
-def test_a_terminal_without_colours_loses_no_verdict(chainsim: Chainsim, small: str) -> None:
+def test_summary_shows_failures_without_colour(chainsim: Chainsim, small: str) -> None:
     arguments = ("run", small, "--set", "expect.min_height=999")
     plain = chainsim(*arguments, NO_COLOR="1", FORCE_COLOR="1")
     assert "\x1b[3" not in plain.stdout
@@ -283,7 +285,7 @@ def test_a_terminal_without_colours_loses_no_verdict(chainsim: Chainsim, small: 
     assert "\x1b" not in dumb.stdout + dumb.stderr
 
 
-def test_a_bug_of_ours_leaves_its_traceback_in_the_run_folder(
+def test_internal_error_saves_its_traceback_in_the_run_folder(
     chainsim: Chainsim, small: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def broken(_simulation: Simulation, _ended: str) -> None:
@@ -296,7 +298,7 @@ def test_a_bug_of_ours_leaves_its_traceback_in_the_run_folder(
     (folder,) = (tmp_path / "runs").iterdir()
     assert folder.name.startswith("small-5-")
     assert "in broken" in (folder / "traceback.txt").read_text()
-    # What was done until then can be held against a replay.
+    # The partial recording can still be verified.
     monkeypatch.undo()
     monkeypatch.chdir(tmp_path)
     verified = chainsim("replay", "@last", "--verify")
@@ -304,7 +306,7 @@ def test_a_bug_of_ours_leaves_its_traceback_in_the_run_folder(
     assert "equal as far as it was recorded" in verified.stdout
 
 
-def test_a_bug_after_the_run_is_over_is_told_as_it_is(
+def test_error_while_summarising_is_reported_with_its_original_cause(
     chainsim: Chainsim, small: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def broken(*_arguments: object) -> None:
@@ -318,7 +320,7 @@ def test_a_bug_after_the_run_is_over_is_told_as_it_is(
     assert "in broken" in (folder / "traceback.txt").read_text()
 
 
-def test_a_disk_that_fills_up_keeps_what_is_there_already(
+def test_full_disk_keeps_the_partial_run_folder(
     chainsim: Chainsim, small: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def full(recorder: Recorder) -> None:

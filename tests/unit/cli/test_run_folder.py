@@ -1,4 +1,4 @@
-"""Where runs go, and how they are found again."""
+"""Creation, naming and lookup of run folders."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ def make_run(runs: Path, name: str, written: int = 1) -> Path:
     return folder
 
 
-def test_name_holds_scenario_seed_and_eight_digits() -> None:
+def test_run_name_contains_scenario_seed_and_digest_prefix() -> None:
     assert run_folder.run_name("quick", 7, "0123456789abcdef") == "quick-7-01234567"
 
 
-def test_a_repeat_gets_a_number_and_nothing_is_overwritten(tmp_path: Path) -> None:
+def test_duplicate_run_name_gets_a_suffix_instead_of_overwriting(tmp_path: Path) -> None:
     for content in ("first", "second", "third"):
         with run_folder.unfinished(tmp_path, "quick", 1) as folder:
             (folder / "x").write_text(content)
@@ -35,7 +35,7 @@ def test_a_repeat_gets_a_number_and_nothing_is_overwritten(tmp_path: Path) -> No
     assert found == {"quick-1-abc": "first", "quick-1-abc.2": "second", "quick-1-abc.3": "third"}
 
 
-def test_what_a_dying_run_wrote_stays_and_nothing_else_does(tmp_path: Path) -> None:
+def test_folder_of_a_crashed_run_is_kept_unless_empty(tmp_path: Path) -> None:
     with pytest.raises(ValueError), run_folder.unfinished(tmp_path, "a", 1) as folder:
         (folder / "traceback.txt").write_text("…")
         raise ValueError
@@ -46,7 +46,7 @@ def test_what_a_dying_run_wrote_stays_and_nothing_else_does(tmp_path: Path) -> N
     assert folder.name.startswith(".a-1-")
 
 
-def test_a_place_that_cannot_be_written_is_named(tmp_path: Path) -> None:
+def test_unwritable_runs_folder_is_named_in_the_error(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     place = run_folder.unfinished(tmp_path / "file", "a", 1)
     with pytest.raises(Unwritable, match=r"can't write runs to .*file"), place:
@@ -76,7 +76,7 @@ def test_a_run_is_found_by_path_name_prefix_and_last(tmp_path: Path) -> None:
         ("/tmp/", "has no scenario.toml: it is no run"),
     ],
 )
-def test_what_is_not_found_is_explained(tmp_path: Path, argument: str, message: str) -> None:
+def test_failed_run_lookup_explains_the_reason(tmp_path: Path, argument: str, message: str) -> None:
     make_run(tmp_path, "quick-1-aaaa")
     make_run(tmp_path, "quick-1-aaaa.2")
     make_run(tmp_path, "quick-2-bbbb")
@@ -84,13 +84,13 @@ def test_what_is_not_found_is_explained(tmp_path: Path, argument: str, message: 
         run_folder.find(argument, tmp_path)
 
 
-def test_no_runs_yet(tmp_path: Path) -> None:
+def test_lookup_of_the_last_run_fails_if_there_are_no_runs(tmp_path: Path) -> None:
     with pytest.raises(RunNotFound, match="no runs yet"):
         run_folder.find("@last", tmp_path / "runs")
 
 
 @pytest.mark.parametrize("argument", ["@last", "quick"])
-def test_a_folder_that_may_not_be_read_is_named(
+def test_unreadable_runs_folder_is_named_in_the_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, argument: str
 ) -> None:
     def denied(folder: Path) -> None:  # root, whom tests may run as, may read everything
@@ -101,13 +101,14 @@ def test_a_folder_that_may_not_be_read_is_named(
         run_folder.find(argument, tmp_path)
 
 
-def test_a_name_that_no_file_can_have_is_no_run(tmp_path: Path) -> None:
+def test_overlong_run_name_raises_run_not_found(tmp_path: Path) -> None:
     with pytest.raises(RunNotFound, match="File name too long"):
         run_folder.find("q" * 5000, tmp_path)
 
 
-def test_a_run_keeps_the_files_of_its_scenario(chainsim: Chainsim, tmp_path: Path) -> None:
-    """And runs again without them."""
+def test_run_copies_its_input_files_and_replays_without_the_originals(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     (tmp_path / "lines.csv").write_text(
         "from,to,rtt\nkarachi,dubai,35\nkarachi,islamabad,24\ndubai,islamabad,55\n", "utf-8"
     )
@@ -120,7 +121,7 @@ def test_a_run_keeps_the_files_of_its_scenario(chainsim: Chainsim, tmp_path: Pat
     assert chainsim("replay", run.name, "--verify").returncode == 0
 
 
-def test_a_prefix_means_another_run_than_one_that_is_taken(tmp_path) -> None:
+def test_ambiguous_run_prefix_skips_runs_already_selected(tmp_path) -> None:
     simulated, real = (make_run(tmp_path, f"quick-1-{digest}") for digest in ("aaaa", "bbbb"))
     assert run_folder.find("quick", tmp_path, taken=[real]) == simulated
     assert run_folder.find("quick-1-b", tmp_path, taken=[real]) == real

@@ -1,4 +1,4 @@
-"""The commands that only look at scenarios: list, show, validate, schema, new."""
+"""Scenario commands that run nothing: list, show, validate, schema and new."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def invoke(*arguments: str) -> tuple[int, str]:
     return result.exit_code, result.output
 
 
-def test_new_writes_a_valid_scenario_and_never_over_another(tmp_path: Path) -> None:
+def test_new_writes_a_valid_scenario_and_never_overwrites(tmp_path: Path) -> None:
     path = tmp_path / "try-this.toml"
     assert invoke("new", str(path))[0] == 0
     assert loader.load(str(path)).name == "try-this"
@@ -33,14 +33,14 @@ def test_new_writes_a_valid_scenario_and_never_over_another(tmp_path: Path) -> N
     ("name", "message"),
     [("Wrong Name", "name: wanted lower-case"), ('a"b', "not valid TOML"), ("no/folder", "write")],
 )
-def test_new_refuses_what_can_be_no_scenario(tmp_path: Path, name: str, message: str) -> None:
+def test_new_rejects_an_invalid_name_or_path(tmp_path: Path, name: str, message: str) -> None:
     code, text = invoke("new", str(tmp_path / "there" / name))
     assert code == 2
     assert message in text
     assert list(tmp_path.iterdir()) == []
 
 
-def test_validate_checks_all_files_and_says_all_errors(tmp_path: Path) -> None:
+def test_validate_lists_every_error_of_every_file(tmp_path: Path) -> None:
     good, bad = tmp_path / "good.toml", tmp_path / "bad.toml"
     invoke("new", str(good))
     bad.write_text('schema = 1\nname = "bad"\nsped = 3\nvalidators = "many"\n')
@@ -52,13 +52,13 @@ def test_validate_checks_all_files_and_says_all_errors(tmp_path: Path) -> None:
     assert invoke("validate", str(good)) == (0, f"{good}: good is a valid scenario\n")
 
 
-def test_schema_is_a_json_schema_of_the_whole_file() -> None:
+def test_schema_command_prints_the_scenario_json_schema() -> None:
     code, text = invoke("schema")
     assert code == 0
     assert "validators" in json.dumps(json.loads(text))
 
 
-def test_show_draws_cast_coalitions_and_timeline(tmp_path: Path) -> None:
+def test_show_prints_validators_coalitions_and_timeline(tmp_path: Path) -> None:
     path = tmp_path / "a.toml"
     invoke("new", str(path))
     code, text = invoke("show", str(path), "--set", 'faults[0].at="30s"')
@@ -71,7 +71,7 @@ def test_show_draws_cast_coalitions_and_timeline(tmp_path: Path) -> None:
     assert bar.index("█") / len(bar) == pytest.approx(30 / (ends * 9 / 8), abs=0.05)
 
 
-def test_show_toml_loads_again(tmp_path: Path) -> None:
+def test_show_toml_output_loads_as_an_equal_scenario(tmp_path: Path) -> None:
     path = tmp_path / "a.toml"
     invoke("new", str(path))
     code, text = invoke("show", str(path), "--toml", "--set", "seed=9")
@@ -79,7 +79,7 @@ def test_show_toml_loads_again(tmp_path: Path) -> None:
     assert loader.load_text(text) == loader.load(str(path), ["seed=9"])
 
 
-def test_list_json_is_what_is_shipped() -> None:
+def test_list_json_has_all_shipped_scenarios_introductory_first() -> None:
     code, text = invoke("list", "--json")
     assert code == 0
     names = [row["name"] for row in json.loads(text)]
@@ -91,11 +91,13 @@ def test_list_json_is_what_is_shipped() -> None:
 
 
 @pytest.mark.parametrize(("n", "halt", "fork"), [(4, 2, 2), (5, 2, 3), (6, 3, 2), (7, 3, 3)])
-def test_sizes_that_halt_and_fork(n: int, halt: int, fork: int) -> None:
+def test_coalition_sizes_to_halt_and_fork_follow_the_committee_size(
+    n: int, halt: int, fork: int
+) -> None:
     assert (to_halt(n), to_fork(n)) == (halt, fork)
 
 
-def test_smallest_coalitions_hold_no_spare_role() -> None:
+def test_smallest_coalitions_contain_no_redundant_role() -> None:
     roles = ["ministry", "central-bank", "exchange", "exchange", "exchange", "bank", "bank"]
     assert smallest(roles, 3) == (
         Coalition(("exchange",), 3),

@@ -1,4 +1,4 @@
-"""The table of validators lists all who had a seat in the committee, and who came and went."""
+"""The summary lists every validator that was ever a member, and when it joined or left."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def committee(epoch: int, names: str, key: bytes = b"k") -> Committee:
     return Committee(epoch, (Member(name, key) for name in names))
 
 
-def test_terms_are_followed_through_all_epochs() -> None:
+def test_membership_terms_are_tracked_across_epochs() -> None:
     epochs = [
         (1, committee(0, "abcd")),
         (11, committee(1, "abcde")),
@@ -46,7 +46,7 @@ def summary(tmp_path_factory: pytest.TempPathFactory) -> RunSummary:
     return run_recorded(load("add-and-remove-validator"), runs, "off")
 
 
-def test_who_joined_and_who_left_is_in_the_summary(summary: RunSummary) -> None:
+def test_summary_records_when_validators_joined_and_left(summary: RunSummary) -> None:
     assert {node.id: node.came_and_went for node in summary.nodes} == {
         "v0": "left after height 90",
         "v1": "",
@@ -58,7 +58,7 @@ def test_who_joined_and_who_left_is_in_the_summary(summary: RunSummary) -> None:
     assert (joined.role, joined.city, joined.height) == ("exchange", "karachi", summary.height)
 
 
-def test_and_it_is_printed_and_compared(summary: RunSummary) -> None:
+def test_membership_changes_appear_in_summary_text_and_comparison(summary: RunSummary) -> None:
     stream = io.StringIO()
     print_summary(Console(file=stream, width=120, color_system=None), summary)
     rows = {line.split()[0]: line for line in stream.getvalue().splitlines() if line.strip()}
@@ -69,7 +69,7 @@ def test_and_it_is_printed_and_compared(summary: RunSummary) -> None:
     assert row.values[0].endswith("joined at height 26")
 
 
-SEATED = """
+ADD_MEMBER = """
 checkpoint_interval = 5
 window = 10
 
@@ -90,8 +90,8 @@ public_key = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
 """
 
 
-def test_a_party_without_a_node_can_have_a_seat(tmp_path: Path) -> None:
+def test_summary_lists_a_member_without_a_node_as_down(tmp_path: Path) -> None:
     head = 'schema = 1\nname = "x"\nduration = "9s"\nvalidators = 4\n'
-    scenario = load_text(f'{head}genesis = {{ include = "cash" }}\n[consensus]{SEATED}')
+    scenario = load_text(f'{head}genesis = {{ include = "cash" }}\n[consensus]{ADD_MEMBER}')
     *_, last = run_recorded(scenario, tmp_path, "off").nodes
     assert (last.id, last.up, last.came_and_went) == ("dealer-a", False, "joined at height 11")

@@ -1,4 +1,4 @@
-"""``chainsim report --format pdf|png|svg``: files for slides, and what is refused."""
+"""``chainsim report --format pdf|png|svg``: chart files and errors."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 
-def test_charts_for_slides(chainsim: Chainsim) -> None:
+def test_report_writes_chart_files_given_a_trace_and_a_matching_suffix(chainsim: Chainsim) -> None:
     Path("small.toml").write_text(SMALL)
     assert chainsim("run", "small.toml").returncode == 0
     (run,) = Path("runs").iterdir()

@@ -1,4 +1,4 @@
-"""``run --vary``: a table of settings, and the search for the highest one that holds."""
+"""``run --vary``: the table of settings, and the search for a limit."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ CSV = (
 
 @pytest.fixture(autouse=True)
 def _one_core(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Runs stay in this process; the commands of the pages use all cores."""
+    """Keeps runs in this process; the documentation tests cover parallel runs."""
     monkeypatch.setattr("os.cpu_count", lambda: 1)
 
 
@@ -41,14 +41,14 @@ def test_a_grid_has_every_combination() -> None:
         ("10ms", "20ms", 13, ("13ms", "14ms")),
     ],
 )
-def test_a_search_closes_in_on_the_bound(
+def test_search_converges_on_the_highest_value_within_the_limit(
     low: str, high: str, bound: float, answer: tuple[str, str]
 ) -> None:
     search = Search(low, high)
     tried = []
     for value in search.open():
         tried.append(value)
-        search.tell(value, float(search.number(value)) <= bound)
+        search.record(value, float(search.number(value)) <= bound)
     holds, fails = search.answer
     assert float(search.number(holds)) <= bound < float(search.number(fails))
     assert len(tried) <= 16
@@ -57,18 +57,18 @@ def test_a_search_closes_in_on_the_bound(
 
 
 @pytest.mark.parametrize("ends", [("1", "2s"), ("2", "1"), ("a", "b"), ("1s", "1s")])
-def test_what_is_no_range_is_refused(ends: tuple[str, str]) -> None:
+def test_search_rejects_an_invalid_range(ends: tuple[str, str]) -> None:
     with pytest.raises(ValueError, match="wanted"):
         Search(*ends)
 
 
 @pytest.mark.parametrize("text", ["finality <= 1s", "finality_p99 1s", "finality_p99 <= 1", ""])
-def test_what_is_no_limit_is_refused(text: str) -> None:
+def test_parse_limit_rejects_an_invalid_expression(text: str) -> None:
     with pytest.raises(ValueError, match=r"wanted|no metric"):
         parse_limit(text)
 
 
-def test_values_that_differ_have_labels_that_differ() -> None:
+def test_distinct_setting_values_get_distinct_labels() -> None:
     crash, later = (f'[{{kind="crash",node="v1",at="{at}"}}]' for at in ("1s", "2s"))
     forks = '[{kind="byzantine",behaviour="twins",nodes=["v1","v2"]}, {kind="pause",node="v0"}]'
 
@@ -81,13 +81,13 @@ def test_values_that_differ_have_labels_that_differ() -> None:
     assert labels([("network.loss=0", "seed=1")]) == [("0", "1")]
 
 
-def test_settings_are_called_by_as_much_of_their_path_as_it_takes() -> None:
+def test_setting_heading_uses_the_full_path_only_if_ambiguous() -> None:
     assert headings(("network.loss=0", "seed=1")) == ["loss", "seed"]
     twice = ("validators[0].city=dubai", "validators[1].city=dubai")
     assert headings(twice) == ["validators[0].city", "validators[1].city"]
 
 
-def test_what_validators_say_and_sign_is_counted() -> None:
+def test_measure_counts_validator_messages_and_signatures() -> None:
     scenario = loader.load_text(SMALL)
     row = measure(scenario, ())
     sent = build(scenario, Recorder()).run().messages.sent
@@ -99,7 +99,9 @@ def test_what_validators_say_and_sign_is_counted() -> None:
     assert 0 < row.agreement_bytes < row.bytes_sent
 
 
-def test_columns_that_do_not_fit_follow_below(chainsim: Chainsim, small: str) -> None:
+def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
+    chainsim: Chainsim, small: str
+) -> None:
     pause, crash = (f'{{kind="{kind}",node="v1",at="1s",for="1s"}}' for kind in ("pause", "crash"))
     varied = ("--vary", f"faults=[],[{pause},{crash}]")
     narrow = chainsim("run", small, *varied).stdout.splitlines()
@@ -114,7 +116,9 @@ def test_columns_that_do_not_fit_follow_below(chainsim: Chainsim, small: str) ->
         assert sum(column.heading in line for line in headings) == 1
 
 
-def test_a_row_for_each_setting(chainsim: Chainsim, small: str, tmp_path: Path) -> None:
+def test_vary_csv_has_a_row_per_setting_and_seed(
+    chainsim: Chainsim, small: str, tmp_path: Path
+) -> None:
     chart = tmp_path / "chart.svg"
     varied = ("--vary", "network.loss=0,0.9", "--seeds", "2")
     done = chainsim("run", small, *varied, "--csv", "--chart", str(chart))
@@ -147,7 +151,7 @@ def test_a_row_for_each_setting(chainsim: Chainsim, small: str, tmp_path: Path) 
         (["--vary", "network.loss=0..0.5", "--limit", "speed <= 1s"], 'no metric "speed"'),
     ],
 )
-def test_what_makes_no_sense_is_refused_at_once(
+def test_vary_rejects_invalid_options(
     chainsim: Chainsim, small: str, arguments: list[str], words: str
 ) -> None:
     done = chainsim("run", small, *arguments)
@@ -168,7 +172,7 @@ at = "1500ms"
 
 
 @pytest.mark.parametrize("expected", ["recovers", "stalls", "ignore"])
-def test_a_stall_is_told_whatever_the_scenario_expects(expected: str, tmp_path: Path) -> None:
+def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path: Path) -> None:
     row = measure(loader.load_text(f'{SMALL}liveness = "{expected}"\n{DEAD}'), ("seed=5",))
     assert row.verdict == "STALLS"
     assert not parse_limit("finality_p99 <= 1h").holds(row)
@@ -180,24 +184,26 @@ def test_a_stall_is_told_whatever_the_scenario_expects(expected: str, tmp_path: 
     assert "still open" in (tmp_path / "chart.svg").read_text()
 
 
-def test_a_broken_property_that_the_scenario_expects_is_still_unsafe() -> None:
+def test_vary_reports_an_expected_safety_violation_as_unsafe() -> None:
     row = measure(loader.load("liars-fool-a-client"), ())
     assert (row.exit_code, row.verdict) == (0, "UNSAFE")
 
 
-def test_a_run_in_which_nothing_happened_does_not_hold() -> None:
+def test_vary_reports_an_idle_run_as_not_judged() -> None:
     idle = 'schema = 1\nname = "idle"\nduration = "1s"\nvalidators = 4\n'
     assert measure(loader.load_text(idle), ()).verdict == "not judged"
 
 
-def test_faults_that_did_nothing_are_told(chainsim: Chainsim, small: str) -> None:
-    """Else the table says that the network stands what never happened."""
-    lie = '[{kind="byzantine",behaviour="equivocate",node="v3"}]'
-    done = chainsim("run", small, "--vary", f"faults=[],{lie}")
+def test_vary_reports_faults_that_had_no_effect(chainsim: Chainsim, small: str) -> None:
+    """Otherwise the table would suggest that the network tolerated them."""
+    fault = '[{kind="byzantine",behaviour="equivocate",node="v3"}]'
+    done = chainsim("run", small, "--vary", f"faults=[],{fault}")
     assert "did nothing in 1 of 2 runs: byzantine v3 (never led)" in done.stdout
 
 
-def test_seeds_that_vary_have_one_column(chainsim: Chainsim, small: str) -> None:
+def test_vary_csv_has_one_seed_column_when_the_seed_is_varied(
+    chainsim: Chainsim, small: str
+) -> None:
     done = chainsim("run", small, "--vary", "seed=4,9", "--csv")
     heading, *rows = csv.reader(done.stdout.splitlines())
     assert heading.count("seed") == 1
@@ -205,5 +211,5 @@ def test_seeds_that_vary_have_one_column(chainsim: Chainsim, small: str) -> None
 
 
 @pytest.mark.parametrize(("low", "high", "middle"), [("0", "1", "0.5"), ("1s", "2s", "1.5s")])
-def test_shares_and_times_are_searched_between_whole_numbers(low, high, middle) -> None:
+def test_search_tries_fractions_for_probabilities_and_durations(low, high, middle) -> None:
     assert next(Search(low, high).open()) == middle

@@ -1,4 +1,4 @@
-"""Exit codes of runs, control runs included, and how expectations say what came."""
+"""Exit codes of runs, and the actual values that expectations report."""
 
 from __future__ import annotations
 
@@ -59,7 +59,9 @@ def outcome(expect: Expect, broken: str, height: int = 5, *, interrupted: bool =
         ("holds", "ignore", "", True, 0),
     ],
 )
-def test_codes(safety: str, liveness: str, broken: str, met: bool, code: int) -> None:
+def test_exit_code_follows_from_violations_and_expectations(
+    safety: str, liveness: str, broken: str, met: bool, code: int
+) -> None:
     expect = Expect(
         safety=safety,  # type: ignore[arg-type]
         liveness=liveness,  # type: ignore[arg-type]
@@ -70,12 +72,12 @@ def test_codes(safety: str, liveness: str, broken: str, met: bool, code: int) ->
 
 
 @pytest.mark.parametrize("broken", ["", "safety", "liveness", "coverage"])
-def test_an_interrupted_run_is_130_whatever_it_saw(broken: str) -> None:
+def test_interrupted_run_exits_130_regardless_of_violations(broken: str) -> None:
     assert outcome(Expect(), broken, interrupted=True) == 130
 
 
 def got(expect: Expect, found: Facts) -> str:
-    """What the last expectation says that came."""
+    """The actual value reported by the last expectation."""
     return evaluate(msgspec.structs.replace(SCENARIO, expect=expect), found)[-1].got
 
 
@@ -83,8 +85,7 @@ def got(expect: Expect, found: Facts) -> str:
     ("p99_us", "text"),
     [(189_135, "189.1 ms"), (1_000_000, "1 s"), (1_000_001, "1000001us"), (2_345_678, "2.35 s")],
 )
-def test_a_duration_is_told_as_in_the_rest_of_the_summary(p99_us: int, text: str) -> None:
-    """But for one that would look equal to the bound that it breaks."""
+def test_expectation_rounds_a_duration_unless_that_hides_a_failure(p99_us: int, text: str) -> None:
     found = facts(height=1, finality_p99=p99_us)
     assert got(Expect(finality_p99=1_000_000), found) == text
     metric = ExpectMetric(name="finality_p99", op="<=", value="1s")
@@ -103,7 +104,9 @@ def test_a_duration_is_told_as_in_the_rest_of_the_summary(p99_us: int, text: str
         (">=", "1ms", False),
     ],
 )
-def test_the_finality_of_open_requests_is_not_known_yet(sign: str, bound: str, met: bool) -> None:
+def test_expectation_treats_finality_of_pending_requests_as_a_lower_bound(
+    sign: str, bound: str, met: bool
+) -> None:
     demand = feed(*wanted(*[10] * 10), sent(10, 1), sent(10, 2), final(11, 1), final(11, 2))
     demand.now_us = 100
     found = facts(height=1, finality_p99=demand.finality().p99)
@@ -114,12 +117,12 @@ def test_the_finality_of_open_requests_is_not_known_yet(sign: str, bound: str, m
     assert got(Expect(finality_p99=1000), found) == "over 90 us"
 
 
-def test_a_rate_is_told_so_too() -> None:
+def test_expectation_formats_throughput_per_second() -> None:
     metric = ExpectMetric(name="throughput", op=">=", value="10/s")
     assert got(Expect(metric=(metric,)), facts(throughput=44_281)) == "12.3/s"
 
 
-def test_what_never_happened_is_named() -> None:
+def test_sometimes_expectation_names_the_events_that_never_happened() -> None:
     names = ("view-change", "block", "crash")
     story = Story()
     block = executed(5, "v0", story.block(1, [Act("alice", 1)]))

@@ -1,4 +1,4 @@
-"""``verify`` as a process: what it prints, and what it exits with."""
+"""``chainsim verify``: output and exit codes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from consensus.types import Member
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim
 
-LIES = """
+EQUIVOCATION = """
 schema = 1
 name = "lies"
 seed = 2
@@ -43,9 +43,9 @@ culprits = ["v2"]
 """
 
 
-def ran(signatures: str, where: Path, seed: int | None = None) -> Path:
+def recorded_evidence(signatures: str, where: Path, seed: int | None = None) -> Path:
     """The evidence of a run in which v2 signed two COMMITs."""
-    scenario = load_text(LIES.format(signatures=signatures), seed=seed)
+    scenario = load_text(EQUIVOCATION.format(signatures=signatures), seed=seed)
     summary = run_recorded(scenario, where, "off")
     folder = Path(summary.run_dir)
     found = [line for line in summary.misbehaviour if line.kind == "conflicting-commit"]
@@ -54,15 +54,17 @@ def ran(signatures: str, where: Path, seed: int | None = None) -> Path:
 
 @pytest.fixture(scope="module")
 def public(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return ran("ed25519", tmp_path_factory.mktemp("public"))
+    return recorded_evidence("ed25519", tmp_path_factory.mktemp("public"))
 
 
 @pytest.fixture(scope="module")
 def private(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return ran("fast", tmp_path_factory.mktemp("private"))
+    return recorded_evidence("fast", tmp_path_factory.mktemp("private"))
 
 
-def test_a_copy_alone_is_proof(chainsim: Chainsim, public: Path, tmp_path: Path) -> None:
+def test_ed25519_evidence_verifies_without_its_run(
+    chainsim: Chainsim, public: Path, tmp_path: Path
+) -> None:
     copy = shutil.copy(public, tmp_path / "copy.json")
     done = chainsim("verify", str(copy))
     assert done.returncode == 0, done.stderr
@@ -71,7 +73,9 @@ def test_a_copy_alone_is_proof(chainsim: Chainsim, public: Path, tmp_path: Path)
     assert "compare them" in done.stdout
 
 
-def test_inside_its_run_the_keys_are_compared(chainsim: Chainsim, public: Path) -> None:
+def test_evidence_in_a_run_folder_verifies_against_the_runs_keys(
+    chainsim: Chainsim, public: Path
+) -> None:
     done = chainsim("verify", "--json", str(public))
     found = json.loads(done.stdout)
     assert (done.returncode, found["exit_code"], found["proven"]) == (0, 0, True)
@@ -82,7 +86,7 @@ def test_inside_its_run_the_keys_are_compared(chainsim: Chainsim, public: Path) 
     )
 
 
-def test_fast_signatures_convince_inside_their_run_only(
+def test_evidence_with_fast_signatures_verifies_only_with_its_run(
     chainsim: Chainsim, private: Path, tmp_path: Path
 ) -> None:
     inside = chainsim("verify", str(private))
@@ -96,11 +100,10 @@ def test_fast_signatures_convince_inside_their_run_only(
     assert named.returncode == 0, named.stderr
 
 
-def test_keys_of_ones_own_making_do_not_pass_for_the_runs(
+def test_verify_rejects_evidence_from_another_chain(
     chainsim: Chainsim, public: Path, private: Path, tmp_path: Path
 ) -> None:
-    """The same lie on another chain is proof there, and none here."""
-    other = ran("ed25519", tmp_path / "runs", seed=3)
+    other = recorded_evidence("ed25519", tmp_path / "runs", seed=3)
     copy = shutil.copy(other, tmp_path / "copy.json")
     assert chainsim("verify", str(copy)).returncode == 0
     for run in (public, private):
@@ -110,13 +113,13 @@ def test_keys_of_ones_own_making_do_not_pass_for_the_runs(
     assert chainsim("verify", str(copy), "--run", str(other.parent.parent)).returncode == 0
 
 
-def test_a_committee_of_ones_own_making_does_not_pass_for_the_runs(public: Path) -> None:
-    """The true chain id, beside a key with which anybody can sign in v2's name."""
-    from chainsim.cli.verify import of_the_run
+def test_verify_rejects_evidence_with_a_forged_committee(public: Path) -> None:
+    """The file has the real chain id, but the forger's key for v2."""
+    from chainsim.cli.verify import _run_mismatch
 
-    scenario = load_text(LIES.format(signatures="ed25519"))
+    scenario = load_text(EQUIVOCATION.format(signatures="ed25519"))
     content = read_evidence(public)
-    assert of_the_run(content, scenario) is None
+    assert _run_mismatch(content, scenario) is None
     forger = Ed25519Scheme().signer(bytes(32))
     members = tuple(
         Member(m.id, forger.public_key if m.id == "v2" else m.public_key) for m in content.committee
@@ -135,7 +138,7 @@ def test_a_committee_of_ones_own_making_does_not_pass_for_the_runs(public: Path)
     assert judge(forged, Ed25519Scheme()).holds  # under its own keys
     later = msgspec.structs.replace(forged, epoch=1, committee_before=content.committee)
     for attempt in (forged, later):
-        refused = of_the_run(attempt, scenario)
+        refused = _run_mismatch(attempt, scenario)
         assert refused is not None
         assert not refused.holds
 
@@ -162,8 +165,8 @@ stop = "9s"
 def test_evidence_of_a_later_epoch_is_checked_under_that_epochs_keys(
     signatures: str, chainsim: Chainsim, tmp_path: Path
 ) -> None:
-    """v1 gets a new key, so there is a new committee, and v2 lies to it."""
-    text = LIES.format(signatures=signatures).split("[[faults]]")[0] + LATER
+    """A key rotation of v1 starts a new epoch, in which v2 equivocates."""
+    text = EQUIVOCATION.format(signatures=signatures).split("[[faults]]")[0] + LATER
     text = text.replace('duration = "10s"', 'duration = "30s"').replace(
         "[genesis]", "checkpoint_interval = 5\nwindow = 10\n[genesis]"
     )
@@ -178,7 +181,7 @@ def test_evidence_of_a_later_epoch_is_checked_under_that_epochs_keys(
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_every_flipped_byte_is_refused(public: Path, tmp_path: Path) -> None:
+def test_evidence_with_any_flipped_byte_is_rejected(public: Path, tmp_path: Path) -> None:
     text = public.read_bytes()
     target = tmp_path / "flipped.json"
     target.touch()
@@ -212,7 +215,7 @@ def verdict(path: Path) -> Verdict:
         ("[" * 100_000, "no file of evidence"),
     ],
 )
-def test_what_is_no_evidence_is_said_so(
+def test_verify_exits_2_for_a_file_that_is_not_evidence(
     chainsim: Chainsim, tmp_path: Path, text: str, word: str
 ) -> None:
     target = tmp_path / "wrong.json"
@@ -223,14 +226,14 @@ def test_what_is_no_evidence_is_said_so(
     assert "Traceback" not in done.stderr
 
 
-def test_numbers_that_no_message_holds_are_refused(public: Path, tmp_path: Path) -> None:
+def test_evidence_with_an_oversized_integer_is_rejected(public: Path, tmp_path: Path) -> None:
     target = tmp_path / "huge.json"
     huge = public.read_text().replace('"view": 0', f'"view": {2**70}', 1)
     target.write_text(huge)
     assert not verdict(target).holds
 
 
-def test_a_file_that_is_not_there(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_verify_exits_2_for_a_missing_file(chainsim: Chainsim, tmp_path: Path) -> None:
     done = chainsim("verify", str(tmp_path / "nothing.json"))
     assert done.returncode == 2
     assert "nothing.json: No such file" in done.stderr

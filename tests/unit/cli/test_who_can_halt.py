@@ -1,4 +1,4 @@
-"""``chainsim seats``: coalitions by role, city and owner, today and after a change."""
+"""``chainsim seats``: coalitions by role, city and owner, before and after a change."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 from tests.unit.cli.conftest import Chainsim
 
 
-def test_another_seat_changes_who_can_halt_it(chainsim: Chainsim) -> None:
+def test_adding_a_validator_changes_the_halting_coalitions(chainsim: Chainsim) -> None:
     done = chainsim("seats", "sovereign-day", "--add", "exchange:dubai", COLUMNS="200")
     assert done.returncode == 0, done.stderr
     today, then = done.stdout.split("then: ")
@@ -18,7 +18,7 @@ def test_another_seat_changes_who_can_halt_it(chainsim: Chainsim) -> None:
     assert "by role  exchange; " in then  # three exchanges are enough now
 
 
-def test_owners_count_where_the_scenario_names_them(chainsim: Chainsim) -> None:
+def test_seats_lists_coalitions_by_owner_if_owners_are_given(chainsim: Chainsim) -> None:
     owned = ("--set", 'validators[4].owner="Group"', "--set", 'validators[6].owner="Group"')
     done = chainsim("seats", "sovereign-day", *owned, COLUMNS="200")
     assert "by owner  Group + any 1 other" in done.stdout
@@ -35,7 +35,7 @@ def test_owners_count_where_the_scenario_names_them(chainsim: Chainsim) -> None:
         (["--remove", "sbp", "--remove", "sbp"], 'no validator is called "sbp"'),
     ],
 )
-def test_a_change_that_cannot_be_is_refused(
+def test_seats_rejects_an_invalid_membership_change(
     chainsim: Chainsim, arguments: list[str], words: str
 ) -> None:
     done = chainsim("seats", "sovereign-day", *arguments)

@@ -1,4 +1,4 @@
-"""A small run to watch: four validators, some transfers, a crash of the primary."""
+"""Dashboard test support: a small scenario with a primary crash, and functions to drive it."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ EVER_NS = 10**18
 
 @cache
 def small(*lines: str) -> Scenario:
-    """The scenario, with further lines of TOML at its end."""
+    """The small scenario, with extra lines of TOML appended."""
     return load_text(TEXT + "\n".join(lines))
 
 
@@ -60,12 +60,12 @@ def live(scenario: Scenario | None = None) -> LiveRun:
 
 
 def until(run: LiveRun, at_us: int) -> None:
-    """Runs to a time."""
+    """Advances the run to ``at_us``."""
     run.advance(at_us, wall_clock.now_ns() + EVER_NS)
 
 
 def arrive(run: LiveRun) -> None:
-    """Runs to the goal that is set."""
+    """Completes the run's pending seek."""
     while not run.seek(wall_clock.now_ns() + EVER_NS):
         pass
 
@@ -79,18 +79,18 @@ def finish(run: LiveRun) -> RunResult:
 
 
 def unwatched(scenario: Scenario) -> RunResult:
-    """What the command line makes of a scenario that was written to a file and read again."""
+    """The result of saving, reloading and running a scenario without the dashboard."""
     return build(load_text(resolved_toml(scenario))).run()
 
 
 @cache
 def baseline() -> RunResult:
-    """Of the small scenario, which nobody watches or changes."""
+    """The result of the small scenario without the dashboard."""
     return unwatched(small())
 
 
 def screen(app: App, width: int, height: int) -> str:
-    """A frame as text, each row up to its last character; and nothing may overlap."""
+    """Renders a frame as plain text, asserting that no rows overlap."""
     rows = [[" "] * width for _ in range(height)]
     taken = [bytearray(width) for _ in range(height)]
     for x, y, wide, one in app.frame(width, height):

@@ -1,8 +1,4 @@
-"""A newcomer's questions, answered from the screen alone and compared with the world.
-
-Who leads? Is a view change under way, and why? Who is cut off or down? How many more failures
-halt the network? Is money safe?
-"""
+"""The dashboard's status lines, read from the screen and compared with the simulation's state."""
 
 from __future__ import annotations
 
@@ -23,7 +19,7 @@ MOMENTS = {
     "asymmetric-cut": range(2_000_000, 9_000_000, 500_000),
     "equivocating-primary": range(1_000_000, 6_000_000, 500_000),
 }
-"""Scenarios, and when somebody looks at the screen."""
+"""Scenario -> virtual times at which the screen is read."""
 
 
 def label(text: str, name: str) -> str:
@@ -33,7 +29,7 @@ def label(text: str, name: str) -> str:
 
 
 def named(out: str, state: str) -> set[str]:
-    """Whom the row OUT says to be in a state."""
+    """The nodes that the OUT line lists with ``state``."""
     parts = [part.strip() for part in out.split(";")]
     return {
         id_.strip()
@@ -44,7 +40,7 @@ def named(out: str, state: str) -> set[str]:
 
 
 @pytest.mark.parametrize("name", MOMENTS)
-def test_a_newcomer_reads_the_truth(name: str) -> None:
+def test_status_lines_match_the_simulation_state(name: str) -> None:
     app = App(live(load(name)), 1_000)
     seen: set[str] = set()
     for at_us in MOMENTS[name]:
@@ -54,7 +50,7 @@ def test_a_newcomer_reads_the_truth(name: str) -> None:
         hosts = world.validators
         n = len(hosts)
         statuses = {h.id: h.node.status() for h in hosts if h.node is not None}  # type: ignore[attr-defined]
-        # Who leads, or that views change.
+        # Primary or view change.
         changing = [id_ for id_, (view, active, *_) in statuses.items() if not active]
         if label(text, "PRIMARY"):
             assert f"★ {world.primary().id} " in label(text, "PRIMARY")
@@ -67,15 +63,15 @@ def test_a_newcomer_reads_the_truth(name: str) -> None:
             assert "not executed in time" in words or "NEW-VIEW" in words or "changed view" in words
             assert len(changing) >= min(weak_quorum_size(n), len(statuses))
             seen.add("view change")
-        # Who is out.
+        # Faulty validators.
         out = label(text, "OUT")
         down = {host.id for host in hosts if not host.up}
         assert named(out, " DOWN") == down
-        lines = {h.id: {o.id for o in hosts if h.rules.get(o.instance)} for h in hosts}
-        cut = any(lines.values())
+        links = {h.id: {o.id for o in hosts if h.rules.get(o.instance)} for h in hosts}
+        cut = any(links.values())
         assert ("CUT OFF" in out) == (cut and len(down) < n)
         assert ("nobody" in out) == (not down and not cut and "HOSTILE" not in out)
-        # How many more.
+        # Quorum margin.
         hostile = {host.id for host in hosts if world.director.is_hostile(host)}
         assert named(out, " HOSTILE") == hostile - down
         left = n - len(down | hostile)
@@ -93,7 +89,7 @@ def test_a_newcomer_reads_the_truth(name: str) -> None:
         assert {"view change", "halted"} & seen
 
 
-def test_money_that_is_not_safe_is_said_so() -> None:
+def test_money_line_reports_a_safety_violation() -> None:
     app = App(live(load("amnesia-beyond-f")), 1_000)
     until(app.run, 12_000_000)
     text = screen(app, 120, 40)
@@ -112,7 +108,7 @@ def test_money_that_is_not_safe_is_said_so() -> None:
         (7_000_000, "6 of 7, 5 needed; 2 more halt it: any 2, or exchange alone"),
     ],
 )
-def test_the_roles_that_halt_it_fit_a_narrow_screen(at_us: int, wanted: str) -> None:
+def test_quorum_line_fits_the_halting_roles_into_80_columns(at_us: int, wanted: str) -> None:
     app = App(live(load("sovereign-day")), 1_000)
     until(app.run, at_us)
     assert label(screen(app, 80, 24), "QUORUM") == wanted
@@ -126,5 +122,7 @@ def test_the_roles_that_halt_it_fit_a_narrow_screen(at_us: int, wanted: str) -> 
         ("exchange exchange bank bank ministry", 4, "exchange + bank"),
     ],
 )
-def test_roles_in_brief(roles: str, needed: int, words: str) -> None:
+def test_halting_roles_are_summarised_as_singles_and_pairs(
+    roles: str, needed: int, words: str
+) -> None:
     assert briefly(smallest(roles.split(), needed), set(roles.split())) == words

@@ -1,4 +1,4 @@
-"""Keys that wait, panels that are remembered, breakpoints in words, what the view model follows."""
+"""The dashboard's key handling, panel cache, breakpoints and view model."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 from chainsim.dashboard.app import KEYS, App
 from chainsim.dashboard.breakpoints import EVENTS, BadBreakpoint, parse
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
-from chainsim.dashboard.panels.footer import READING
+from chainsim.dashboard.panels.footer import LEGEND
 from chainsim.dashboard.view_model import ViewModel
 from chainsim.dashboard.wording import amount, bar, clock, span, sparkline
 from chainsim.trace.records import Executed, FaultChanged, Reached, Signed
@@ -30,7 +30,7 @@ def app_at(at_us: int, *lines: str) -> App:
     return app
 
 
-def test_what_is_remembered_is_what_would_be_drawn() -> None:
+def test_cached_panels_equal_freshly_drawn_panels() -> None:
     watched = App(live(small(SPLIT)), 1_000)
     for at_us in range(900_000, 4_800_000, 390_000):
         until(watched.run, at_us)
@@ -42,7 +42,7 @@ def test_what_is_remembered_is_what_would_be_drawn() -> None:
     assert draw.call_count == 5  # those that are cheap to draw
 
 
-def test_going_back_forgets_what_was_drawn() -> None:
+def test_rewinding_invalidates_the_panel_cache() -> None:
     app = app_at(3_500_000, SPLIT)
     later = screen(app, 200, 60)
     app.press("p")
@@ -57,12 +57,12 @@ def app_again(app: App) -> App:
     return again
 
 
-def test_keys_wait_for_the_goal() -> None:
+def test_keys_pressed_during_a_seek_are_handled_after_it() -> None:
     app = app_at(2_500_000)
     app.press(" ")
     for key in (*"bg", ">", ".", "k", *"height 12", "enter"):
         app.press(key)
-    # Turning v0 hostile executes again; the rest is done after it, in order.
+    # Making v0 Byzantine re-executes the run; the other keys are queued.
     assert app.run.goal is not None
     height = app.run.model.height
     for _ in range(10_000):
@@ -74,7 +74,7 @@ def test_keys_wait_for_the_goal() -> None:
     assert [type(f).__name__ for f in app.run.live_faults] == ["ByzantineFault"]
 
 
-def test_what_is_typed_stays_in_sight() -> None:
+def test_prompt_keeps_the_end_of_long_input_visible() -> None:
     app = app_at(1_000_000)
     for key in ("k", *"new-view-entered at v3 view 12345"):
         app.press(key)
@@ -83,7 +83,7 @@ def test_what_is_typed_stays_in_sight() -> None:
     assert len(last) < 60
 
 
-def test_a_goal_is_given_up_with_escape() -> None:
+def test_escape_cancels_a_forward_seek() -> None:
     app = app_at(1_000_000)
     app.press("n")
     assert app.run.goal is not None
@@ -110,29 +110,29 @@ def test_every_key_can_be_pressed_at_any_time(
 @pytest.mark.parametrize(
     ("key", "entries"),
     [
-        ("?", [entry.help for entry in KEYS.values()] + [*READING]),
+        ("?", [entry.help for entry in KEYS.values()] + [*LEGEND]),
         ("b", [choice.label for choice in LIVE_BEHAVIOURS]),
         ("f", [choice.label for choice in LIVE_FAULTS]),
     ],
 )
 @pytest.mark.parametrize("size", [(80, 24), (200, 60), (40, 10)])
-def test_pages_can_be_read_to_their_end(
+def test_paging_shows_every_help_and_menu_entry(
     key: str, entries: list[str], size: tuple[int, int]
 ) -> None:
     app = app_at(900_000)
     app.press(key)
-    told: list[str] = []
+    shown: list[str] = []
     while True:
         lines = screen(app, *size).splitlines()[6:-1]
         last = re.fullmatch(r"  page (\d+) of (\d+): ↑↓ turns it", lines[-1])
-        told += lines[:-1] if last else lines
+        shown += lines[:-1] if last else lines
         if last is None or last[1] == last[2]:
             break
         app.press("down")
-    words = " ".join(" ".join(told).split())
+    words = " ".join(" ".join(shown).split())
     assert [entry for entry in entries if " ".join(entry.split()) not in words] == []
     app.press("down")  # after the last page comes the first
-    assert " ".join(screen(app, *size).split()).count(" ".join(told[0].split())) == 1
+    assert " ".join(screen(app, *size).split()).count(" ".join(shown[0].split())) == 1
     app.press("escape")
     assert app.scene().selected == 0
 
@@ -154,7 +154,9 @@ def test_pages_can_be_read_to_their_end(
         ("fault", Reached(1, "v1", "prepared", 0, 3, b""), False),
     ],
 )
-def test_breakpoints(text: str, record: Reached, holds: bool) -> None:
+def test_breakpoint_matches_only_the_specified_records(
+    text: str, record: Reached, holds: bool
+) -> None:
     assert parse(text, NODES)(record) is holds
 
 
@@ -168,7 +170,7 @@ def test_breakpoints(text: str, record: Reached, holds: bool) -> None:
         ("", f"one of {', '.join(EVENTS)}"),
     ],
 )
-def test_wrong_breakpoints(text: str, message: str) -> None:
+def test_invalid_breakpoint_is_rejected_with_a_hint(text: str, message: str) -> None:
     with pytest.raises(BadBreakpoint) as error:
         parse(text, NODES)
     assert message in str(error.value)
@@ -178,7 +180,7 @@ def model() -> ViewModel:
     return ViewModel(live().model.cast, frozenset(NODES))
 
 
-def test_votes_fill_a_slot() -> None:
+def test_slot_tracks_votes_and_conflicting_digests_of_its_latest_view() -> None:
     seen = model()
     for node, kind in (("v0", "pre-prepare"), ("v1", "prepare"), ("v2", "prepare")):
         seen.on_record(Signed(1, node, kind, 0, 0, 1, b"a"))
@@ -186,13 +188,13 @@ def test_votes_fill_a_slot() -> None:
     assert (slot.prepares, slot.commits, dict(slot.rivals)) == (0b0110, 0, {})
     seen.on_record(Signed(2, "v3", "prepare", 0, 0, 1, b"b"))
     assert (slot.prepares, list(slot.rivals)) == (0b0110, [b"b"])
-    # A later view starts the slot afresh; votes of the view before say nothing more.
+    # A later view resets the slot, and votes of earlier views are ignored.
     seen.on_record(Signed(3, "v1", "pre-prepare", 0, 1, 1, b"a"))
     seen.on_record(Signed(4, "v3", "prepare", 0, 0, 1, b"b"))
     assert (seen.slots[1].view, seen.slots[1].prepares, dict(seen.slots[1].rivals)) == (1, 0, {})
 
 
-def test_why_a_view_was_left() -> None:
+def test_view_change_records_its_first_requester_and_the_primarys_fault() -> None:
     seen = model()
     crash = FaultChanged(5, "", 0, "byzantine", True, ("v0",))
     seen.on_record(crash)
@@ -205,7 +207,7 @@ def test_why_a_view_was_left() -> None:
     assert seen.notable == [5, 9]
 
 
-def test_numbers() -> None:
+def test_times_amounts_and_bars_are_formatted_compactly() -> None:
     assert (clock(1_234_567), clock(1_234_567, 6), clock(90_000_000, 0)) == (
         "1.234",
         "1.234567",
@@ -228,7 +230,7 @@ def test_numbers() -> None:
     assert [bar(part, 4, 4) for part in (0, 1, 4, 9)] == ["□□□□", "■□□□", "■■■■", "■■■■"]
 
 
-def test_help_explains_the_protocol_that_runs() -> None:
+def test_dashboard_help_uses_qbft_terms_for_a_qbft_run() -> None:
     app = App(live(load("quick", ["consensus.protocol=qbft"])), 1_000)
     until(app.run, 1_500_000)
     assert "─ Round changes ─" in screen(app, 120, 44)
@@ -238,7 +240,7 @@ def test_help_explains_the_protocol_that_runs() -> None:
     assert "A block needs a quorum of PREPAREs and of COMMITs." in text
 
 
-def test_while_all_change_views_the_last_one_entered_is_shown() -> None:
+def test_last_entered_view_is_shown_while_all_nodes_change_view() -> None:
     crash = '{kind="crash", node="v0", at="1s", for="3s"}'
     split = '{kind="partition", groups=[["v0", "v1"], ["v2", "v3"]], at="7s"}'
     run = live(load("partition-heal", [f"faults=[{crash}, {split}]"]))

@@ -1,4 +1,4 @@
-"""Going back shows at once what was there; a written scenario begins with what was done by hand."""
+"""The preview shown while rewinding, and the header of a saved scenario."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.unit.dashboard.support import arrive, live, screen, until
 
 
 def watched(*times_us: int) -> tuple[App, dict[int, list[str]]]:
-    """An app at the last of these moments, and what it showed at each, but for the first row."""
+    """Runs an app through the given times; returns it and each frame without its header."""
     app = App(live(), 1_000)
     app.player.playing = False
     shown = {}
@@ -23,13 +23,13 @@ def watched(*times_us: int) -> tuple[App, dict[int, list[str]]]:
 
 
 def go(app: App, text: str) -> list[str]:
-    """Asks to go there; the screen before anything is executed."""
+    """Starts a seek to the typed time and returns the screen before anything is executed."""
     for key in ("g", *text, "enter"):
         app.press(key)
     return screen(app, 100, 30).splitlines()
 
 
-def test_going_back_shows_the_nearest_moment_at_once() -> None:
+def test_rewinding_immediately_shows_the_nearest_cached_frame() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     first, *rest = go(app, "1.4")
     assert "as it was at 1.500 s  executing again: 0 s" in first
@@ -39,15 +39,13 @@ def test_going_back_shows_the_nearest_moment_at_once() -> None:
     assert "as it was" not in screen(app, 100, 30)
 
 
-def test_a_frame_of_another_size_is_not_shown() -> None:
+def test_rewinding_ignores_cached_frames_of_another_size() -> None:
     app, _ = watched(500_000, 3_000_000)
     go(app, "0.5")
     assert "as it was" not in screen(app, 120, 30)
 
 
-def test_what_wont_come_again_is_forgotten() -> None:
-    """After a crash by hand at 0.5 s nobody is shown the future without it; nor, once that crash
-    is undone, the past with it."""
+def test_injecting_or_undoing_a_fault_drops_outdated_frames() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     go(app, "0.5")
     arrive(app.run)
@@ -61,7 +59,7 @@ def test_what_wont_come_again_is_forgotten() -> None:
     assert "as it was" not in screen(app, 100, 30)
 
 
-def test_it_stays_small() -> None:
+def test_frame_history_is_bounded_and_keeps_the_first_frame() -> None:
     kept = FrameHistory()
     for at_us in range(3 * frame_history.MOST):
         kept.keep(at_us, (80, 24), [(0, 0, 1, ())])
@@ -71,7 +69,7 @@ def test_it_stays_small() -> None:
     assert found[0] == 0
 
 
-def test_what_was_done_by_hand_stands_at_the_top(tmp_path: Path) -> None:
+def test_saved_scenario_lists_live_faults_in_its_header(tmp_path: Path) -> None:
     app, _ = watched(500_000)
     assert "# Nothing was done by hand." in scenario_file.save(app.run, tmp_path).read_text("utf-8")
     app.press("c")

@@ -1,4 +1,4 @@
-"""A run that is stopped, prodded and gone back in is the run of the scenario that it writes."""
+"""A run that is paused, rewound or given live faults matches the scenario that it saves."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from tests.unit.dashboard.support import arrive, baseline, finish, live, small, 
 
 ALL = {choice.label.partition(":")[0]: choice for choice in (*LIVE_FAULTS, *LIVE_BEHAVIOURS)}
 TRIED = sorted({choice.label.partition(":")[0] for choice in LIVE_FAULTS} | {"equivocate", "twins"})
-"""One way leads to all behaviours: two stand for them."""
+"""All live faults, and two Byzantine behaviours, since all behaviours share one code path."""
 
 
-def test_in_pieces_or_in_one_go() -> None:
+def test_pausing_and_stepping_do_not_change_the_result() -> None:
     run = live()
     for at_us in (1, 999_999, 1_000_000, 1_000_001, 1_234_567, 2_500_000):
         until(run, at_us)
@@ -35,7 +35,7 @@ def test_in_pieces_or_in_one_go() -> None:
     assert result.checks == alone.checks
 
 
-def test_steps_alone_come_to_the_same_end() -> None:
+def test_single_stepping_to_the_end_gives_the_same_digest() -> None:
     scenario = msgspec.structs.replace(small(), duration=700_000)
     run = live(scenario)
     while not run.over:
@@ -45,7 +45,7 @@ def test_steps_alone_come_to_the_same_end() -> None:
     assert result.virtual_time_us == alone.virtual_time_us == 700_000
 
 
-def test_a_live_fault_is_in_the_timeline_at_once_and_so_is_its_end() -> None:
+def test_timeline_shows_start_and_end_of_a_live_fault_immediately() -> None:
     run = live()
     run.inject(FAULTS["isolate"](node=run.model.cast.ids[1], at=1_000))
     until(run, 2_000)
@@ -54,16 +54,16 @@ def test_a_live_fault_is_in_the_timeline_at_once_and_so_is_its_end() -> None:
     assert (row.kind, row.live, row.until_us) == ("isolate", True, run.now_us + 1)
 
 
-def test_a_step_is_one_event() -> None:
+def test_step_executes_one_event() -> None:
     run = live()
     until(run, 1_500_000)
     before = run.simulation.world.scheduler.events
     run.step()
-    # The kernel's own question may come along.
+    # The kernel's periodic stop test may add an event.
     assert 1 <= run.simulation.world.scheduler.events - before <= 2
 
 
-def test_a_condition_stops_right_after_its_event() -> None:
+def test_stop_condition_pauses_the_run_right_after_the_matching_event() -> None:
     run = live()
     run.stop_when = lambda r: type(r) is Executed and r.sequence == 3
     until(run, 20_000_000)
@@ -76,7 +76,7 @@ def test_a_condition_stops_right_after_its_event() -> None:
 
 
 @pytest.mark.parametrize("label", TRIED)
-def test_every_live_fault_is_reproduced_by_its_file(label: str) -> None:
+def test_saved_scenario_reproduces_the_digest_of_every_live_fault(label: str) -> None:
     run = live()
     faults = FaultSwitch(run)
     until(run, 1_234_567)
@@ -100,13 +100,13 @@ def test_every_live_fault_is_reproduced_by_its_file(label: str) -> None:
     assert result.digest != baseline().digest
 
 
-def test_several_at_one_microsecond_act_in_their_order() -> None:
+def test_simultaneous_live_faults_are_reproduced_by_the_saved_scenario() -> None:
     run = live()
     faults = FaultSwitch(run)
     until(run, 2_500_000)
     for choice, node in ((CRASH, "v1"), (ISOLATE, "v2"), (ALL["slow"], "v3")):
         faults.switch(choice, node)
-    # Not begun yet, and taken back by doing it again: it lasts for a microsecond.
+    # A fault that is ended before it starts lasts one microsecond.
     faults.switch(ISOLATE, "v2")
     arrive(run)
     assert run.now_us == 2_500_000
@@ -117,7 +117,7 @@ def test_several_at_one_microsecond_act_in_their_order() -> None:
     assert result.digest == alone.digest
 
 
-def test_whoever_the_scenario_took_down_can_be_started() -> None:
+def test_node_crashed_by_the_scenario_can_be_restarted_live() -> None:
     run = live()
     until(run, 1_500_000)
     FaultSwitch(run).switch(CRASH, "v0")
@@ -126,7 +126,7 @@ def test_whoever_the_scenario_took_down_can_be_started() -> None:
     assert finish(run).digest == unwatched(run.scenario).digest
 
 
-def test_amnesia_is_for_good() -> None:
+def test_node_that_lost_its_disk_cannot_be_restarted() -> None:
     run = live()
     until(run, 2_500_000)
     FaultSwitch(run).switch(ALL["amnesia"], "v2")
@@ -139,7 +139,7 @@ def test_amnesia_is_for_good() -> None:
         FaultSwitch(run).switch(CRASH, "v2")
 
 
-def test_a_partition_of_the_scenario_is_healed() -> None:
+def test_reconnecting_a_node_ends_the_scenarios_partition() -> None:
     cut = '[[faults]]\nkind = "partition"\ngroups = [["v0", "v1"], ["v2", "v3"]]\n'
     run = live(small(cut, 'at = "2500ms"\nfor = "3s"'))
     until(run, 3_000_000)
@@ -151,7 +151,7 @@ def test_a_partition_of_the_scenario_is_healed() -> None:
     assert result.digest == alone.digest
 
 
-def test_going_back_executes_again_to_the_very_moment() -> None:
+def test_rewinding_returns_to_the_exact_event_or_time() -> None:
     run = live()
     until(run, 2_000_000)
     for _ in range(3):
@@ -169,7 +169,7 @@ def test_going_back_executes_again_to_the_very_moment() -> None:
     assert finish(run).digest == unwatched(run.scenario).digest
 
 
-def test_undo_leaves_no_trace() -> None:
+def test_undoing_a_live_fault_restores_the_original_digest() -> None:
     run = live()
     faults = FaultSwitch(run)
     until(run, 1_300_000)
@@ -182,7 +182,7 @@ def test_undo_leaves_no_trace() -> None:
     assert finish(run).digest == baseline().digest
 
 
-def test_more_liars_than_pbft_tolerates_make_a_control_run() -> None:
+def test_more_than_f_live_byzantine_nodes_drop_the_safety_expectation() -> None:
     run = live()
     faults = FaultSwitch(run)
     until(run, 2_500_000)
@@ -198,11 +198,11 @@ def test_more_liars_than_pbft_tolerates_make_a_control_run() -> None:
     assert (result.digest, result.exit_code) == (alone.digest, alone.exit_code)
 
 
-def test_checks_learn_who_is_hit_when_a_live_fault_changes_the_primary() -> None:
-    hostile = (
+def test_honest_set_is_recomputed_when_a_live_fault_changes_the_primary() -> None:
+    byzantine = (
         '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "3800ms"'
     )
-    run = live(small(hostile))
+    run = live(small(byzantine))
     before = run.simulation.context.honest
     until(run, 2_200_000)
     primary = run.simulation.world.primary().id
@@ -216,11 +216,11 @@ def test_checks_learn_who_is_hit_when_a_live_fault_changes_the_primary() -> None
 
 
 def unwatched_honest(run: LiveRun) -> frozenset[str]:
-    """Who is honest in a run of the same scenario from the command line."""
+    """The honest validators of a fresh run of the same scenario."""
     return live(run.scenario).simulation.context.honest
 
 
-def test_the_log_knows_what_happened() -> None:
+def test_event_log_records_the_start_of_a_view_change() -> None:
     run = live()
     until(run, 2_200_000)
     started = [r for r in run.model.log if isinstance(r, Reached)]

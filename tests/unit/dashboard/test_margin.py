@@ -1,4 +1,4 @@
-"""How many more failures halt the network, and who is cut off."""
+"""The quorum margin and connectivity under crashes and cut links."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ SEVEN = dict(zip("abcdefg", ("m", "c", "l", "r", "x", "x", "b"), strict=True))
 
 
 def cut(one: str, other: str) -> set[tuple[str, str]]:
-    """All lines between two sides."""
+    """All links between two groups, in both directions."""
     return {(x, y) for x in one for y in other} | {(y, x) for x in one for y in other}
 
 
-def test_all_well() -> None:
+def test_seven_healthy_validators_have_a_margin_of_three() -> None:
     found = margin(SEVEN, "abcdefg", set())
     assert (found.more, found.quorum, found.missing, found.halted) == (3, 5, (), False)
-    # Two exchanges and anybody; or any three others.
+    # Both exchanges and any other validator, or any three others.
     assert found.coalitions[0].groups == ("b", "x")
     assert {coalition.members for coalition in found.coalitions} == {3}
     assert found.critical == ()
 
 
-def test_each_failure_counts() -> None:
+def test_each_failed_validator_lowers_the_margin_by_one() -> None:
     assert margin(SEVEN, "abcdef", set()).more == 2
     assert margin(SEVEN, "abcde", set()).more == 1
     halted = margin(SEVEN, "abcd", set())
@@ -32,36 +32,36 @@ def test_each_failure_counts() -> None:
     assert halted.short == 1
 
 
-def test_a_minority_that_is_cut_off_does_not_take_part() -> None:
+def test_partitioned_minority_is_excluded_from_the_margin() -> None:
     found = margin(SEVEN, "abcdefg", cut("abcde", "fg"))
     assert (found.more, found.taking_part, found.missing) == (1, tuple("abcde"), ("f", "g"))
 
 
-def test_a_split_without_a_quorum_halts() -> None:
+def test_partition_without_a_quorum_halts_the_network() -> None:
     found = margin(SEVEN, "abcdefg", cut("abcd", "efg"))
     assert (found.halted, found.missing, found.short) == (True, ("e", "f", "g"), 1)
 
 
-def test_one_way_lines_are_no_part() -> None:
+def test_validator_with_only_one_way_links_is_excluded_from_the_margin() -> None:
     deaf = {(other, "a") for other in "bcdefg"}
     assert margin(SEVEN, "abcdefg", deaf).missing == ("a",)
     mute = {("a", other) for other in "bcdefg"}
     assert margin(SEVEN, "abcdefg", mute).missing == ("a",)
 
 
-def test_a_bridge_is_what_one_failure_takes_away() -> None:
-    # d and e reach everybody; abc and fg don't reach each other: only a, b, c, d, e decide.
+def test_bridged_partition_counts_only_the_side_with_a_quorum() -> None:
+    # d and e reach all nodes, but abc and fg can't reach each other.
     found = margin(SEVEN, "abcdefg", cut("abc", "fg"))
     assert (found.taking_part, found.more) == (tuple("abcde"), 1)
 
 
-def test_some_cut_lines_cost_less_than_a_failure() -> None:
-    # Without two others, five are left, and both ends of the cut line hear but four.
+def test_one_cut_link_lowers_the_margin_without_excluding_a_validator() -> None:
+    # If two other nodes fail, each end of the cut link hears only four of the remaining five.
     found = margin(SEVEN, "abcdefg", cut("a", "b"))
     assert (found.more, found.taking_part) == (2, tuple("abcdefg"))
     assert ("l", "r") in [coalition.groups for coalition in found.coalitions]
     assert ("c", "m") not in [coalition.groups for coalition in found.coalitions]
-    # One less: any of the four others alone; an end takes nobody along.
+    # With six running, every node except the ends of the cut link is critical.
     found = margin(SEVEN, "abcdef", cut("a", "b"))
     assert (found.more, found.critical) == (1, tuple("cdef"))
 
@@ -74,11 +74,13 @@ def test_some_cut_lines_cost_less_than_a_failure() -> None:
         (cut("abc", "defg") | cut("de", "fg"), ("abc", "de", "fg"), "defg"),
     ],
 )
-def test_groups(lines: set[tuple[str, str]], wanted: tuple[str, ...], off: str) -> None:
+def test_nodes_outside_the_largest_connected_group_are_cut_off(
+    lines: set[tuple[str, str]], wanted: tuple[str, ...], off: str
+) -> None:
     found = groups("abcdefg", lines, "abcdefg")
     assert found == tuple(tuple(group) for group in wanted)
     assert cut_off(found, "abcdefg") == frozenset(off)
 
 
-def test_of_two_halves_both_are_cut_off() -> None:
+def test_even_partition_marks_both_sides_as_cut_off() -> None:
     assert cut_off(groups("abcd", cut("ab", "cd"), "abcd"), "abcd") == frozenset("abcd")

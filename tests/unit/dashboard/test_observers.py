@@ -1,5 +1,4 @@
-"""Observers and changes of the committee: who leads, what decides and who has a seat are those of
-the committee in force at the moment shown."""
+"""With observers and reconfiguration, the dashboard shows the committee of the displayed time."""
 
 from __future__ import annotations
 
@@ -35,15 +34,15 @@ for = "1s"
 """
 
 
-def changing_seats(at_us: int) -> App:
-    """exchange-b got a seat at 3 s, and v0 loses its own at 14 s."""
+def reconfiguring_app(at_us: int) -> App:
+    """An app in which exchange-b joins the committee at 3 s and v0 leaves at 14 s."""
     app = App(live(load("add-and-remove-validator")), 1_000)
     until(app.run, at_us)
     return app
 
 
-def five_seats() -> App:
-    """joiner, which began as an observer, has a seat."""
+def five_member_app() -> App:
+    """An app in which the observer ``joiner`` has joined the committee."""
     app = App(live(small(OBSERVERS, JOINS)), 1_000)
     until(app.run, 3_500_000)
     assert "joiner" in app.run.model.committee
@@ -57,7 +56,7 @@ def press(app: App, *keys: str) -> None:
 
 
 @pytest.mark.parametrize("more", ["", JOINS])
-def test_all_who_keep_the_ledger_have_a_row(more: str) -> None:
+def test_dashboard_lists_validators_and_full_observers(more: str) -> None:
     run = live(small(OBSERVERS, more))
     result = finish(run)
     assert result.ok
@@ -65,12 +64,12 @@ def test_all_who_keep_the_ledger_have_a_row(more: str) -> None:
     cast = run.model.cast
     assert cast.ids == ("v0", "v1", "v2", "v3", "joiner")
     assert tuple(node.id for node in look(run.simulation.world).nodes) == cast.ids
-    # The quorum and the primary of the beginning are those of four.
+    # The genesis committee has four members.
     assert (cast.committee.quorum, cast.committee.primary(4)) == (3, "v0")
     assert run.model.committee.n == (5 if more else 4)
 
 
-def test_an_observer_counts_for_nothing() -> None:
+def test_observer_does_not_affect_the_quorum_margin() -> None:
     app = App(live(small(OBSERVERS)), 1_000)
     until(app.run, 900_000)
     text = screen(app, 80, 24)
@@ -84,7 +83,7 @@ def test_an_observer_counts_for_nothing() -> None:
     assert label(text, "OUT") == "joiner (no seat) DOWN"
 
 
-def test_an_observer_gives_its_side_of_a_split_no_weight() -> None:
+def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     app = App(live(small(OBSERVERS, SPLIT)), 1_000)
     until(app.run, 3_500_000)
     text = screen(app, 120, 40)
@@ -92,8 +91,8 @@ def test_an_observer_gives_its_side_of_a_split_no_weight() -> None:
     assert label(text, "OUT") == "v0, v1, v2, v3, joiner (no seat) CUT OFF"
 
 
-def test_who_lost_its_seat_is_missed_by_nobody() -> None:
-    app = changing_seats(16_000_000)
+def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
+    app = reconfiguring_app(16_000_000)
     press(app, "c", "down", "down", "down", "c")  # v0, which has no seat any more, and v3
     until(app.run, 19_000_000)
     text = screen(app, 80, 24)
@@ -106,9 +105,9 @@ def test_who_lost_its_seat_is_missed_by_nobody() -> None:
     assert label(screen(app, 80, 24), "QUORUM").startswith("3 of 4 take part")
 
 
-def test_the_committee_is_that_of_the_moment_shown() -> None:
-    app = changing_seats(14_500_000)
-    for at_us, seats, primary in (
+def test_seeking_shows_the_committee_of_the_target_time() -> None:
+    app = reconfiguring_app(14_500_000)
+    for at_us, members, primary in (
         (14_500_000, 4, "v1"),
         (13_000_000, 5, "v0"),
         (2_000_000, 4, "v0"),
@@ -123,11 +122,11 @@ def test_the_committee_is_that_of_the_moment_shown() -> None:
         assert app.run.model.committee == committee
         assert world.primary().id == primary
         assert label(text, "PRIMARY").startswith(f"★ {primary} leads view 0")
-        assert label(text, "QUORUM").startswith(f"{seats} of {seats} take part")
+        assert label(text, "QUORUM").startswith(f"{members} of {members} take part")
 
 
-def test_the_committee_is_known_while_nobody_runs_who_knows_it() -> None:
-    app = changing_seats(16_000_000)
+def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
+    app = reconfiguring_app(16_000_000)
     press(app, *("c", "down") * 5)
     until(app.run, 17_000_000)
     text = screen(app, 80, 24)
@@ -135,7 +134,7 @@ def test_the_committee_is_known_while_nobody_runs_who_knows_it() -> None:
     assert label(text, "QUORUM").startswith("HALTED: 3 must take part, 0 do")
 
 
-def test_each_committee_has_view_changes_of_its_own() -> None:
+def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
     again = '[[faults]]\nkind = "crash"\nnode = "v0"\nat = "3500ms"\nfor = "1s"'
     app = App(live(small(OBSERVERS, JOINS, again)), 1_000)
     until(app.run, 5_000_000)
@@ -145,8 +144,8 @@ def test_each_committee_has_view_changes_of_its_own() -> None:
     assert "5/5 entered" in screen(app, 120, 40)
 
 
-def test_a_hostile_observer_can_be_gone_back_on() -> None:
-    app = five_seats()
+def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:
+    app = five_member_app()
     press(app, "up", "f", "l")
     until(app.run, 3_900_000)
     app.run.go_to(3_700_000)
@@ -155,16 +154,16 @@ def test_a_hostile_observer_can_be_gone_back_on() -> None:
     assert app.run.now_us == 3_700_000
 
 
-def test_too_many_liars_are_counted_in_every_committee() -> None:
-    app = five_seats()
+def test_byzantine_count_warning_covers_later_committees() -> None:
+    app = five_member_app()
     press(app, "down", "b", "q", "up", "up", "f", "l")  # v1, and joiner of the second committee
     assert "2 are hostile, PBFT tolerates 1; a control run now" in screen(app, 120, 40)
     result = finish(app.run)
     assert unwatched(app.run.scenario).digest == result.digest
 
 
-def test_only_what_a_file_can_say_is_done_to_an_observer() -> None:
-    app = five_seats()
+def test_byzantine_behaviour_is_refused_for_a_former_observer() -> None:
+    app = five_member_app()
     press(app, "up", "b", "q")
     assert "joiner began as an observer" in screen(app, 120, 40)
     assert not app.run.live_faults

@@ -1,4 +1,4 @@
-"""The rate of a run that has only begun is that of the time it had."""
+"""The dashboard's throughput figure early in a run."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ SECOND = 1_000_000
 
 
 @pytest.mark.parametrize("seconds", [1, 3, RECENT, 40])
-def test_four_a_second_are_four_a_second_from_the_first_one_on(seconds: int) -> None:
+def test_constant_throughput_is_correct_before_the_window_has_filled(seconds: int) -> None:
     pulse = Pulse()
     for quarter in range(seconds * 4):
         pulse.block(quarter * SECOND // 4, 1)

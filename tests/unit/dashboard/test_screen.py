@@ -1,4 +1,4 @@
-"""What is written to the terminal, what is read from it, and how virtual time is paced."""
+"""Terminal output, key decoding and pacing of virtual time."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from chainsim.dashboard.screen import BEGIN, END, Screen
 SECOND_NS = 10**9
 
 
-def test_only_what_changed_is_written() -> None:
+def test_screen_update_writes_only_changed_rows() -> None:
     screen = Screen(Painter(color=None))
     first, second = row("one"), row("two")
-    told = screen.update(10, 2, [(0, 0, 5, first), (0, 1, 5, second)])
-    assert told.startswith(BEGIN)
-    assert told.endswith(END)
-    assert told.count("\x1b[2J") == 1
+    written = screen.update(10, 2, [(0, 0, 5, first), (0, 1, 5, second)])
+    assert written.startswith(BEGIN)
+    assert written.endswith(END)
+    assert written.count("\x1b[2J") == 1
     assert screen.update(10, 2, [(0, 0, 5, first), (0, 1, 5, second)]) == ""
-    told = screen.update(10, 2, [(0, 0, 5, first), (0, 1, 5, row("new"))])
-    assert "one" not in told
-    assert "\x1b[2;1Hnew  " in told
-    # A place that is none any more is blanked, and nothing else is touched.
-    told = screen.update(10, 2, [(0, 0, 5, first)])
-    assert told == f"{BEGIN}\x1b[2;1H\x1b[0m     \x1b[0m{END}"
+    written = screen.update(10, 2, [(0, 0, 5, first), (0, 1, 5, row("new"))])
+    assert "one" not in written
+    assert "\x1b[2;1Hnew  " in written
+    # A row that disappears is blanked, and nothing else is written.
+    written = screen.update(10, 2, [(0, 0, 5, first)])
+    assert written == f"{BEGIN}\x1b[2;1H\x1b[0m     \x1b[0m{END}"
     assert "\x1b[2J" in screen.update(11, 2, [(0, 0, 5, first)])
     screen.forget()
     assert "one" in screen.update(11, 2, [(0, 0, 5, first)])
 
 
-def test_rows_are_as_wide_as_their_place() -> None:
+def test_painter_pads_or_truncates_rows_to_the_given_width() -> None:
     painter = Painter(color=None)
     assert painter.paint(row("abc"), 5) == "abc  "
     assert painter.paint(row("abcdef"), 5) == "abcd…"
@@ -41,22 +41,22 @@ def test_rows_are_as_wide_as_their_place() -> None:
     assert painter.paint.cache_info().misses == painted
 
 
-def test_colours_only_if_wanted() -> None:
+def test_painter_emits_colour_only_if_enabled() -> None:
     red = row(span("x", "bad"))
     assert "31m" in Painter(color="standard").paint(red, 1)
     assert "31m" not in Painter(color=None).paint(red, 1)
     assert Painter(color=None).paint(row(span("x", "selected")), 1) == "\x1b[7mx\x1b[0m"
 
 
-def test_ascii_has_a_sign_for_every_mark() -> None:
+def test_ascii_painter_has_a_replacement_for_every_symbol() -> None:
     painter = Painter(color=None, unicode=False)
     marks = "".join(chr(mark) for mark in PLAIN)
-    told = painter.paint(row(marks), len(marks))
-    assert told.isascii()
-    assert "?" not in told
+    written = painter.paint(row(marks), len(marks))
+    assert written.isascii()
+    assert "?" not in written
 
 
-def test_cells_and_lines() -> None:
+def test_text_is_padded_truncated_and_wrapped_by_cell_width() -> None:
     assert (cells("ab", 4), cells("abcde", 4)) == ("ab  ", "abc…")
     assert cells("日本語", 5) == "日本…"
     assert wrapped("one two three", 7, 3) == ["one two", "three"]
@@ -76,14 +76,14 @@ def test_cells_and_lines() -> None:
         (b"\x1b[15~", []),
     ],
 )
-def test_keys(data: bytes, keys: list[str]) -> None:
+def test_key_reader_decodes_whole_and_fragmented_input(data: bytes, keys: list[str]) -> None:
     assert KeyReader().feed(data) == keys
     reader = KeyReader()  # and byte by byte, as a slow line brings them
     found = [key for place in range(len(data)) for key in reader.feed(data[place : place + 1])]
     assert found + reader.flush() == keys
 
 
-def test_a_lone_escape_is_known_when_nothing_follows() -> None:
+def test_key_reader_reports_a_lone_escape_only_on_flush() -> None:
     reader = KeyReader()
     assert reader.feed(b"\x1b") == []
     assert reader.flush() == ["escape"]
@@ -93,17 +93,17 @@ def test_a_lone_escape_is_known_when_nothing_follows() -> None:
     ("text", "speed"),
     [("1", 1_000), ("0.05", 50), (".5", 500), ("10x", 10_000), ("x2", 2_000), ("MAX", None)],
 )
-def test_speeds(text: str, speed: int | None) -> None:
+def test_parse_speed_accepts_factors_and_max(text: str, speed: int | None) -> None:
     assert parse_speed(text) == speed
 
 
 @pytest.mark.parametrize("text", ["", "0", "-1", "fast", "1.", "1e3", "0.0001", "²"])
-def test_wrong_speeds(text: str) -> None:
+def test_parse_speed_rejects_invalid_text(text: str) -> None:
     with pytest.raises(BadSpeed):
         parse_speed(text)
 
 
-def test_pace() -> None:
+def test_pace_catches_up_on_a_small_lag_and_resets_after_a_large_one() -> None:
     pace = Pace(2_000)
     pace.start(SECOND_NS, 7_000_000)
     assert pace.target_us(2 * SECOND_NS) == 9_000_000
