@@ -9,7 +9,7 @@ import rich_click as click
 from click.exceptions import Exit
 
 from chainsim.cli import options, output
-from chainsim.cli.deployment import refusing
+from chainsim.cli.options import refusing
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.exit_codes import ExitCode, Refused
 
@@ -20,22 +20,22 @@ verify = "{0.verify_us}us"  # the check alone: {0.check_us}us; the rest is recei
 execute = "{0.execute_us}us"  # a transfer
 
 [disk]
-fsync = "{0.fsync_us}us"  # simulated ones take one to two times as long
+fsync = "{0.fsync_us}us"  # a simulated fsync takes one to two times this value
 
 [network]
-# Half a round trip over TLS on loopback. Between machines, take your own figures.
+# Half a round trip over TLS on loopback. Between machines, use your own measurements.
 latency = {{ kind = "constant", value = "{0.one_way_us}us" }}
 """
 
 
 @click.command("calibrate")
 @click.argument("scenario", metavar="[NAME|FILE]", required=False, shell_complete=complete)
-@options.overrides("Change a value of the scenario.")
+@options.overrides("Override a scenario value.")
 @click.option(
     "--disk",
     metavar="DIR",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="A folder on the disk to measure.  [default: that of temporary files]",
+    help="A folder on the disk to measure.  [default: the temporary folder]",
 )
 @options.as_json
 def command(
@@ -54,7 +54,7 @@ def command(
     from scenarios.loader import resolved_toml
 
     if overrides if scenario is None else as_json:
-        raise Refused("--set goes with a scenario, and --json without one")
+        raise Refused("--set requires a scenario, and --json can't be used with one")
     loaded = None if scenario is None else load(scenario, overrides)
     if loaded is not None:
         real_run.possible(msgspec.structs.replace(loaded, faults=()), skip_faults=False)

@@ -8,22 +8,21 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.deployment import duration, refusing
-from chainsim.cli.options import FOLDER
+from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.cli.run import show
 from chainsim.results.run_folder import GENESIS
 
 
 @click.command("collect")
 @click.argument("folders", metavar="FOLDER...", type=FOLDER, nargs=-1, required=True)
-@options.out("Where the run's folder goes.")
+@options.out("Parent directory of the run folder.")
 @click.option(
     "--clock-error",
     "error_us",
     metavar="TIME",
     default="100ms",
     callback=duration,
-    help="How far the clocks of any two machines may be apart.  [default: 100ms]",
+    help="Maximum clock offset between any two machines.  [default: 100ms]",
 )
 @options.as_json
 def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) -> int:
@@ -40,10 +39,10 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
         shutil.copyfile(found.folder.path / GENESIS, Path(summary.run_dir) / GENESIS)
     show(summary, as_json=as_json)
     if found.absent:
-        output.note(f"Not judged, for lack of a whole trace: {', '.join(found.absent)}.")
+        output.note(f"Not judged, for lack of a complete trace: {', '.join(found.absent)}.")
     if found.unknown:
         output.note(
             f"Not judged: the chain has requests of {', '.join(found.unknown)} that are in no "
-            "trace. If the copies are complete, somebody else has used the key."
+            "trace. If the copies are complete, the key was also used elsewhere."
         )
     return summary.exit_code

@@ -34,7 +34,7 @@ DIGITS: Final = 16
     "labels",
     metavar="NAME",
     multiple=True,
-    help="What a run is called; once for each, in their order.  [default: its folder]",
+    help="A run's display name; give one per run, in order.  [default: its folder]",
 )
 @options.written_file("Also write an HTML file with charts and every value.")
 @options.as_json
@@ -54,7 +54,7 @@ def command(
     if len(runs) < 2:
         raise Refused("compare takes two runs or more")
     if labels and len(labels) != len(runs):
-        raise Refused(f"{len(labels)} --label for {len(runs)} runs: wanted one for each")
+        raise Refused(f"{len(labels)} --label for {len(runs)} runs: give one per run")
     if len(set(labels)) < len(labels):
         raise Refused("two runs have the same --label")
     if target is not None:
@@ -66,7 +66,7 @@ def command(
     folders = [run_folder.find(run, taken=last) for run in runs]
     compared = compare(folders, labels)
     if len(set(folders)) < len(folders):
-        output.note(f"Some of these are one run: {', '.join(map(str, folders))}")
+        output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
     if target is not None:
         _write(compared, folders, target)
     if as_json:

@@ -26,10 +26,8 @@ MAX_LINKS: Final = 12
 
 @click.command("costs")
 @click.argument("scenario", metavar="RUN|NAME|FILE", shell_complete=options.complete_run)
-@click.option(
-    "--trades", metavar="N/day", help="Transfers a day, in place of the scenario's workload."
-)
-@options.overrides("Change a value.")
+@click.option("--trades", metavar="N/day", help="Replace the workload with N transfers per day.")
+@options.overrides("Override a scenario value.")
 @options.as_json
 def command(scenario: str, trades: str | None, overrides: tuple[str, ...], as_json: bool) -> None:
     """Show a network's operating costs: traffic between cities, disk, signatures and CPU.
@@ -61,7 +59,7 @@ def _scenario(argument: str, trades: str | None, overrides: tuple[str, ...]) -> 
     found = TRADES.fullmatch(trades.replace(",", "").strip())
     per_hour = int(found[1]) // HOURS[found[2]] if found else 0
     if not per_hour:
-        raise Refused(f'--trades wants at least 24/day, like 10000/day, got "{trades}"')
+        raise Refused(f'--trades requires at least 24/day, like 10000/day, got "{trades}"')
     lasts_s = max(10, SAMPLE * 3600 // per_hour)
     transfers = f'[{{ kind = "transfers", rate = "{per_hour}/h", stop = "{lasts_s}s" }}]'
     settings = (f"workload={transfers}", "faults=[]", "expect={}", f"duration={lasts_s + 60}s")
@@ -75,15 +73,15 @@ def _show(costs: Costs, scenario: Scenario) -> None:
     console.print(
         f"Measured in {seconds(costs.virtual_time_us)} of {scenario.name}: {costs.final:,} "
         f"transactions in {costs.blocks:,} blocks. "
-        f"A day like that has {costs.per_day(costs.final):,}.\n"
+        f"That is {costs.per_day(costs.final):,} per day.\n"
     )
-    links = grid("between cities", ">a day", ">a transaction")
+    links = grid("between cities", ">per day", ">per transaction")
     busiest = list(costs.lines.items())[:MAX_LINKS]
     for link, count in (*busiest, ("all", sum(costs.lines.values()))):
         each = count // max(1, costs.final)
         links.add_row(link, byte_count(costs.per_day(count)), byte_count(each))
     console.print(links)
-    work = grid("validator", ">signs a day", ">verifies a day", ">CPU busy")
+    work = grid("validator", ">signatures/day", ">verifications/day", ">CPU busy")
     for id_, done in costs.work.items():
         work.add_row(
             id_,
@@ -95,8 +93,8 @@ def _show(costs: Costs, scenario: Scenario) -> None:
     console.print(work)
     year = 365 * costs.per_day(costs.chain_bytes)
     console.print(
-        f"\nThe chain takes {byte_count(year)} a year on each validator's disk. A newcomer fetches "
+        f"\nThe chain takes {byte_count(year)} a year on each validator's disk. A new node fetches "
         f"{byte_count(costs.state_bytes)} of state now, and {byte_count(costs.state_after_a_year)} "
         "after a year."
     )
-    console.print("Bytes are those of messages; TLS and TCP add to them.", style="dim")
+    console.print("Traffic excludes TLS and TCP overhead.", style="dim")

@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 
 
 def speed_of(text: str | None, *, live: bool) -> int | None:
-    """Parses ``--speed`` into thousandths of real time; None means unlimited. Raises ``Refused``."""
+    """Parses ``--speed`` into thousandths of real time; None is unlimited. Raises ``Refused``."""
     from chainsim.dashboard.pacing import NORMAL, BadSpeed, parse_speed
 
     if text is None:
         return NORMAL
     if not live:
-        raise Refused("--speed goes with --live")
+        raise Refused("--speed requires --live")
     try:
         return parse_speed(text)
     except BadSpeed as error:
@@ -39,7 +39,7 @@ def time_of(text: str | None, *, live: bool) -> int | None:
     if text is None:
         return None
     if not live:
-        raise Refused("--at goes with --live")
+        raise Refused("--at requires --live")
     try:
         plain = text.replace(".", "", 1).isdecimal()
         return parse_duration(f"{text}s" if plain else text)
@@ -96,18 +96,18 @@ def _watch(app: App) -> None:
 
 def print_events(simulation: Simulation) -> None:
     """Subscribes to the simulation and prints each dashboard event to standard error."""
-    from chainsim.dashboard.cast import cast_of
+    from chainsim.dashboard.facts import run_info
     from chainsim.dashboard.view_model import ViewModel
-    from chainsim.dashboard.wording import clock, worded
+    from chainsim.dashboard.wording import clock, describe
     from chainsim.trace.records import Executed, Record
 
-    cast = cast_of(simulation, len(simulation.scenario.faults))
-    model = ViewModel(cast, simulation.context.honest)
+    info = run_info(simulation, len(simulation.scenario.faults))
+    model = ViewModel(info, simulation.context.honest)
 
     def on_record(record: Record) -> None:
         model.on_record(record)
         if model.news and model.news[-1] is record and type(record) is not Executed:
-            mark, _, text = worded(record)
+            mark, _, text = describe(record)
             who = f"{record.node} " if record.node else ""
             output.note(f"{clock(record.at_us):>10} s {mark} {who}{text}")
 
@@ -125,9 +125,9 @@ def replay_live(
 
     check = ReplayCheck(folder)
     run = LiveRun(scenario, check.recorder)
-    app = App(run, speed, recorded=True, equal=lambda: check.words(run))
+    app = App(run, speed, recorded=True, equal=lambda: check.status(run))
     if at_us is not None:
         app.player.playing = False
         run.go_to(at_us)
     _watch(app)
-    return check.equal(run), check.words(run)
+    return check.equal(run), check.status(run)

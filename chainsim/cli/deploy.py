@@ -8,15 +8,14 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.deployment import refusing
-from chainsim.cli.options import FOLDER
+from chainsim.cli.options import FOLDER, refusing
 from chainsim.cli.scenario_argument import complete, load
 
 
 @click.command("deploy")
 @click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
 @click.option(
-    "--out", metavar="DIR", type=FOLDER, default="net", help="A new folder.  [default: net]"
+    "--out", metavar="DIR", type=FOLDER, default="net", help="Folder to create.  [default: net]"
 )
 @click.option(
     "--hosts",
@@ -29,9 +28,9 @@ from chainsim.cli.scenario_argument import complete, load
     metavar="N",
     type=click.IntRange(1, 65535),
     default=7400,
-    help="The first port; each validator takes two.  [default: 7400]",
+    help="The first port; each validator uses two.  [default: 7400]",
 )
-@options.overrides("Change a value of the scenario.")
+@options.overrides("Override a scenario value.")
 def command(scenario: str, out: Path, hosts: str, port: int, overrides: tuple[str, ...]) -> None:
     """Create a real network: a folder with new keys for each validator and party.
 
@@ -49,6 +48,6 @@ def command(scenario: str, out: Path, hosts: str, port: int, overrides: tuple[st
         output.write(f"{out / name!s:<{width}}  {what}\n")
     first = shlex.quote(str(out / next(iter(sites))))
     output.note(
-        "Each folder holds its owner's private keys. Move it to its machine, and start each "
+        "Each folder contains its owner's private keys. Move it to its machine, and start each "
         f"validator like this:\n  {output.invocation()} node {first}"
     )

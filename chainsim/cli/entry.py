@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from chainsim.cli import house, output, own_protocol
+from chainsim.cli import installation, output, own_protocol
 from chainsim.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -27,22 +27,22 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
     for stream in (sys.stdout, sys.stderr):
         try:
             stream.flush()
-        except OSError as error:  # nobody reads any more, or there is no room for it
+        except OSError as error:  # a closed pipe or a full disk
             output.discard(stream)
-            full = no_room(error)
-            if full and code != ExitCode.INTERNAL:  # else it was said
+            full = disk_full_message(error)
+            if full and code != ExitCode.INTERNAL:  # otherwise already reported
                 output.note(full)
                 code = ExitCode.INTERNAL
     sys.exit(int(code))
 
 
 def _guarded(arguments: list[str]) -> int:
-    complaint = house.complaint()
-    if complaint:
-        output.note(complaint)
+    problem = installation.problem()
+    if problem:
+        output.note(problem)
         return ExitCode.USAGE
     output.tolerate_narrow_encodings()
-    own_protocol.RUNS.set("")
+    own_protocol.LOADED.set("")
     import rich_click as click
     from click.exceptions import Exit, NoArgsIsHelpError
 
@@ -63,7 +63,7 @@ def _guarded(arguments: list[str]) -> int:
         output.discard(sys.stdout)
         return ExitCode.OK
     except Exception as error:
-        output.note(no_room(error) or internal_error(error))
+        output.note(disk_full_message(error) or internal_error(error))
         return ExitCode.INTERNAL
 
 
@@ -94,28 +94,28 @@ def usage_error(error: ClickException) -> str:
     return "\n".join(lines)
 
 
-def no_room(error: Exception) -> str:
+def disk_full_message(error: Exception) -> str:
     """The message for an error caused by a full disk; empty for any other error."""
     cause = error.__cause__ or error
     number, name = getattr(cause, "errno", None), getattr(cause, "sqlite_errorname", None)
     if number not in (errno.ENOSPC, errno.EDQUOT) and name != "SQLITE_FULL":
         return ""
-    folder = getattr(error, "folder", None)  # of RunFailed
-    kept = f" What was written before is in {folder}." if folder is not None else ""
-    return f"Error: no space is left on the disk.{kept} Free some, or write to another place."
+    folder = getattr(error, "folder", None)  # set by RunFailed
+    kept = f" Partial output is in {folder}." if folder is not None else ""
+    return f"Error: no space is left on the disk.{kept} Free some space, or write elsewhere."
 
 
 def internal_error(error: Exception) -> str:
     """Saves the traceback of a bug in chainsim or a custom protocol; returns a short message."""
 
-    folder: Path | None = getattr(error, "folder", None)  # of RunFailed
+    folder: Path | None = getattr(error, "folder", None)  # set by RunFailed
     if folder is not None and isinstance(error.__cause__, Exception):
         error = error.__cause__
     if folder is None:
         folder = Path(tempfile.mkdtemp(prefix="chainsim-"))
     where = keep_traceback(folder, "".join(traceback.format_exception(error)))
     ours = f"Internal error, a bug in chainsim: {type(error).__name__}: {error}"
-    return f"{own_protocol.blamed(error) or ours}\n{where}"
+    return f"{own_protocol.error_message(error) or ours}\n{where}"
 
 
 def keep_traceback(folder: Path, trace: str) -> str:

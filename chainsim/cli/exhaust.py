@@ -33,25 +33,25 @@ UNITS: Final = {"MB": 10**6, "GB": 10**9}
     "--timeouts",
     type=click.IntRange(0, 8),
     default=0,
-    help="How often each replica's timers may expire.  [default: 0]",
+    help="Maximum timer expirations per replica.  [default: 0]",
 )
 @click.option(
     "--requests",
     type=click.IntRange(1, 100),
     default=1,
-    help="Requests of a client, in one batch.  [default: 1]",
+    help="Number of client requests, sent as one batch.  [default: 1]",
 )
-@click.option("--plain", is_flag=True, help="Take each delivery as one step, without reductions.")
+@click.option("--plain", is_flag=True, help="Make each delivery one step; disable reductions.")
 @click.option(
     "--symmetry/--no-symmetry",
     default=True,
     help="Merge states that differ only in the names of replicas.",
 )
-@options.overrides("Change a value of the file.")
+@options.overrides("Override a scenario value.")
 @click.option("--time", "limit", metavar="5m", help="Stop after this time.")
-@click.option("--memory", default="4GB", show_default=True, help="Stop at this much memory.")
+@click.option("--memory", default="4GB", show_default=True, help="Stop at this memory use.")
 @options.as_json
-@options.out("Where the steps to a violation are written.")
+@options.out("Folder for the counterexample file.")
 def command(
     file: str,
     views: int,

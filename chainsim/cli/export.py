@@ -71,7 +71,7 @@ def _write(format_: str, folder: Path, scenario: Scenario, target: Path | None) 
     if format_ == "goaml":
         place = target or folder.absolute().parent / goaml.PRIVATE / folder.name
         if place.absolute().is_relative_to(folder.absolute()):
-            raise Refused(f"{place} is in the run folder: confidential reports don't belong there")
+            raise Refused(f"{place} is in the run folder: write confidential reports elsewhere")
         return goaml.write_reports(goaml.reports(chain, genesis), place, goaml_xml.as_xml)
     text = beancount.journal(chain, folder.name, genesis.first_business_day, genesis.currencies)
     path = target or exports / "journal.beancount"

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 
 
 AFTER_DIVERGENCE: Final = (
-    "Up to there the validators' logs are known and give proofs. After that, forks are those of "
-    "the recorded milestones, and proofs those in the run's folder."
+    "Up to that point, proofs come from the validators' logs. Later forks come from "
+    "the recorded milestones, and their proofs from the run folder."
 )
 
 
@@ -37,7 +37,7 @@ def command(run: str, as_json: bool) -> int:
     """
     from chainsim.cli.progress import watching
     from chainsim.runs.evidence import write_found
-    from chainsim.runs.forensics import NotTheRun, investigate_run
+    from chainsim.runs.forensics import NotReproducible, investigate_run
     from consensus.protocol import declaration_of
 
     folder = run_folder.find(run)
@@ -51,7 +51,7 @@ def command(run: str, as_json: bool) -> int:
     try:
         with watching(scenario) as progress:
             found = investigate_run(scenario, folder, progress)
-    except NotTheRun as error:
+    except NotReproducible as error:
         output.note(f"{folder}: {error}")
         return _show_recorded(folder, scenario, as_json=as_json)
     if found.interrupted:
@@ -59,8 +59,8 @@ def command(run: str, as_json: bool) -> int:
         return ExitCode.INTERRUPTED
     with output.writing(f"to {folder}"):
         files = write_found(folder, found.findings.proofs, found.origin)
-    if found.parted:
-        output.note(f"{folder}: {found.parted}\n{AFTER_DIVERGENCE}")
+    if found.divergence:
+        output.note(f"{folder}: {found.divergence}\n{AFTER_DIVERGENCE}")
     _show(folder, found, files, protocol, as_json=as_json)
     return ExitCode.OK
 
@@ -94,7 +94,7 @@ def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
         output.write_json(result)
         return ExitCode.OK
     lines = [
-        "The validators' logs aren't recorded: where the chain forked can't be told any more.",
+        "The validators' logs aren't recorded: the position of the fork is unknown.",
         f"Provably guilty by the evidence that was recorded: {', '.join(culprits)}.",
         *(f"  {proof['node']}  {proof['kind']}  {proof['evidence']}" for proof in proofs),
     ]
@@ -134,13 +134,13 @@ def _show(
             "proofs": [
                 {"node": culprit, "kind": kind, "evidence": path} for culprit, kind, path in proofs
             ],
-            "complete": not found.parted,
+            "complete": not found.divergence,
         }
         output.write_json(result)
         return
     read = ", ".join(found.honest)
     if not forks:
-        what = "recorded milestones" if found.parted else "logs"
+        what = "recorded milestones" if found.divergence else "logs"
         output.write(f"No fork: the {what} of {read} agree on every block.\n")
         return
     one, other = forks[0].first, forks[0].second
@@ -150,13 +150,13 @@ def _show(
     first = f"First fork at sequence {one.sequence}: two batches, {where}."
     lines = [
         f"{protocol.say(first)} Forks: {len(forks)}.",
-        f"Logs read: {read}. Provably guilty: {', '.join(culprits) or 'nobody'}.",
+        f"Logs read: {read}. Provably guilty: {', '.join(culprits) or 'none'}.",
     ]
     lines += [f"  {culprit}  {kind}  {path}" for culprit, kind, path in proofs]
     if len(culprits) <= found.f:
         lines.append(
-            f"A fork takes more than {found.f} hostile validators. There is no proof against those "
-            "that forgot what they had signed, or whose messages nobody kept."
+            f"A fork needs more than {found.f} Byzantine validators. There is no proof against "
+            "those that lost their logs, or whose messages no honest validator kept."
         )
     if proofs:
         lines.append(f"Check one: {output.invocation()} verify {proofs[0][2]}")

@@ -22,8 +22,8 @@ def _sort_key(scenario: Scenario) -> tuple[int, str]:
 
 
 @click.command("list")
-@click.option("--tag", metavar="T", help="Only those with this tag.")
-@click.option("--json", "as_json", is_flag=True, help="One JSON array on standard output.")
+@click.option("--tag", metavar="T", help="List only scenarios with this tag.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON array.")
 def command(tag: str | None, as_json: bool) -> None:
     """List the shipped scenarios."""
 

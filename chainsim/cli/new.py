@@ -11,27 +11,27 @@ from chainsim.cli.scenario_argument import as_argument, listed
 from chainsim.exit_codes import Refused
 
 TEMPLATE = """\
-# A scenario: who is on the network, what they do, and what goes wrong.
+# A scenario defines the validators, the workload, the faults and the expected outcome.
 # Check it with "chainsim validate {file}", run it with "chainsim run {file}".
-# Editors complete it with what "chainsim schema" prints.
+# "chainsim schema" prints a JSON Schema for completion in editors.
 schema = 1
 name = "{name}"                           # lower-case letters, digits and hyphens
-title = "Say in one line what is tried here"
-description = "Say what should come of it, and why that is interesting."
+title = "One line on what this scenario tests"
+description = "The expected outcome, and why it matters."
 tags = []
-seed = 1                                  # same scenario, same seed: same run
+seed = 1                                  # the same scenario and seed give the same run
 duration = "60s"                          # virtual time; ends sooner once all work is done
 
 [consensus]
 protocol = "pbft"
 block_interval = "100ms"
-signatures = "ed25519"                    # or "fast", for many runs
+signatures = "ed25519"                    # or "fast": simulated signatures, for sweeps
 
 [network]
 latency = "pakistan-gulf"                 # or {{ kind = "constant", value = "20ms" }}
 loss = 0.0
 
-# Four validators tolerate one hostile one, seven two: f = floor((n - 1) / 3).
+# n validators tolerate f = floor((n - 1) / 3) Byzantine ones: 1 of 4, 2 of 7.
 [[validators]]
 id = "mof"
 name = "Ministry of Finance"
@@ -45,7 +45,7 @@ role = "central-bank"
 city = "karachi"
 
 [[validators]]
-id = "exchange-a"                         # failing firms are fictional
+id = "exchange-a"                         # a fictional firm
 role = "exchange"
 city = "dubai"
 
@@ -55,7 +55,7 @@ role = "bank"
 city = "karachi"
 
 [genesis]
-include = "cash"                          # parties and accounts to start from
+include = "cash"                          # built-in set of initial parties and accounts
 
 [[workload]]
 kind = "transfers"
@@ -71,9 +71,9 @@ for = "10s"
 
 [expect]
 safety = "holds"
-liveness = "recovers"                     # all is final "within" of the last heal
-within = "20s"
-sometimes = ["view-change"]               # must have happened, or the run shows nothing
+liveness = "recovers"                     # all requests must become final …
+within = "20s"                            # … within this time after the last fault ends
+sometimes = ["view-change"]               # events that must occur at least once
 """
 
 
@@ -97,8 +97,8 @@ def command(name: str) -> None:
         with target.open("x", encoding="utf-8") as file:
             file.write(text)
     except FileExistsError:
-        raise Refused(f"{target} exists already; it stays as it is") from None
+        raise Refused(f"{target} exists already and was not overwritten") from None
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         raise Refused(f"can't write {target}: {reason}") from None
-    output.write(f"Wrote {target}. Now: {output.invocation()} run {shown}\n")
+    output.write(f"Wrote {target}. Next: {output.invocation()} run {shown}\n")

@@ -9,8 +9,7 @@ import rich_click as click
 from click.exceptions import Exit
 
 from chainsim.cli import output
-from chainsim.cli.deployment import refusing
-from chainsim.cli.options import FOLDER
+from chainsim.cli.options import FOLDER, refusing
 from chainsim.exit_codes import ExitCode
 
 
@@ -20,13 +19,13 @@ from chainsim.exit_codes import ExitCode
     "--log-level",
     type=click.Choice(("debug", "info", "warning", "error")),
     default="info",
-    help="The lowest level that is logged.  [default: info]",
+    help="Minimum level to log.  [default: info]",
 )
 @click.option("--log-json", is_flag=True, help="Log each event as a JSON object.")
 @click.option(
     "--new-key",
     is_flag=True,
-    help="Don't run: add a key, and print the transaction that gives it the seat.",
+    help="Generate a new key, print the transaction body that activates it, and exit.",
 )
 def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None:
     """Run one validator from its folder, until SIGTERM or Ctrl-C.

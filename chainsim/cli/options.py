@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
 
-from chainsim.cli import output
+from chainsim.cli import output, own_protocol
+from chainsim.cli.entry import disk_full_message
 from chainsim.cli.scenario_argument import offered
 from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
@@ -28,20 +29,20 @@ FOLDER: Final = click.Path(file_okay=False, path_type=Path)
 def complete_run(_: click.Context, __: click.Parameter, typed: str) -> list[CompletionItem]:
     """Shell completion for RUN: recorded runs, falling back to paths."""
     names = [run_folder.LAST]
-    with suppress(OSError):  # the command will say what is wrong
+    with suppress(OSError):  # the command itself reports the error
         names += run_folder.finished()
     return offered(names, typed)
 
 
 recorded_run: Final[Decorator] = click.argument("run", metavar="RUN", shell_complete=complete_run)
 as_json: Final[Decorator] = click.option(
-    "--json", "as_json", is_flag=True, help="One JSON object on standard output."
+    "--json", "as_json", is_flag=True, help="Print the result as one JSON object."
 )
 speed: Final[Decorator] = click.option(
     "--speed", metavar="X", help="With --live: virtual seconds per second, or max.  [default: 1]"
 )
 jobs: Final[Decorator] = click.option(
-    "--jobs", type=click.IntRange(1, 1024), default=1, help="Processes.  [default: 1]"
+    "--jobs", type=click.IntRange(1, 1024), default=1, help="Worker processes.  [default: 1]"
 )
 
 
@@ -92,7 +93,7 @@ def refuse_unwritable(target: Path) -> None:
     """Raises ``Refused`` if ``target`` is not writable; call this before slow work."""
     new = not target.exists()
     if not new and not target.is_file():
-        return  # a pipe's reader would take the trial for the end
+        return  # opening and closing a pipe would signal EOF to its reader
     with output.writing(target):
         with target.open("ab"):
             pass
@@ -116,3 +117,28 @@ def split_values(text: str) -> list[str]:
             found.append(text[start:place])
             start = place + 1
     return [value for value in (*found, text[start:]) if value]
+
+
+@contextmanager
+def refusing() -> Iterator[None]:
+    """Context for deployment commands: turns file errors, except a full disk, into ``Refused``.
+
+    Also makes a custom protocol in the current folder importable.
+    """
+
+    own_protocol.allow_local_imports()
+    try:
+        yield
+    except OSError as error:
+        if disk_full_message(error) or error.filename is None:
+            raise
+        raise Refused(f"{error.filename}: {error.strerror}") from None
+
+
+def duration(_context: click.Context, _option: click.Parameter, text: str) -> int:
+    """Click callback that parses a duration into microseconds."""
+
+    try:
+        return parse_duration(text)
+    except UnitError as error:
+        raise click.BadParameter(str(error)) from None

@@ -34,7 +34,7 @@ def discard(stream: TextIO) -> None:
     try:
         descriptor = stream.fileno()
     except (OSError, ValueError):
-        return  # a test's stand-in
+        return  # not a real file, as under pytest
     nothing = os.open(os.devnull, os.O_WRONLY)
     os.dup2(nothing, descriptor)
     os.close(nothing)

@@ -10,13 +10,13 @@ from pathlib import Path
 from types import TracebackType
 from typing import Final
 
-from chainsim.cli.house import PACKAGES
+from chainsim.cli.installation import PACKAGES
 
-RUNS: Final[ContextVar[str]] = ContextVar("protocol", default="")
+LOADED: Final[ContextVar[str]] = ContextVar("protocol", default="")
 """``consensus.protocol`` of the scenario that the command loaded last."""
 
 
-def find_here() -> None:
+def allow_local_imports() -> None:
     """Appends the current folder to ``sys.path``, which an installed script doesn't search."""
     with suppress(OSError):  # the folder may be gone
         here = str(Path.cwd())
@@ -24,9 +24,9 @@ def find_here() -> None:
             sys.path.append(here)
 
 
-def blamed(error: Exception) -> str:
+def error_message(error: Exception) -> str:
     """A message attributing ``error`` to the loaded custom protocol; empty if none is loaded."""
-    name = RUNS.get()
+    name = LOADED.get()
     module, own, _ = name.partition(":")
     if not own:
         return ""
@@ -37,7 +37,7 @@ def blamed(error: Exception) -> str:
     last = traceback.extract_tb(error.__traceback__)[-1]
     return (
         f"A run of the protocol {name} ended in {what}\n  {_location(last)}\n"
-        "Either it doesn't keep to ConsensusProtocol (consensus/protocol.py), or this is a bug in "
+        "Either it violates ConsensusProtocol (consensus/protocol.py), or this is a bug in "
         "chainsim."
     )
 

@@ -68,9 +68,7 @@ def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
             raise KeyboardInterrupt
         requested = True
         if finishing:
-            with suppress(
-                OSError
-            ):  # not by sys.stderr: the signal may have come amid a write to it
+            with suppress(OSError):  # bypass sys.stderr: the signal may have interrupted it
                 os.write(2, f"\n{finishing}\n".encode())
 
     def checkpoint() -> None:
@@ -81,7 +79,7 @@ def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
 
     try:
         before = signal.signal(signal.SIGINT, on_sigint)
-    except ValueError:  # not in the main thread: Ctrl-C isn't ours
+    except ValueError:  # only the main thread can handle signals
         yield lambda: None
         return
     try:

@@ -26,7 +26,7 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """Adapts a scenario for real processes and reports the skipped faults. Raises ``Refused``."""
     real = playable(scenario, skip_faults=skip_faults)
     if left_out := simulated_only(scenario):
-        output.note(f"Left out: {'; '.join(left_out)}; and what the scenario expects of faults.")
+        output.note(f"Left out: {'; '.join(left_out)}; and the expectations that depend on faults.")
     return real
 
 
@@ -47,8 +47,8 @@ def recorded(
                     result = run.finish(progress)
         if stood_us := run.world.processes.stood_us:
             output.note(
-                f"Processes stood still for {seconds(stood_us)}: this machine slept or was too "
-                "busy. Faults may have come late, and expectations may fail for that alone."
+                f"Processes were stalled for {seconds(stood_us)}: this machine slept or was too "
+                "busy. Faults may have been late, which can make expectations fail."
             )
         return Played(scenario, run.simulation, result)
 
@@ -58,7 +58,7 @@ def recorded(
         failure = error.__cause__
         if not isinstance(failure, ProcessFailed):
             raise
-        output.note(f"Error: {failure}\nWhat was done before is in {error.folder}.")
+        output.note(f"Error: {failure}\nPartial output is in {error.folder}.")
         if failure.trace:
             output.note(keep_traceback(error.folder, failure.trace))
         raise Exit(ExitCode.INTERNAL) from None

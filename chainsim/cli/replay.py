@@ -16,10 +16,10 @@ from chainsim.results import run_folder
 @click.option(
     "--verify",
     is_flag=True,
-    help="Only compare digest and records, and name the first difference.",
+    help="Only compare the digest and trace, and show the first difference.",
 )
 @options.as_json
-@click.option("--live", is_flag=True, help="Watch it in the dashboard, forwards and backwards.")
+@click.option("--live", is_flag=True, help="Show the replay in the dashboard.")
 @click.option("--at", metavar="T", help="With --live: the time to start at, like 12.5s.")
 @options.speed
 def command(
@@ -55,7 +55,7 @@ def command(
         output.note("Interrupted before the end of the run: there is no result.")
         return ExitCode.INTERRUPTED
     if verify and not replayed.comparable:
-        raise Refused(f"{folder} holds neither a summary nor a trace to compare with")
+        raise Refused(f"{folder} contains neither a summary nor a trace to compare with")
     if not verify:
         show(replayed.summary, as_json=as_json)
         if not replayed.equal:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -28,14 +29,14 @@ def needs_extra(purpose: str, library: str = "Bokeh") -> None:
     if find_spec(library.lower()) is not None:
         return
     raise Refused(
-        f"{purpose} needs {library}, which isn't installed: run `make report` in a checkout, or "
-        f"{Path(sys.executable).name} -m pip install {library.lower()} where chainsim is installed."
+        f"{purpose} needs {library}, which isn't installed: in a clone of chainsim, run "
+        f'`make report` or `{shlex.quote(sys.executable)} -m pip install ".[report]"`.'
     )
 
 
 @click.command("report")
 @options.recorded_run
-@options.written_file("Where it goes.  [default: report.html, perfetto.json or charts.* in RUN]")
+@options.written_file("Output file.  [default: report.html, perfetto.json or charts.* in RUN]")
 @click.option(
     "--format",
     "format_",
@@ -97,9 +98,7 @@ def _observed(folder: Path, *, slices: bool) -> Observed:
         output.note("Interrupted: nothing is drawn.")
         raise Exit(ExitCode.INTERRUPTED) from None
     except Diverged as error:
-        output.note(
-            f"{folder}: {error}\nNothing is drawn: the files in the folder are not of one run."
-        )
+        output.note(f"{folder}: {error}\nNothing is drawn: its files belong to different runs.")
         raise Exit(ExitCode.DIVERGED) from None
 
 

@@ -24,27 +24,25 @@ LEVELS = ("off", "milestones", "messages")
 @click.command("run")
 @click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
 @click.option("--seed", type=int, metavar="N", help="Use this seed instead of the scenario's.")
-@options.overrides("Change a value, like faults[0].at=3s. May be repeated; the last wins.")
-@options.out("Where the run's folder goes.")
+@options.overrides("Override a scenario value, such as faults[0].at=3s. Repeatable; the last wins.")
+@options.out("Parent directory of the run folder.")
 @options.as_json
 @click.option(
     "--trace",
     "level",
     type=click.Choice(LEVELS),
     default="milestones",
-    help="What to record. It never changes the run.  [default: milestones]",
+    help="Trace detail to record; does not affect the run.  [default: milestones]",
 )
 @click.option("--spec", is_flag=True, help="Also check the run against the specification of PBFT.")
-@click.option(
-    "--real", is_flag=True, help="Run it for real: processes on this machine, over TCP and TLS."
-)
+@click.option("--real", is_flag=True, help="Run real processes on this machine, over TCP and TLS.")
 @click.option(
     "--skip-faults",
     is_flag=True,
-    help="With --real: leave out faults that only a simulated network can have.",
+    help="With --real: skip faults that need a simulated network.",
 )
 @click.option(
-    "--live", is_flag=True, help="Watch it in a full-screen dashboard, and inject faults."
+    "--live", is_flag=True, help="Watch the run and inject faults in a full-screen dashboard."
 )
 @options.speed
 @click.option(
@@ -64,9 +62,9 @@ LEVELS = ("off", "milestones", "messages")
     "--seeds",
     type=click.IntRange(1, 1000),
     default=1,
-    help="With --vary: seeds for each value.  [default: 1]",
+    help="With --vary: number of seeds per value.  [default: 1]",
 )
-@click.option("--csv", "as_csv", is_flag=True, help="With --vary: a line of CSV for each run.")
+@click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
 @options.file("--chart", "With --vary: also draw the table, as .svg, .png or .pdf.")
 def command(
     scenario: str,
@@ -107,9 +105,9 @@ def command(
         )
         return varying.command(request)
     if limit is not None or seeds != 1 or as_csv or chart is not None:
-        raise Refused("--limit, --seeds, --csv and --chart go with --vary")
+        raise Refused("--limit, --seeds, --csv and --chart require --vary")
     if skip_faults and not real:
-        raise Refused("--skip-faults goes with --real")
+        raise Refused("--skip-faults requires --real")
     if real and (spec or level == "messages" or speed is not None):
         raise Refused("--spec, --speed and --trace messages need a simulation: leave out --real")
     loaded = load(scenario, overrides, seed)
@@ -143,7 +141,7 @@ def _keep_inputs(summary: RunSummary, scenario: str, overrides: tuple[str, ...])
     try:
         run_folder.keep_inputs(Path(summary.run_dir), files_of(scenario, overrides))
     except OSError as error:
-        output.note(f"{error.filename} isn't copied into the run's folder: {error.strerror}")
+        output.note(f"{error.filename} was not copied into the run folder: {error.strerror}")
 
 
 def show(summary: RunSummary, *, as_json: bool) -> None:
@@ -161,7 +159,7 @@ def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
     if not summary.run_dir:
         return []
     folder = shlex.quote(summary.run_dir)
-    if summary.world == "processes":  # nothing but a simulation can be repeated
+    if summary.world == "processes":  # only simulated runs can be replayed
         return [("report", f"{output.invocation()} report {folder}")]
     steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
     if summary.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS):

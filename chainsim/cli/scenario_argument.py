@@ -23,12 +23,12 @@ def load(argument: str, overrides: Iterable[str] = (), seed: int | None = None) 
     """Loads a scenario by name or path. Raises ``Refused`` listing all its errors."""
     from scenarios import loader
 
-    own_protocol.find_here()
+    own_protocol.allow_local_imports()
     try:
         scenario = loader.load(argument, overrides, seed)
     except loader.ScenarioErrors as errors:
         raise Refused(listed(errors)) from None
-    own_protocol.RUNS.set(scenario.consensus.protocol)
+    own_protocol.LOADED.set(scenario.consensus.protocol)
     return scenario
 
 

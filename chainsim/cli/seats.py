@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 @click.command("seats")
 @click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
-@click.option("--add", multiple=True, metavar="ROLE:CITY", help="One more validator.")
-@click.option("--remove", multiple=True, metavar="ID", help="One validator less.")
-@click.option("--move", multiple=True, metavar="ID:CITY", help="A validator in another city.")
-@options.overrides("Change a value.")
+@click.option("--add", multiple=True, metavar="ROLE:CITY", help="Add a validator.")
+@click.option("--remove", multiple=True, metavar="ID", help="Remove a validator.")
+@click.option("--move", multiple=True, metavar="ID:CITY", help="Move a validator to another city.")
+@options.overrides("Override a scenario value.")
 def command(
     scenario: str,
     add: tuple[str, ...],
@@ -44,7 +44,7 @@ def command(
         output.console().print(committee_view(current))
     else:
         output.console().print(
-            committee_view(current, "today"), "", committee_view(changed, "then")
+            committee_view(current, "current"), "", committee_view(changed, "changed")
         )
 
 
@@ -59,7 +59,7 @@ def _changed(
     for text in move:
         id_, _, city = text.partition(":")
         if not city:
-            raise Refused(f'--move wants ID:CITY, like "sbp:lahore", got "{text}"')
+            raise Refused(f'--move requires ID:CITY, like "sbp:lahore", got "{text}"')
         moved = members[_known(id_, members)]
         members[id_] = replace(moved, city=city)
     for id_ in remove:
@@ -67,13 +67,13 @@ def _changed(
     for number, text in enumerate(add, 1):
         role, _, city = text.partition(":")
         if not role or not city:
-            raise Refused(f'--add wants ROLE:CITY, like "exchange:dubai", got "{text}"')
+            raise Refused(f'--add requires ROLE:CITY, like "exchange:dubai", got "{text}"')
         if role not in ROLES:
             raise Refused(f'no validator can have the role "{role}"{did_you_mean(role, ROLES)}')
         id_ = f"new-{role}" if number == 1 else f"new-{role}-{number}"
         members[id_] = Validator(id=id_, role=role, city=city)  # type: ignore[arg-type]
     if not members:
-        raise Refused("nobody would be left")
+        raise Refused("no validator would be left")
     return list(members.values())
 
 

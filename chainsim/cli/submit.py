@@ -9,8 +9,7 @@ import msgspec
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.deployment import duration, refusing
-from chainsim.cli.options import FOLDER
+from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.text.quantities import seconds
 
@@ -22,7 +21,10 @@ if TYPE_CHECKING:
 @click.argument("folder", metavar="FOLDER", type=FOLDER)
 @click.argument("transaction", metavar="[TYPE]", required=False)
 @click.option(
-    "--body", metavar="FIELDS", default="", help="As in a step of a scenario's script, or as JSON."
+    "--body",
+    metavar="FIELDS",
+    default="",
+    help="Transaction fields, as in a scenario's script step or as JSON.",
 )
 @click.option(
     "--cosigner",
@@ -30,7 +32,7 @@ if TYPE_CHECKING:
     metavar="FOLDER",
     type=FOLDER,
     multiple=True,
-    help="A party that countersigns. May be repeated.",
+    help="Folder of a cosigning party. Repeatable.",
 )
 @click.option(
     "--timeout",
@@ -38,9 +40,9 @@ if TYPE_CHECKING:
     metavar="TIME",
     default="30s",
     callback=duration,
-    help="How long to wait.  [default: 30s]",
+    help="Time to wait for the result.  [default: 30s]",
 )
-@click.option("--abandon", is_flag=True, help="Without TYPE: give up the open request.")
+@click.option("--abandon", is_flag=True, help="Without TYPE: abandon the pending request.")
 @options.as_json
 def command(
     folder: Path,
@@ -77,7 +79,7 @@ def command(
         output.note(f"Can't write in {folder}: {desk.failure.strerror}.")
         if result.code is None:
             again = f"{output.invocation()} submit {sender.quoted}"
-            output.note(f"The request may take effect. Mend the disk, then ask: {again}")
+            output.note(f"The request may take effect. Fix the disk, then run: {again}")
             return ExitCode.INTERNAL
     if result.code is not None:
         code = ExitCode.OK if result.code == "OK" else ExitCode.EXPECTATION

@@ -38,7 +38,7 @@ def watching_sweep(
     printed = 0
     with interrupts(FINISHING) as checkpoint, _display(total) as (show, say):
 
-        def tell(found: Sweep) -> None:
+        def on_progress(found: Sweep) -> None:
             nonlocal printed
             for group in found.findings.groups[printed:] if finds else ():
                 say(_failure_text(group))
@@ -46,7 +46,7 @@ def watching_sweep(
             show(found.runs, f"{title}: {_progress_text(found, total)}")
             checkpoint()
 
-        yield tell
+        yield on_progress
 
 
 def _failure_text(group: Group) -> str:
@@ -63,9 +63,9 @@ def _progress_text(found: Sweep, total: int) -> str:
 
 def shrinking(scenario: Scenario, check: str, folder: Path, limit_s: float) -> str:
     """Shrinks a scenario into ``folder``; returns the file's path, or "" if it no longer fails."""
-    with watching_shrink(limit_s) as tell:
+    with watching_shrink(limit_s) as on_progress:
         try:
-            small = shrink(scenario, check, limit_s=limit_s, tell=tell)
+            small = shrink(scenario, check, limit_s=limit_s, tell=on_progress)
         except NothingFails:
             return ""
     target = folder / SMALLEST
@@ -78,11 +78,11 @@ def watching(what: str) -> Iterator[Callable[[int, int], None]]:
     """Yields a progress callback that takes (completed, total) counts of ``what``."""
     with interrupts(FINISHING) as checkpoint, _display(100) as (show, _say):
 
-        def tell(done: int, total: int) -> None:
+        def on_progress(done: int, total: int) -> None:
             show(done * 100 // max(1, total), f"{done} of {total} {what}")
             checkpoint()
 
-        yield tell
+        yield on_progress
 
 
 @contextmanager
@@ -91,7 +91,7 @@ def watching_shrink(limit_s: float) -> Iterator[Callable[[Step], None]]:
     start_ns = wall_clock.now_ns()
     with _display(int(limit_s * 1000)) as (show, _say):
 
-        def tell(step: Step) -> None:
+        def on_progress(step: Step) -> None:
             done_ms = int(wall_clock.seconds_since(start_ns) * 1000)
             show(
                 min(done_ms, int(limit_s * 1000)),
@@ -99,7 +99,7 @@ def watching_shrink(limit_s: float) -> Iterator[Callable[[Step], None]]:
                 f"{step.validators} validators",
             )
 
-        yield tell
+        yield on_progress
 
 
 def keep_regression(scenario: Scenario, check: str, origin: str) -> None:

@@ -72,11 +72,11 @@ COLUMNS: Final = (
     Column("checked", _per_block(lambda row: row.verifications), _tenths),
 )
 """The figure columns, in display order; docs/reference/commands.md describes them."""
-NOTE: Final = "msgs, kB, signed and checked are for each block"
+NOTE: Final = "msgs, kB, signed and checked are per block"
 
 
 def tables(rows: Sequence[Row], width: int) -> Iterator[Table]:
-    """Tables that fit ``width``, with each setting's median figures and worst verdict over seeds."""
+    """Tables that fit ``width``, with each setting's median figures and worst verdict."""
     by_point: dict[Point, list[Row]] = {}
     for row in rows:
         by_point.setdefault(row.point, []).append(row)

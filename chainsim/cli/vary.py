@@ -58,7 +58,7 @@ def command(request: Request) -> ExitCode:
         if ranges or request.limit is not None:
             if len(varied) != 1 or not ranges or request.limit is None:
                 raise Refused(
-                    'a search wants one range and a limit, like --vary "network.loss=0..0.5" '
+                    'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
                     '--limit "finality_p99 <= 1s"'
                 )
             answer, rows = _search(request, executor, *ranges[0])
@@ -88,7 +88,7 @@ def _check_chart(target: Path) -> None:
 def _split(text: str) -> tuple[str, str]:
     path, equals, values = text.partition("=")
     if not equals or not _values(values):
-        raise Refused(f'--vary wants PATH=A,B,C, like "network.loss=0,0.05,0.1", got "{text}"')
+        raise Refused(f'--vary requires PATH=A,B,C, like "network.loss=0,0.05,0.1", got "{text}"')
     return path.strip(), values.strip()
 
 
@@ -127,7 +127,7 @@ def _search(request: Request, executor: Executor, path: str, values: str) -> tup
         return f"{limit} still holds at {high}", ends
     for value in search.open():
         runs[value] = _run(request, executor, [(f"{path}={value}",)])
-        search.tell(value, _holds(limit, runs[value]))
+        search.record(value, _holds(limit, runs[value]))
     holds, fails = search.answer
     ordered = sorted(runs, key=search.number)
     answer = f"{limit} holds up to {path} = {holds}, and no longer at {fails}"
@@ -151,7 +151,7 @@ def _cells(row: Row) -> Iterator[tuple[str, object]]:
     """Heading and value of each column."""
     for setting in row.point:
         path, _, value = setting.partition("=")
-        if path != "seed":  # which all rows have
+        if path != "seed":  # already one of FIGURES
             yield path, value
     for name in FIGURES:
         yield name, getattr(row, name, row.metrics.get(name))
@@ -170,9 +170,9 @@ def _show(rows: Sequence[Row], answer: str) -> None:
     if len(rows) > points:
         console.print(f"medians of {len(rows) // points} seeds", style="dim")
     if any(row.verdict == "unmet" for row in rows):
-        console.print("unmet: the run holds, but not all that the scenario expects", style="dim")
+        console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
     if any(row.rising for row in rows):
-        console.print("over: requests still wait, so the value is higher", style="dim")
+        console.print("over: a lower bound, because requests were still pending", style="dim")
     for fault, runs in Counter(fault for row in rows for fault in set(row.idle)).items():
         console.print(f"did nothing in {runs} of {len(rows)} runs: {fault}", style="yellow")
     if answer:

@@ -31,7 +31,7 @@ MAX_ROTATIONS: Final = 64
     "--run",
     "run",
     metavar="RUN",
-    help="Compare chain and keys with this run.  [default: the one whose folder the file is in]",
+    help="Compare chain and keys with this run.  [default: the run that contains the file]",
 )
 @options.as_json
 def command(evidence: Path, run: str | None, as_json: bool) -> int:
@@ -87,11 +87,11 @@ def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, s
                 f"this file can't be checked alone. {content.who_can_check}\n"
                 "To check it with its run: --run RUN"
             )
-        key_source = "those in the file; compare them with the ones that you know"
+        key_source = "those in the file; compare them with keys that you trust"
         return SCHEMES[content.signatures](), key_source
     keys = Keys(scenario.seed, content.signatures)
     for member in (*content.committee, *content.committee_before):
-        _has_run_key(member, keys)  # makes them, and so lets "fast" ones be checked
+        _has_run_key(member, keys)  # derives the keys, which "fast" signatures need
     return keys.scheme, f"those of {scenario.name}, seed {scenario.seed}"
 
 

@@ -22,18 +22,18 @@ WIDTH: Final = 30
 
 @click.command("when")
 @options.recorded_run
-@click.option("--check", metavar="NAME", default="", help="The property that is violated.")
+@click.option("--check", metavar="NAME", default="", help="Name of the violated check.")
 @click.option(
     "--points",
     type=click.IntRange(2, 1000),
     default=11,
-    help="Moments to try.  [default: 11, and 5 more]",
+    help="Points in time to test.  [default: 11, plus 5 to refine]",
 )
 @click.option(
     "--tries",
     type=click.IntRange(1, 10_000),
     default=20,
-    help="Runs for each moment.  [default: 20]",
+    help="Runs per point in time.  [default: 20]",
 )
 @options.jobs
 @options.as_json
@@ -99,7 +99,7 @@ def render(found: Likelihood) -> RenderableType:
     from rich.text import Text
 
     table = Table(box=None, header_style="dim", pad_edge=False)
-    table.add_column("anew from", justify="right")
+    table.add_column("reseeded at", justify="right")
     table.add_column("runs that still fail", min_width=WIDTH)
     table.add_column("share", justify="right")
     table.add_column("95 %", style="dim", justify="right")
@@ -118,11 +118,13 @@ def render(found: Likelihood) -> RenderableType:
         first, last = found.rise
         span = f"{first.at_us / 1e6:.3f} s and {last.at_us / 1e6:.3f} s"
         lines.append(
-            Text(f"It rises most between {span}, from {first.share:.0%} to {last.share:.0%}:")
+            Text(
+                f"The share rises most between {span}, from {first.share:.0%} to {last.share:.0%}:"
+            )
         )
         lines += [Text(f"  {event}") for event in found.events or ("no recorded event",)]
     elif not found.interrupted:
         lines.append(
-            Text("It never rises: the run fails from the start, whatever the random draws.")
+            Text("The share never rises: the run fails from the start, whatever the random draws.")
         )
     return Group(*lines)

@@ -13,21 +13,26 @@ from typing import Final, NamedTuple
 
 from chainsim import wall_clock
 from chainsim.dashboard import layout, panels, scenario_file
-from chainsim.dashboard.collector import Collector, properties
-from chainsim.dashboard.fault_switch import FaultSwitch, Refused
-from chainsim.dashboard.frame_history import FrameHistory
-from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_BEHAVIOURS, LIVE_FAULTS, LiveFault
+from chainsim.dashboard.live_faults import (
+    CRASH,
+    ISOLATE,
+    LIVE_BEHAVIOURS,
+    LIVE_FAULTS,
+    FaultSwitch,
+    LiveFault,
+    Refused,
+)
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.margin import cut_off, groups
 from chainsim.dashboard.pacing import show_speed
 from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import REAL_LACKS, footer, help_rows, menu_rows
 from chainsim.dashboard.player import Player
-from chainsim.dashboard.probe import look
-from chainsim.dashboard.question import Question
+from chainsim.dashboard.probe import take_probe
+from chainsim.dashboard.prompt import Prompt
 from chainsim.dashboard.rows import Row, cells, row, span
-from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.screen import Cell
+from chainsim.dashboard.scene import Collector, Scene, properties
+from chainsim.dashboard.screen import Cell, FrameHistory
 from chainsim.dashboard.wording import clock
 
 IMMEDIATE_KEYS: Final = ("q", " ", "escape")
@@ -72,7 +77,7 @@ class App:
         self._page = 0
         """Page of the overlay, taken modulo its page count."""
         self._menu: tuple[LiveFault, ...] = ()
-        self._question: Question | None = None
+        self._prompt: Prompt | None = None
         self._filter = ""
         self._log_back = 0
         self._message = ""
@@ -100,15 +105,15 @@ class App:
             self._typed_ahead.append(key)
             if key == "escape":
                 self._escape()
-        elif self._question is not None:
-            if not self._question.press(key):
-                self._question = None
+        elif self._prompt is not None:
+            if not self._prompt.press(key):
+                self._prompt = None
         elif self._overlay in ("menu", "help") and key in PAGE_STEPS:
             self._page += PAGE_STEPS[key]
         elif self._overlay == "menu":
             self._choose(key)
         elif self._unavailable(key):
-            self.say("that needs a simulation: a real network can't stop or go back")
+            self.say("that needs a simulation: a real network can't be paused or rewound")
         elif key in KEYS:
             KEYS[key].action(self)
         elif key == "escape":
@@ -121,7 +126,7 @@ class App:
         self._typed_ahead.clear()
         if self._overlay:
             self._overlay = ""
-        elif not self.player.give_up():
+        elif not self.player.cancel_seek():
             self._filter, self._log_back, self._message = "", 0, ""
 
     def quit(self) -> None:
@@ -133,7 +138,7 @@ class App:
 
     def select(self, step: int) -> None:
         """Selects the next (1) or previous (-1) validator."""
-        self._selected = (self._selected + step) % len(self.run.model.cast.seats)
+        self._selected = (self._selected + step) % len(self.run.model.info.nodes)
 
     def scroll(self, lines: int) -> None:
         """Scrolls the event log towards older events, or newer ones if ``lines`` is negative."""
@@ -145,11 +150,11 @@ class App:
 
     def ask_time(self) -> None:
         """Prompts for a virtual time to go to."""
-        self._question = Question("go to (12.5, 12.5s, +3, -3)", self.player.go)
+        self._prompt = Prompt("go to (12.5, 12.5s, +3, -3)", self.player.go)
 
     def ask_filter(self) -> None:
         """Prompts for an event log filter."""
-        self._question = Question("show events with", self._show_only, self._filter)
+        self._prompt = Prompt("filter events", self._show_only, self._filter)
 
     def _show_only(self, text: str) -> None:
         self._filter, self._log_back = text, 0
@@ -157,7 +162,7 @@ class App:
     def ask_breakpoint(self) -> None:
         """Prompts for a breakpoint."""
         words = "stop when (prepared at sbp, height 40, refused)"
-        self._question = Question(words, self.player.stop_when, self.player.breakpoint)
+        self._prompt = Prompt(words, self.player.stop_when, self.player.breakpoint)
 
     # Live faults
 
@@ -183,7 +188,7 @@ class App:
             self.say(str(error))
 
     def _node(self) -> str:
-        return self.run.model.cast.seats[self._selected].id
+        return self.run.model.info.nodes[self._selected].id
 
     def undo(self) -> None:
         """Removes the last live fault and re-executes the run without it."""
@@ -195,7 +200,7 @@ class App:
 
     def _forbidden(self) -> bool:
         if self.recorded:
-            self.say("a recorded run takes no faults: use run NAME --live")
+            self.say("a replay accepts no faults: use run NAME --live")
         elif self.run.over:
             self.say("the run is over" + ("" if self.run.REAL else ": go back first (g, p)"))
         else:
@@ -242,7 +247,7 @@ class App:
         self, at_us: int, frame: list[Cell], scene: Scene, width: int, height: int
     ) -> list[Cell]:
         """Shows a cached earlier frame while the run is re-executed up to that time."""
-        words = f" {scene.cast.scenario}  ◀◀ as it was at {clock(at_us)} s  "
+        words = f" {scene.info.scenario}  ◀◀ as it was at {clock(at_us)} s  "
         words += f"executing again: {clock(scene.now_us, 0)} s"
         top: Cell = (0, 0, width, row(span(cells(words, width), "bar")))
         rest = [cell for cell in frame if cell[1] > 0]
@@ -257,20 +262,20 @@ class App:
             rows = menu_rows(self._menu, self._node(), width, height, self._page)
         else:
             keys = [(key, entry.help) for key, entry in KEYS.items() if not self._unavailable(key)]
-            rows = help_rows(keys, width, height, self._page, scene.cast.protocol)
+            rows = help_rows(keys, width, height, self._page, scene.info.protocol)
         return rows[:height] + [()] * (height - len(rows))
 
     def scene(self) -> Scene:
         """Collects the data for the current frame."""
         run, player = self.run, self.player
-        probe = look(run.simulation.world)
+        probe = take_probe(run.simulation.world)
         sides = groups(
             [node.id for node in probe.nodes if node.up], probe.cut(), run.model.committee
         )
         verdict, bad = self._verdict()
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
         return Scene(
-            cast=run.model.cast,
+            info=run.model.info,
             model=run.model,
             probe=probe,
             margin=self._collector.margin(run, probe),
@@ -280,12 +285,12 @@ class App:
             properties=properties(run),
             now_us=run.now_us,
             mode=player.mode(),
-            speed="for real" if run.REAL else show_speed(player.pace.speed),
+            speed="in real time" if run.REAL else show_speed(player.pace.speed),
             selected=self._selected,
             filter=self._filter,
             log_back=self._log_back,
-            footer=message if self._question is None else str(self._question),
-            typing=self._question is not None,
+            footer=message if self._prompt is None else str(self._prompt),
+            typing=self._prompt is not None,
             verdict=verdict,
             bad=bad,
             breakpoint=player.breakpoint,
@@ -316,7 +321,7 @@ class Key(NamedTuple):
 
 KEYS: Final[dict[str, Key]] = {
     " ": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
-    ".": Key(lambda app: app.player.step_event(), "one event"),
+    ".": Key(lambda app: app.player.step_event(), "run one event"),
     ">": Key(lambda app: app.player.step_block(), "run to the next block"),
     "+": Key(lambda app: app.player.change_speed(1), "faster"),
     "-": Key(lambda app: app.player.change_speed(-1), "slower"),
@@ -324,26 +329,28 @@ KEYS: Final[dict[str, Key]] = {
     "n": Key(
         lambda app: app.player.next_notable(), "run to the next fault, view change or violation"
     ),
-    "p": Key(lambda app: app.player.previous_notable(), "go back to the previous one"),
-    "k": Key(App.ask_breakpoint, "breakpoint: stop when something happens (empty: never)"),
+    "p": Key(lambda app: app.player.previous_notable(), "go back to the previous such event"),
+    "k": Key(App.ask_breakpoint, "set a breakpoint (empty: clear it)"),
     "up": Key(lambda app: app.select(-1), "select the previous validator"),
     "down": Key(lambda app: app.select(1), "select the next validator"),
     "left": Key(lambda app: app.select(-1), "select the previous validator"),
     "right": Key(lambda app: app.select(1), "select the next validator"),
     "enter": Key(
         lambda app: app.toggle("detail"),
-        "log, certificates, timers and mempool of the selected one",
+        "log, certificates, timers and mempool of the selected validator",
     ),
     "c": Key(lambda app: app.switch(CRASH), "crash the selected validator, or restart it"),
-    "i": Key(lambda app: app.switch(ISOLATE), "isolate it, or reconnect it"),
-    "b": Key(lambda app: app.open_menu(LIVE_BEHAVIOURS), "make it hostile (menu)"),
+    "i": Key(lambda app: app.switch(ISOLATE), "isolate the selected validator, or reconnect it"),
+    "b": Key(
+        lambda app: app.open_menu(LIVE_BEHAVIOURS), "make the selected validator Byzantine (menu)"
+    ),
     "f": Key(lambda app: app.open_menu(LIVE_FAULTS), "other faults (menu)"),
-    "u": Key(App.undo, "undo the last of these"),
-    "w": Key(App.write, "write the run, with your faults, as a scenario file"),
-    "/": Key(App.ask_filter, "filter the events (empty: the important ones)"),
+    "u": Key(App.undo, "undo the last injected fault"),
+    "w": Key(App.write, "save the run, with your faults, as a scenario file"),
+    "/": Key(App.ask_filter, "filter the events (empty: important events only)"),
     "page-up": Key(lambda app: app.scroll(LOG_STEP), "older events"),
     "page-down": Key(lambda app: app.scroll(-LOG_STEP), "newer events"),
-    "?": Key(lambda app: app.toggle("help"), "this page"),
-    "q": Key(App.quit, "leave"),
+    "?": Key(lambda app: app.toggle("help"), "show this help"),
+    "q": Key(App.quit, "quit"),
 }
 """Key bindings, by the key names that ``KeyReader`` produces."""

@@ -7,21 +7,25 @@ from typing import Final
 
 import msgspec
 
+from chainsim.runs.build import Simulation
 from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
-from scenarios.schema import Validator
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.partition import Partition
+from scenarios.schema import Validator, ledger_nodes
 
 MILESTONES: Final = ("pre-prepare-accepted", "prepared", "committed")
 """``Reached`` events of a slot, in order."""
 
 
-class Cast(msgspec.Struct, frozen=True, kw_only=True):
+class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     """The participants, settings and planned faults of a run, known before its first event."""
 
     scenario: str
     seed: int
     duration_us: int
-    seats: tuple[Validator, ...]
+    nodes: tuple[Validator, ...]
     """All nodes that keep the ledger: the genesis committee in proposer order, then observers."""
     committee: Committee
     """The genesis committee; ``ViewModel`` tracks later ones."""
@@ -33,7 +37,7 @@ class Cast(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def ids(self) -> tuple[NodeId, ...]:
         """The validators in proposer order, then observers."""
-        return tuple(seat.id for seat in self.seats)
+        return tuple(node.id for node in self.nodes)
 
 
 class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
@@ -54,7 +58,7 @@ class Slot(msgspec.Struct):
     view: View
     digest: Digest
     leader: NodeId
-    rivals: dict[Digest, None] = {}
+    conflicting: dict[Digest, None] = {}
     """Conflicting digests signed for this slot in the same view, which indicate equivocation."""
     prepares: int = 0
     """Bitmask of the nodes that signed a PREPARE for ``digest``."""
@@ -87,7 +91,7 @@ class ViewChange(msgspec.Struct):
     """The first node to request the view change."""
     cause: str
     """The reason reported by the first node to request the change."""
-    trouble: str
+    primary_fault: str
     """The fault affecting the old primary (``is down``, ``during partition``); empty if none."""
     primary: NodeId
     """The primary of the new view."""
@@ -100,9 +104,9 @@ class ViewChange(msgspec.Struct):
 
     def why(self, *, past: bool = False) -> str:
         """Describes the fault affecting the old primary; empty if there was none."""
-        if not self.trouble or self.trouble.startswith(("amid", "after")):
-            return self.trouble
-        words = f"{self.before} {self.trouble}"
+        if not self.primary_fault or self.primary_fault.startswith(("during", "after")):
+            return self.primary_fault
+        words = f"{self.before} {self.primary_fault}"
         return words.replace(" is ", " was ").replace(" has ", " had ") if past else words
 
     def causes(self, *, past: bool = False) -> str:
@@ -118,3 +122,49 @@ class FaultRow(msgspec.Struct):
     nodes: tuple[NodeId, ...]
     from_us: int
     until_us: int | None = None
+
+
+def run_info(simulation: Simulation, given: int) -> RunInfo:
+    """Builds a simulation's ``RunInfo``; faults from index ``given`` on are live faults."""
+    scenario = simulation.scenario
+    return RunInfo(
+        scenario=scenario.name,
+        seed=scenario.seed,
+        duration_us=scenario.duration,
+        nodes=tuple(ledger_nodes(scenario)),
+        committee=simulation.context.committee,
+        protocol=simulation.context.protocol,
+        faults=planned(scenario.faults, given),
+        opening=simulation.context.opening,
+    )
+
+
+def planned(faults: tuple[Fault, ...], given: int) -> tuple[PlannedFault, ...]:
+    """One timeline entry per fault; faults from index ``given`` on are marked as live."""
+    return tuple(_planned(fault, number >= given) for number, fault in enumerate(faults))
+
+
+def _planned(fault: Fault, live: bool) -> PlannedFault:
+    start_us = fault.begins_us()
+    length_us = fault.length_us()
+    until_us = fault.until
+    if start_us is not None and length_us is not None and fault.every is None:
+        until_us = start_us + length_us
+    if fault.ENDS_THEN:
+        until_us = fault.at
+    return PlannedFault(
+        kind=fault.kind,
+        what=_targets(fault),
+        from_us=start_us,
+        until_us=until_us,
+        live=live,
+    )
+
+
+def _targets(fault: Fault) -> str:
+    if isinstance(fault, Partition):
+        return " | ".join(", ".join(group) for group in sorted(fault.groups, key=len))
+    targets = ", ".join(dict.fromkeys(fault.selectors()))
+    if isinstance(fault, ByzantineFault):
+        targets += f": {fault.behaviour}"
+    return targets

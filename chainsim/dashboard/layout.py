@@ -84,21 +84,21 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
 
 def _single(scene: Scene, rows: int) -> list[PanelSize]:
     """The panels of the one-column layout, in priority order."""
-    n = len(scene.cast.seats)
+    n = len(scene.info.nodes)
     sizes: list[PanelSize] = [
         ("validators", 2 + n, min(2 + n, max(4, rows - 8))),
         ("slots", 5, 3),
         ("log", GROWS, 3),
     ]
     if rows > 24:
-        sizes[2:2] = [("timeline", 2 + len(scene.cast.faults), 3), ("money", 9, 4)]
+        sizes[2:2] = [("timeline", 2 + len(scene.info.faults), 3), ("money", 9, 4)]
     if rows > 40:
         sizes[2:2] = [("network", n + 5, n + 5), ("views", 7, 3), ("finality", 5, 5)]
     return sizes
 
 
 def _left(scene: Scene) -> list[PanelSize]:
-    n = len(scene.cast.seats)
+    n = len(scene.info.nodes)
     return [
         ("validators", 2 + n, min(2 + n, 14)),
         ("slots", 12, 5),
@@ -108,10 +108,10 @@ def _left(scene: Scene) -> list[PanelSize]:
 
 
 def _right(scene: Scene) -> list[PanelSize]:
-    n = len(scene.cast.seats)
+    n = len(scene.info.nodes)
     return [
         ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 2 + len(scene.cast.faults), 3),
+        ("timeline", 2 + len(scene.info.faults), 3),
         ("finality", 5, 5),
         ("money", 10, 5),
         ("properties", 5, 3),
@@ -120,10 +120,10 @@ def _right(scene: Scene) -> list[PanelSize]:
 
 
 def _middle(scene: Scene) -> list[PanelSize]:
-    n = len(scene.cast.seats)
+    n = len(scene.info.nodes)
     return [
         ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 3 + len(scene.cast.faults), 3),
+        ("timeline", 3 + len(scene.info.faults), 3),
         ("finality", 6, 5),
         ("chain", GROWS, 6),
     ]

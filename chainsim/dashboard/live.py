@@ -16,10 +16,16 @@ import trio
 
 from chainsim import event_loop, wall_clock
 from chainsim.dashboard.app import App
-from chainsim.dashboard.keys import KeyReader
 from chainsim.dashboard.rows import Painter
 from chainsim.dashboard.screen import Screen
-from chainsim.dashboard.terminal import GONE, Terminal, color_system, opened, shows_unicode
+from chainsim.dashboard.terminal import (
+    GONE,
+    KeyReader,
+    Terminal,
+    color_system,
+    opened,
+    shows_unicode,
+)
 from chainsim.simulation.scheduler import resting_collector
 
 FRAME_NS: Final = 66_000_000
@@ -147,7 +153,7 @@ class Watcher:
         try:
             self._terminal.leave()
         except GONE:
-            self._gone()  # and no shell is left that could wake a stopped process
+            self._gone()  # don't stop: no shell is left to resume the process
             return
         os.kill(0, signal.SIGSTOP)
         self._resume()

@@ -12,9 +12,21 @@ from typing import Final
 
 import msgspec
 
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.wording import clock
+from chainsim.trace.records import Reached
+from consensus.types import NodeId, max_faulty
 from nodes.byzantine import BEHAVIOURS, COALITION, Twins
 from scenarios.faults import FAULTS, Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.clog import Clog
+from scenarios.faults.flapping import Flapping
+from scenarios.faults.isolate import Isolate
+from scenarios.faults.link import Link
+from scenarios.faults.partition import Partition
 from scenarios.rng import PPM
+from scenarios.schema import seats
+from scenarios.validation.fault_budget import committees, hostile_count
 
 FaultFactory = Callable[[str, int], Fault]
 """Builds a fault from (validator id, start time in microseconds)."""
@@ -32,8 +44,8 @@ def _of(kind: str, **fields: object) -> FaultFactory:
     return lambda node, at_us: FAULTS[kind](**{"node": node, "at": at_us, **fields})  # type: ignore[arg-type]
 
 
-CRASH: Final = LiveFault("c", "crash: the process dies, its disk stays", _of("crash"))
-ISOLATE: Final = LiveFault("i", "isolate: it is cut off from the network", _of("isolate"))
+CRASH: Final = LiveFault("c", "crash: the process dies, its disk survives", _of("crash"))
+ISOLATE: Final = LiveFault("i", "isolate: all of its links are cut", _of("isolate"))
 
 LIVE_FAULTS: Final[tuple[LiveFault, ...]] = (
     CRASH,
@@ -46,10 +58,12 @@ LIVE_FAULTS: Final[tuple[LiveFault, ...]] = (
     ),
     LiveFault("f", "full disk: the process dies at its next write", _of("full")),
     LiveFault(
-        "l", "lying disk: fsyncs return, but nothing is durable (hostile)", _of("lost-fsync")
+        "l", "lost fsync: fsyncs return, but nothing is durable (Byzantine)", _of("lost-fsync")
     ),
     LiveFault("t", "torn writes: a crash leaves half of a record", _of("torn-write")),
-    LiveFault("a", "amnesia: crash, and the disk is lost (hostile)", _of("crash", mode="amnesia")),
+    LiveFault(
+        "a", "amnesia: crash, and the disk is lost (Byzantine)", _of("crash", mode="amnesia")
+    ),
 )
 
 
@@ -66,3 +80,92 @@ SOLO_BEHAVIOURS: Final = tuple(name for name in (*sorted(BEHAVIOURS), "twins") i
 LIVE_BEHAVIOURS: Final[tuple[LiveFault, ...]] = tuple(
     _behaviour(letter, name) for letter, name in zip(ascii_lowercase, SOLO_BEHAVIOURS, strict=False)
 )
+
+
+LINK_FAULTS: Final = (Clog, Flapping, Isolate, Link, Partition)
+"""Link faults that are ended by reconnecting a validator."""
+
+
+class Refused(Exception):
+    """A live fault can't be applied; the message gives the reason."""
+
+
+class FaultSwitch:
+    """Starts and ends live faults in a run, effective at the next microsecond."""
+
+    def __init__(self, run: LiveRun) -> None:
+        self._run: Final = run
+
+    def switch(self, choice: LiveFault, node: NodeId) -> str:
+        """Starts a fault on ``node``, or ends it if it is active; returns a status message."""
+        run = self._run
+        at_us = run.now_us + 1
+        if at_us > run.scenario.duration:
+            raise Refused("the run is over")
+        fault = choice.make(node, at_us)
+        if isinstance(fault, ByzantineFault) and all(v.id != node for v in seats(run.scenario)):
+            raise Refused(f"{node} began as an observer: a scenario can't make it Byzantine")
+        index = self._running(fault, node)
+        if index is not None:
+            run.end_live(index)
+            return f"{kind_of(fault)} of {node} ends at {clock(at_us, 6)} s"
+        if choice is CRASH and not run.simulation.world.network.hosts[node].up:
+            return self._start(node, at_us)
+        if choice is ISOLATE and self._reconnect(node, at_us):
+            return f"the scenario's cut of {node} ends at {clock(at_us, 6)} s"
+        run.inject(fault)
+        return f"{kind_of(fault)} of {node} from {clock(at_us, 6)} s on{self._warning(fault)}"
+
+    def _running(self, fault: Fault, node: NodeId) -> int | None:
+        """The index of an open-ended live fault of the same type on ``node``, if any."""
+        run = self._run
+        for index in range(len(run.scenario.faults) - 1, len(run.given) - 1, -1):
+            known = run.scenario.faults[index]
+            endless = known.until is None and known.length_us() is None
+            if endless and known.selectors() == (node,) and type(known) is type(fault):
+                return index
+        return None
+
+    def _start(self, node: NodeId, at_us: int) -> str:
+        """Restarts a validator that a scenario fault or a full disk took down."""
+        log = self._run.model.log
+        if any(type(r) is Reached and r.event == "halted" and r.node == node for r in log):
+            raise Refused(f"{node} lost its disk: it can't vote again with its key (rule 25)")
+        self._run.inject(FAULTS["restart"](node=node, at=at_us))  # type: ignore[call-arg]
+        return f"{node} boots at {clock(at_us, 6)} s"
+
+    def _reconnect(self, node: NodeId, at_us: int) -> bool:
+        """Ends the active faults on the node's links; False if there are none."""
+        run = self._run
+        if not run.simulation.world.network.hosts[node].rules:
+            return False
+        hitting = {row.index for row in run.model.faults if node in row.nodes}
+        faults = list(run.scenario.faults)
+        healed = False
+        for row in run.model.faults:
+            fault = faults[row.index]
+            cuts = row.until_us is None and isinstance(fault, LINK_FAULTS) and fault.every is None
+            if cuts and (row.index in hitting or isinstance(fault, Partition)):
+                faults[row.index] = msgspec.structs.replace(fault, for_=None, until=at_us)
+                healed = True
+        if healed:
+            run.amend(tuple(faults))
+        return healed
+
+    def _warning(self, fault: Fault) -> str:
+        if not fault.makes_hostile():
+            return ""
+        scenario = self._run.scenario
+        for members, _ in committees(scenario):
+            count, tolerated = hostile_count(scenario, members)[0], max_faulty(len(members))
+            if count > tolerated:
+                words = f"{count} are Byzantine, PBFT tolerates {tolerated}"
+                return f": {words}; a control run now, safety may break"
+        return ""
+
+
+def kind_of(fault: Fault) -> str:
+    """A fault's display name."""
+    if isinstance(fault, ByzantineFault):
+        return f"byzantine {fault.behaviour}"
+    return fault.kind

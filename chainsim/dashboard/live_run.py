@@ -13,7 +13,7 @@ from typing import ClassVar, Final
 import msgspec
 
 from chainsim import wall_clock
-from chainsim.dashboard.cast import cast_of, planned
+from chainsim.dashboard.facts import planned, run_info
 from chainsim.dashboard.view_model import ViewModel
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
@@ -236,7 +236,7 @@ class LiveRun:
             scenario = msgspec.structs.replace(scenario, expect=expect)
         self.scenario = scenario
         rows = planned(faults, len(self.given))
-        self.model.cast = msgspec.structs.replace(self.model.cast, faults=rows)
+        self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
 
     # Executing
 
@@ -257,8 +257,8 @@ class LiveRun:
         self.simulation.world.run(-1, stop=self._stop)
 
     def _follow(self) -> None:
-        cast = cast_of(self.simulation, len(self.given))
-        self.model = ViewModel(cast, self.simulation.context.honest)
+        info = run_info(self.simulation, len(self.given))
+        self.model = ViewModel(info, self.simulation.context.honest)
         for kind, read in self.model.readers.items():
             self.simulation.recorder.subscribe(kind, read)
             self.simulation.recorder.subscribe(kind, self._watch)

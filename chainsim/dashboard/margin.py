@@ -37,7 +37,7 @@ class Margin(msgspec.Struct, frozen=True):
     """Whether the failure of any ``more`` participating validators halts the network."""
     critical: tuple[NodeId, ...] = ()
     """The validators whose failure alone halts the network."""
-    at_mercy: bool = False
+    needs_byzantine: bool = False
     """Whether a quorum can form only with the votes of Byzantine validators."""
     short: int = 0
     """While halted: the number of validators by which the largest group misses a quorum."""
@@ -114,7 +114,7 @@ def groups(
     while left:
         group = [next(iter(left))]
         del left[group[0]]
-        for one in group:  # grows meanwhile
+        for one in group:  # grows during the iteration
             for other in [o for o in left if (one, o) not in cut and (o, one) not in cut]:
                 del left[other]
                 group.append(other)

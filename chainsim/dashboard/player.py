@@ -8,10 +8,10 @@ from typing import Final
 from chainsim import wall_clock
 from chainsim.dashboard import breakpoints
 from chainsim.dashboard.breakpoints import BadBreakpoint
-from chainsim.dashboard.collector import properties
 from chainsim.dashboard.live_run import Condition, Goal, LiveRun
 from chainsim.dashboard.pacing import Pace, show_speed
-from chainsim.dashboard.wording import clock, worded
+from chainsim.dashboard.scene import properties
+from chainsim.dashboard.wording import clock, describe
 from chainsim.trace.records import Executed, Record, Violation
 from scenarios.units import UnitError, parse_duration
 
@@ -74,7 +74,7 @@ class Player:
         self.playing = False
         self._stop_once(None)
         who = f"{record.node} " if record.node else ""
-        self._say(f"stopped at {clock(record.at_us, 6)} s: {who}{worded(record)[2]}")
+        self._say(f"stopped at {clock(record.at_us, 6)} s: {who}{describe(record)[2]}")
         self.run.halted_by = None
 
     def _note_violations(self) -> None:
@@ -96,14 +96,14 @@ class Player:
     def toggle_pause(self) -> None:
         """Pauses or resumes the run, or cancels a forward seek."""
         if self.run.goal is not None:
-            self.give_up()
+            self.cancel_seek()
         elif self.run.over:
-            self._say("the run is over: g or p goes back, w writes it as a scenario, q leaves")
+            self._say("the run is over: g or p goes back, w saves it as a scenario, q quits")
         else:
             self.playing = not self.playing
             self.start()
 
-    def give_up(self) -> bool:
+    def cancel_seek(self) -> bool:
         """Cancels a forward seek; False if none is in progress."""
         if self.run.goal is None or self.run.goal.back:
             return False
@@ -138,7 +138,7 @@ class Player:
             self.playing = False
             self.run.go_to(max(before))
         else:
-            self._say("nothing notable happened before")
+            self._say("no earlier fault, view change or violation")
 
     def _run_until(self, condition: Condition) -> None:
         if self.run.over:
@@ -174,7 +174,7 @@ class Player:
 
     def stop_when(self, text: str) -> None:
         """Sets the breakpoint from typed text; empty text clears it."""
-        names = (*self.run.model.cast.ids, *self.run.simulation.clients)
+        names = (*self.run.model.info.ids, *self.run.simulation.clients)
         try:
             self._break = self._parse(text, names) if text else None
         except BadBreakpoint as error:
@@ -182,7 +182,7 @@ class Player:
             return
         self.breakpoint = text
         self._stop_once(self._once)
-        self._say(f"stops at: {text}" if text else "no breakpoint any more")
+        self._say(f"stops at: {text}" if text else "breakpoint cleared")
 
     def _parse(self, text: str, names: tuple[str, ...]) -> Condition:
         if text != "violation":

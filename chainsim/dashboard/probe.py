@@ -26,10 +26,10 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     id: NodeId
     up: bool
     paused: bool
-    hostile: bool
+    byzantine: bool
     halted: bool
     """Whether the validator stopped permanently because its state contradicts a quorum's."""
-    lying_disk: bool
+    loses_fsyncs: bool
     """Whether the disk acknowledges fsyncs without making writes durable."""
     slow: int
     """CPU slowdown factor; 1 is normal speed."""
@@ -70,7 +70,7 @@ class Probe(msgspec.Struct, frozen=True):
         )
 
 
-def look(world: World) -> Probe:
+def take_probe(world: World) -> Probe:
     """Takes a snapshot of the world's validators and links."""
     sent, causes = world.traffic()
     ranked = sorted(causes.items(), key=lambda item: (-item[1], item[0]))
@@ -90,9 +90,9 @@ def _node(world: World, host: Host) -> NodeProbe:
         id=host.id,
         up=host.up,
         paused=host.paused,
-        hostile=world.director.is_hostile(host),
+        byzantine=world.director.is_hostile(host),
         halted=bool(getattr(node, "halted", "")),
-        lying_disk=host.disk.lies,
+        loses_fsyncs=host.disk.lies,
         slow=host.factor_ppm // PPM,
         slow_disk=host.fsync_factor_ppm // PPM,
         epoch=0 if node is None else node.committee.epoch,  # type: ignore[attr-defined]

@@ -25,7 +25,7 @@ class Slice(msgspec.Struct):
     """Latencies of the requests that became final."""
 
 
-class Pulse:
+class TimeSeries:
     """A rolling time series of throughput and finality latency."""
 
     def __init__(self) -> None:

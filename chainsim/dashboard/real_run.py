@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, Protocol
 
-from chainsim.dashboard.fault_switch import Refused
+from chainsim.dashboard.live_faults import Refused
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
@@ -63,8 +63,8 @@ class RealLiveRun(LiveRun):
         if self.simulation.world.closed:
             raise Refused("the run is over")
         if fault.makes_hostile():
-            raise Refused("checks must know beforehand who is hostile: put it into the scenario")
+            raise Refused("with --real, Byzantine faults must be declared in the scenario")
         super().inject(fault)
 
     def amend(self, faults: tuple[Fault, ...]) -> None:
-        raise Refused("a real network can't change a fault that is planned: it ends at its time")
+        raise Refused("with --real, a scheduled fault can't be changed")

@@ -56,7 +56,7 @@ PLAIN: Final = str.maketrans(
 """ASCII replacements for symbols, for terminals without Unicode."""
 
 
-def in_words(rows: list[Row], protocol: Declaration) -> list[Row]:
+def in_protocol_terms(rows: list[Row], protocol: Declaration) -> list[Row]:
     """Translates PBFT terms in ``rows`` into the protocol's, keeping alignment where possible."""
     if not protocol.words:
         return rows
@@ -66,7 +66,7 @@ def in_words(rows: list[Row], protocol: Declaration) -> list[Row]:
 
 
 def _fitted(before: str, after: str) -> str:
-    """Adds or removes spaces to bring ``after`` as close as possible to the length of ``before``."""
+    """Adds or removes spaces to bring ``after`` close to the length of ``before``."""
     while len(after) > len(before) and "  " in after:
         after = after.replace("  ", " ", 1)
     return after.ljust(len(before))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from chainsim.dashboard.cast import planned
+from chainsim.dashboard.facts import planned
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.wording import clock
 from scenarios.loader import resolved_toml
@@ -27,19 +27,17 @@ def save(run: LiveRun, folder: Path) -> Path:
 
 
 def _header(run: LiveRun) -> str:
-    lines = [f"# {run.scenario.name}, seed {run.scenario.seed}, as it was run at the dashboard."]
+    lines = [f"# {run.scenario.name}, seed {run.scenario.seed}, as run in the dashboard."]
     done = planned(run.live_faults, 0)
     if done:
-        lines.append("# Done by hand, as the last of the faults below:")
+        lines.append("# Injected live (the last faults listed below):")
     else:
-        lines.append("# Nothing was done by hand.")
+        lines.append("# No faults were injected live.")
     for fault in done:
         assert fault.from_us is not None
         ends = "to the end" if fault.until_us is None else f"until {clock(fault.until_us, 6)} s"
         lines.append(f"#   {clock(fault.from_us, 6)} s: {fault.kind} {fault.what}, {ends}")
-    lines.append(
-        "# A fault acts at its microsecond before all else; several at one, in this order."
-    )
+    lines.append("# Faults precede other events of the same microsecond, and apply in file order.")
     if run.result is None:
         lines.append(f"# Written at {clock(run.now_us, 6)} s, before the run was over.")
     else:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import msgspec
 
-from chainsim.dashboard.facts import Cast
-from chainsim.dashboard.ledger_status import LedgerStatus
-from chainsim.dashboard.margin import Margin
+from chainsim.dashboard.facts import RunInfo
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.margin import Margin, margin
+from chainsim.dashboard.money import LedgerStatus, ledger_status
 from chainsim.dashboard.probe import NodeProbe, Probe
 from chainsim.dashboard.view_model import ViewModel
 from consensus.types import Committee, NodeId, View
@@ -30,7 +31,7 @@ class Property(msgspec.Struct, frozen=True):
 class Scene(msgspec.Struct, frozen=True, kw_only=True):
     """The run state and UI state needed to draw one frame."""
 
-    cast: Cast
+    info: RunInfo
     model: ViewModel
     probe: Probe
     margin: Margin
@@ -74,7 +75,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
         epoch = self.committee.epoch
         nodes = (node for node in self.probe.nodes if node.up and node.epoch == epoch)
         views = [node.view for node in nodes if node.active]
-        if not views and not self.cast.protocol.rounds:
+        if not views and not self.info.protocol.rounds:
             changes = self.model.view_changes
             views = [c.view for c in changes if c.entered and c.committee.epoch == epoch]
         return max(views, default=0)
@@ -107,3 +108,57 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
         running, committee = len(self.voting), self.committee
         stuck = running - len(changing) < committee.quorum <= running
         return bool(changing) and (stuck or len(changing) >= committee.weak_quorum)
+
+
+class Collector:
+    """Computes and caches a scene's expensive parts: the quorum margin and the ledger status."""
+
+    def __init__(self) -> None:
+        self._status = LedgerStatus()
+        self._status_of: tuple[int, int] = (-1, -1)
+        self._margin_of: tuple[object, ...] = ()
+        self._margin: Margin | None = None
+
+    def margin(self, run: LiveRun, probe: Probe) -> Margin:
+        """The quorum margin, counting only running honest validators."""
+        working = [node for node in probe.nodes if node.up and not (node.paused or node.halted)]
+        running = tuple(node.id for node in working if not node.byzantine)
+        committee = run.model.committee
+        key = (running, probe.links, committee)
+        if self._margin is None or key != self._margin_of:
+            known = {node.id: node.role for node in run.model.info.nodes}
+            roles = {id_: known.get(id_, "") for id_ in committee.ids}
+            found = margin(roles, running, probe.cut())
+            if found.halted:
+                with_byzantine = [node.id for node in working]
+                possible = not margin(roles, with_byzantine, probe.cut()).halted
+                found = msgspec.structs.replace(found, needs_byzantine=possible)
+            self._margin, self._margin_of = found, key
+        return self._margin
+
+    def ledger_status(self, run: LiveRun) -> LedgerStatus:
+        """The ledger's status, read again only after a new block or a re-execution."""
+        key = (run.executions, run.model.height)
+        if key != self._status_of:
+            before = LedgerStatus() if key[0] != self._status_of[0] else self._status
+            self._status_of = key
+            self._status = ledger_status(run.ledger(), run.model.money.issued, before)
+        return self._status
+
+
+def properties(run: LiveRun) -> tuple[Property, ...]:
+    """The current status of every check, with its verdict once the run is over."""
+    result = run.result
+    verdicts = {} if result is None else {check.name: check for check in result.checks}
+    found = []
+    for check in run.simulation.suite.checks:
+        verdict = verdicts.get(check.name)
+        breaches = len(check.findings)
+        first = str(check.findings[0]) if breaches else ""
+        if verdict is not None and not verdict.ok and not breaches:
+            breaches, first = 1, verdict.detail
+        at_us = check.findings[0].at_us if check.findings else 0
+        detail = verdict.detail if verdict is not None else ""
+        reason = check.unjudged()
+        found.append(Property(check.name, check.kind, breaches, first, at_us, detail, reason))
+    return tuple(found)

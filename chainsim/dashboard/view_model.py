@@ -11,9 +11,9 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from chainsim.checks.epochs import Epochs
-from chainsim.dashboard.facts import MILESTONES, BlockRow, Cast, FaultRow, Slot, ViewChange
+from chainsim.dashboard.facts import MILESTONES, BlockRow, FaultRow, RunInfo, Slot, ViewChange
 from chainsim.dashboard.money import Money
-from chainsim.dashboard.pulse import Pulse
+from chainsim.dashboard.pulse import TimeSeries
 from chainsim.dashboard.wording import clock
 from chainsim.results.demand import Demand
 from chainsim.trace import records as trace
@@ -44,17 +44,17 @@ NEWS_KEPT: Final = 1_000
 RECENT_US: Final = 10_000_000
 """Faults that ended longer ago than this are not cited as the cause of a view change."""
 FAULT_PHRASES: Final = {
-    "byzantine": "is hostile",
+    "byzantine": "is Byzantine",
     "pause": "is frozen",
     "slow": "is slow",
     "slow-fsync": "has a slow disk",
     "isolate": "is isolated",
-    "double-spend": "spends twice",
+    "double-spend": "double-spends",
     "flood": "floods",
-    "malformed": "sends garbage",
-    "replay": "repeats itself",
-    "wrong-signature": "forges",
-    "partial-send": "tells only some",
+    "malformed": "sends malformed requests",
+    "replay": "replays requests",
+    "wrong-signature": "forges signatures",
+    "partial-send": "sends to only some validators",
     "skew": "has a wrong clock",
     "drift": "has a clock that drifts",
     "jump": "has a clock that jumped",
@@ -65,27 +65,27 @@ FAULT_PHRASES: Final = {
 class ViewModel:
     """Slots, blocks, view changes, faults and events accumulated from one execution's trace."""
 
-    def __init__(self, cast: Cast, honest: frozenset[NodeId]) -> None:
-        self.cast = cast
-        agreement = (*cast.protocol.votes, cast.protocol.proposal)
+    def __init__(self, info: RunInfo, honest: frozenset[NodeId]) -> None:
+        self.info = info
+        agreement = (*info.protocol.votes, info.protocol.proposal)
         self._agreement: Final = frozenset(kind.TYPE for kind in agreement)
         """Message types that refer to a slot: proposals and votes."""
-        *first, last = (vote.TYPE for vote in cast.protocol.votes)
+        *first, last = (vote.TYPE for vote in info.protocol.votes)
         self._first_votes: Final = frozenset(first)
         self._last_vote: Final = last
         self._proposer: NodeId = ""
         """Original proposer of the last block, from which some protocols derive the leader."""
         self.slots: Final[dict[Sequence, Slot]] = {}
         self.blocks: Final[deque[BlockRow]] = deque(maxlen=BLOCKS_KEPT)
-        self.epochs: Final = Epochs(cast.committee)
+        self.epochs: Final = Epochs(info.committee)
         """The committee for each height."""
-        self.committee = cast.committee
+        self.committee = info.committee
         """The committee of the newest epoch that an honest node has entered."""
         self.since_us = 0
         """Time at which the current committee took over."""
         self.height: Sequence = 0
         """Height of the highest block that an honest node has executed."""
-        self.phase: Final[dict[NodeId, tuple[str, Sequence]]] = dict.fromkeys(cast.ids, ("", 0))
+        self.phase: Final[dict[NodeId, tuple[str, Sequence]]] = dict.fromkeys(info.ids, ("", 0))
         """The last milestone of each validator, and its sequence number."""
         self.view_changes: Final[list[ViewChange]] = []
         self.idle: Final[dict[int, str]] = {}
@@ -95,20 +95,20 @@ class ViewModel:
         self.accused: Final[dict[tuple[NodeId, str], None]] = {}
         self.violated: Final[dict[str, None]] = {}
         self.stable: Sequence = 0
-        self.money: Final = Money(cast.opening)
+        self.money: Final = Money(info.opening)
         self.demand: Final = Demand()
-        self.pulse: Final = Pulse()
+        self.pulse: Final = TimeSeries()
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
         """Times of faults, view changes and proofs of misbehaviour, in order."""
         self.log_entries = self.executions = self.moves = 0
         """Counters of log entries, executions and view events, used as panel cache keys."""
-        self._bit: Final = {id_: 1 << place for place, id_ in enumerate(cast.ids)}
+        self._bit: Final = {id_: 1 << place for place, id_ in enumerate(info.ids)}
         self._honest: Final = honest
         self._up_us: Final[dict[NodeId, int]] = {}
         """Time of each process's latest start."""
-        self._follows: Final[dict[NodeId, Committee]] = dict.fromkeys(cast.ids, cast.committee)
+        self._follows: Final[dict[NodeId, Committee]] = dict.fromkeys(info.ids, info.committee)
         """The newest committee known to each node."""
         self._changes: Final[dict[tuple[int, Sequence, View], ViewChange]] = {}
         """View changes by (epoch, height or 0 if views span heights, view)."""
@@ -138,7 +138,7 @@ class ViewModel:
 
     def leader(self, committee: Committee, view: View) -> NodeId:
         """The leader of ``view`` at the next height."""
-        return self.cast.protocol.leader(committee, view, self._proposer)
+        return self.info.protocol.leader(committee, view, self._proposer)
 
     # Agreement
 
@@ -150,7 +150,7 @@ class ViewModel:
         if slot is None:
             return
         if record.digest != slot.digest:
-            slot.rivals[record.digest] = None
+            slot.conflicting[record.digest] = None
         elif kind in self._first_votes:
             slot.prepares |= self._bit[record.node]
         elif kind == self._last_vote:
@@ -198,7 +198,7 @@ class ViewModel:
             self._mark_notable(record)
 
     def _change_key(self, record: Reached) -> tuple[int, Sequence, View]:
-        height = record.sequence if self.cast.protocol.rounds else 0
+        height = record.sequence if self.info.protocol.rounds else 0
         return self._follows[record.node].epoch, height, record.view
 
     def _on_view_left(self, record: Reached) -> None:
@@ -255,7 +255,7 @@ class ViewModel:
         acting = [row.kind for row in rows if row.until_us is None]
         named = [FAULT_PHRASES[kind] for kind in acting if kind in FAULT_PHRASES]
         if named or acting:
-            return named[0] if named else f"amid {acting[0]}"
+            return named[0] if named else f"during {acting[0]}"
         up_us = self._up_us.get(node, -RECENT_US)
         if up_us > now_us - RECENT_US:
             return f"was down until {clock(up_us)} s"
@@ -330,7 +330,7 @@ class ViewModel:
         elif record.state == "up":
             self.down.pop(record.node, None)
             self._up_us[record.node] = record.at_us or -RECENT_US
-        if record.at_us or record.state != "up":  # not: everybody boots
+        if record.at_us or record.state != "up":  # skip the initial boot
             self._log(record)
             self.news.append(record)
 

@@ -21,7 +21,7 @@ _STATES: Final = {
     "down": "process is down",
     "up": "process started",
     "paused": "process is frozen",
-    "resumed": "process goes on",
+    "resumed": "process resumed",
 }
 
 _REACHED: Final[dict[str, Callable[[Reached], str]]] = {
@@ -33,7 +33,7 @@ _REACHED: Final[dict[str, Callable[[Reached], str]]] = {
     "checkpoint-stable": lambda r: f"checkpoint {r.sequence} is stable",
     "view-change-started": lambda r: f"wants view {r.view}: {r.cause or 'no cause given'}",
     "new-view-entered": lambda r: f"entered view {r.view}",
-    "halted": lambda r: f"halted for good: {r.cause}",
+    "halted": lambda r: f"halted permanently: {r.cause}",
 }
 
 
@@ -51,17 +51,18 @@ def _executed(record: Executed) -> str:
 
 def _fault(record: FaultChanged) -> str:
     targets = ", ".join(record.nodes)
-    return f"{record.kind} {'begins' if record.active else 'is over'}{': ' if targets else ''}{targets}"
+    change = "begins" if record.active else "is over"
+    return f"{record.kind} {change}{': ' if targets else ''}{targets}"
 
 
 _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
     Executed: ("▪", "dim", _executed),
     Reached: ("•", "", _reached),
-    TimerExpired: ("◷", "dim", lambda r: f"timer {r.key} ran out"),
+    TimerExpired: ("◷", "dim", lambda r: f"timer {r.key} expired"),
     records.Final: ("$", "", lambda r: f"request {r.number} final: {r.code}"),
     FaultChanged: ("!", "fault", _fault),
     NodeChanged: ("!", "fault", lambda r: _STATES.get(r.state, r.state)),
-    Accused: ("‼", "bad", lambda r: f"proves that {r.culprit} lied: {r.kind}"),
+    Accused: ("‼", "bad", lambda r: f"proves that {r.culprit} misbehaved: {r.kind}"),
     Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {r.detail}"),
 }
 """Record type -> (symbol, style, formatter)."""
@@ -69,7 +70,7 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
 _VIEWS: Final = ("view-change-started", "new-view-entered")
 
 
-def worded(record: Record) -> tuple[str, str, str]:
+def describe(record: Record) -> tuple[str, str, str]:
     """Formats a record for the event log as (symbol, style, text without the node's name)."""
     mark, style, formatter = _FORMATS[type(record)]
     if isinstance(record, Reached):

@@ -144,7 +144,7 @@ def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> 
     paths = []
     for number, proof in enumerate(found, start=1):
         content = evidence_file(proof, origin)
-        assert content is not None, "what was found is proven"
+        assert content is not None, "forensics returns only valid proofs"
         path = place / f"forensics-{number:02d}-{proof.culprit}-{proof.kind}.json"
         path.write_bytes(_text(content))
         paths.append(path)
@@ -182,17 +182,17 @@ def read_evidence(path: Path, protocol: str = DEFAULT) -> EvidenceFile:
         name = msgspec.json.decode(text, type=_Head).protocol
         if name is not msgspec.UNSET and name not in (*PROTOCOLS, protocol):
             raise Malformed(
-                f"{path} is about the protocol {name}: only its run can tell what it is"
+                f"{path} is about the protocol {name}: verify it with its run (--run RUN)"
             )
         message = _declared(name).message
         content = msgspec.json.decode(text, type=EvidenceFile[message])  # type: ignore[valid-type]
-        msgspec.msgpack.encode(content)  # numbers that no message can hold raise here
+        msgspec.msgpack.encode(content)  # raises for integers too large for a message
     except (msgspec.MsgspecError, ValueError, RecursionError, OverflowError) as error:
-        raise Malformed(f"{path} is no file of evidence: {error}") from None
+        raise Malformed(f"{path} is not an evidence file: {error}") from None
     if content.sealed().sha256 != content.sha256:
-        raise Malformed(f"{path} was changed: what it says doesn't match its sha256")
+        raise Malformed(f"{path} was changed: its content doesn't match its sha256")
     if _text(content) != text:
-        raise Malformed(f"{path} was changed: it isn't written as chainsim writes it")
+        raise Malformed(f"{path} was changed: its formatting is not canonical")
     return content
 
 
@@ -212,13 +212,13 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
         before = content.committee_before
         earlier = Committee(content.epoch - 1, before) if before else None
     except ValueError as error:
-        return Verdict(False, f"the file's committee is none: {error}")
+        return Verdict(False, f"the file's committee is invalid: {error}")
     kinds = _declared(content.protocol).evidence
     verifier = scheme.verifier()
     rules = public_rules(content.chain, committee, earlier, content.window, verifier, kinds)
     verdict = verify(what, rules)
     if verdict.holds and verdict.why != content.proven:
-        return Verdict(False, f"the file claims something else than it proves: {verdict.why}")
+        return Verdict(False, f"the file's claim differs from what it proves: {verdict.why}")
     return verdict
 
 

@@ -39,7 +39,7 @@ from nodes.validator import Validator
 from scenarios.schema import Scenario
 
 
-class NotTheRun(Exception):
+class NotReproducible(Exception):
     """The recorded run can't be reproduced, so only its saved evidence is available."""
 
 
@@ -58,7 +58,7 @@ class Investigation(msgspec.Struct, frozen=True, kw_only=True):
     f: int
     origin: Origin
     interrupted: bool
-    parted: str = ""
+    divergence: str = ""
     """Description of where the replay diverged from the recording; empty if it didn't."""
     recorded: tuple[MisbehaviourLine, ...] = ()
     """After a divergence: saved proofs against validators that the partial logs don't convict."""
@@ -145,11 +145,11 @@ def investigate_run(
 ) -> Investigation:
     """Replays and investigates the run in ``folder``; writes nothing.
 
-    Raises ``NotTheRun`` for a real run, or if the replay diverges and no trace shows where.
+    Raises ``NotReproducible`` for a real run, or if the replay diverges and no trace shows where.
     """
     recorded = recorded_of(folder)
     if recorded is not None and recorded.real:
-        raise NotTheRun(REAL)
+        raise NotReproducible(REAL)
     simulation = build(scenario, Recorder())
     comparison = comparison_with(folder, recorded, simulation.recorder)
     archive = Archive(simulation)
@@ -160,7 +160,7 @@ def investigate_run(
     difference = None if comparison is None else comparison.finish()
     if difference is None or difference.at_us is None:
         by = f"\n{recorded.by_another}" if recorded.by_another else ""
-        raise NotTheRun(
+        raise NotReproducible(
             f"the run differs from its recording: recorded digest {recorded.digest}, "
             f"now {result.digest}{by}"
         )
@@ -170,7 +170,7 @@ def investigate_run(
     )
 
 
-def _completed(known: Investigation, folder: Path, parted: str) -> Investigation:
+def _completed(known: Investigation, folder: Path, divergence: str) -> Investigation:
     """Adds the forks that only the recorded milestones show, and the saved proofs."""
     seen = {fork.first.sequence for fork in known.findings.forks}
     decided = _decisions(folder / run_folder.TRACE, frozenset(known.honest))
@@ -182,7 +182,7 @@ def _completed(known: Investigation, folder: Path, parted: str) -> Investigation
     findings = msgspec.structs.replace(known.findings, forks=forks)
     others = tuple(line for line in kept if line.evidence and line.node not in findings.culprits)
     return msgspec.structs.replace(
-        known, findings=findings, parted=parted, recorded=others if forks else ()
+        known, findings=findings, divergence=divergence, recorded=others if forks else ()
     )
 
 

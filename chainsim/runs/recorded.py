@@ -103,9 +103,9 @@ def run_recorded(
             recorder.close()
             return _save(folder, played, wall_s)
         except RunFailed:
-            raise  # after the folder got its name
+            raise  # the folder already has its final name
         except BaseException as error:
-            with suppress(OSError):  # on a full disk what is there already is kept
+            with suppress(OSError):  # keep the partial output even if the disk is full
                 recorder.close()
             name = run_folder.run_name(scenario.name, scenario.seed, recorder.digest())
             kept = run_folder.finish(folder, name)
@@ -170,7 +170,7 @@ def origin_of(simulation: Simulation) -> Origin:
 
 def _committees(simulation: Simulation) -> dict[int, Committee]:
     """The committee of each epoch that a running honest validator can prove (rule 29)."""
-    if simulation.world.KIND == "processes":  # they are gone, but their chain tells
+    if simulation.world.KIND == "processes":  # the nodes have exited: use their chain
         return {committee.epoch: committee for committee in simulation.epochs.all()}
     known = {0: simulation.genesis.committee}
     for host in simulation.world.validators:

@@ -33,7 +33,7 @@ CHANGED: Final = "the scenario, the code of its protocol or the recording was ch
 """Explanation shown when a run recorded by this version diverges on replay."""
 
 
-REAL: Final = "real processes made the run, and what they did can't be repeated"
+REAL: Final = "the run used real processes, so it can't be repeated"
 """Explanation shown on an attempt to replay a run of real processes."""
 
 

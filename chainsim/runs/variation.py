@@ -159,7 +159,7 @@ class Search:
     """Bisects a range for the highest value that meets a limit, assuming that lower values do.
 
     >>> search = Search("100/s", "1600/s")
-    >>> next(search.open()), search.tell("400/s", True)
+    >>> next(search.open()), search.record("400/s", True)
     ('400/s', None)
     """
 
@@ -188,7 +188,7 @@ class Search:
             self._runs += 1
             yield f"{middle:f}{self._unit}"
 
-    def tell(self, value: str, holds: bool) -> None:
+    def record(self, value: str, holds: bool) -> None:
         """Narrows the range, given whether the limit holds at ``value``."""
         number = self.number(value)
         if holds:

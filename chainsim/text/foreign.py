@@ -11,15 +11,15 @@ from typing import Final
 _KEPT: Final = "\t\n"
 _UNSAFE_RANGES: Final = (
     (0x00, 0x1F),  # ASCII control codes, escape among them
-    (0x7F, 0x9F),  # delete, and control codes of eight bits
+    (0x7F, 0x9F),  # DEL and C1 control codes
     (0x061C, 0x061C),  # marks, embeddings, overrides and isolates of writing direction …
     (0x200E, 0x200F),
     (0x2028, 0x202E),  # … with the separators of lines and paragraphs
     (0x2066, 0x2069),
-    (0xD800, 0xDFFF),  # halves of characters
+    (0xD800, 0xDFFF),  # surrogates
     (0xFEFF, 0xFEFF),
     (0xFFF9, 0xFFFB),
-    (0xFFFE, 0xFFFF),  # no characters at all; XML forbids them
+    (0xFFFE, 0xFFFF),  # noncharacters; XML forbids them
 )
 """Code point ranges that can move the cursor, or recolour, reorder or break adjacent text."""
 

@@ -65,11 +65,11 @@ def test_overlays_match_golden_files(golden: Golden, key: str) -> None:
     until(app.run, 2_600_000)
     app.press("down")
     app.press(key)
-    names = {"?": "help", "b": "hostile", "f": "faults", "enter": "detail"}
+    names = {"?": "help", "b": "byzantine", "f": "faults", "enter": "detail"}
     golden(f"dashboard-{names[key]}-100.txt", frame(app, 100, 36))
 
 
-@pytest.mark.parametrize(("key", "name"), [("?", "help"), ("b", "hostile")])
+@pytest.mark.parametrize(("key", "name"), [("?", "help"), ("b", "byzantine")])
 def test_last_overlay_page_matches_golden_file(golden: Golden, key: str, name: str) -> None:
     app = App(live(), 1_000)
     until(app.run, 2_600_000)

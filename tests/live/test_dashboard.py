@@ -82,7 +82,7 @@ def test_crash_recover_save_and_the_same_digest(tmp_path: Path, chainsim: Chains
         person.press("c")
         person.sees("crash of v2 ends at")
         person.press("g", "20\r")
-        text = person.sees("OVER", "RESULT", "exit code 0", "OUT      nobody")
+        text = person.sees("OVER", "RESULT", "exit code 0", "OUT      none")
         digest = text.partition("digest ")[2][:8]
         person.press("w")
         person.sees("wrote small-live.toml")
@@ -169,7 +169,7 @@ def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
         person.press(silent)
         person.sees("byzantine silent of v3")
         person.press(">")
-        person.sees("! HOSTILE", "v3 HOSTILE")
+        person.sees("! BYZANTINE", "v3 BYZANTINE")
         person.press("f")
         person.sees("─ Fault for v3", "slow disk", "amnesia")
         person.press("p")
@@ -191,7 +191,7 @@ def test_replay_forwards_and_backwards(tmp_path: Path, chainsim: Chainsim) -> No
         person.press("g", "0.5\r")
         person.sees("0.500000 of", "height 3", "equal to the recording so far")
         person.press("c")
-        person.sees("a recorded run takes no faults")
+        person.sees("a replay accepts no faults")
         person.press("g", "20\r")
         person.sees("OVER", "equal to the recording: ", "milestones and the digest")
         person.press("q")
@@ -311,7 +311,7 @@ def test_without_a_terminal_it_is_plain_lines(tmp_path: Path, chainsim: Chainsim
 @pytest.mark.parametrize(
     ("options", "words"),
     [
-        (("--speed", "2"), "--speed goes with --live"),
+        (("--speed", "2"), "--speed requires --live"),
         (("--live", "--speed", "fast"), 'or max; got "fast"'),
         (("--live", "--speed", "0"), "or max"),
     ],

@@ -147,7 +147,7 @@ def test_a_real_run_is_judged_like_any_other_and_leaves_only_its_folder(
 
     for command, code, words in (
         (("replay", "--verify"), 2, "can't be repeated"),
-        (("report",), 0, "Drawn from the recording: real processes made the run"),
+        (("report",), 0, "Drawn from the recording: the run used real processes"),
     ):
         with pytest.raises(SystemExit) as end:
             main([*command, str(folder)])
@@ -208,7 +208,7 @@ def test_faults_of_every_family_happen_and_nothing_is_lost(begin, tmp_path) -> N
 def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
     command = ("-m", "chainsim", "run", "./endless.toml", "--real", "--live")
     with Person(tmp_path, *command, TMPDIR=str(tmp_path / "tmp")) as person:
-        person.waits(lambda text: bool(re.search(r"for real.*height [1-9]", text)), "a block")
+        person.waits(lambda text: bool(re.search(r"real time.*height [1-9]", text)), "a block")
         first = psutil.Process(person.process.pid).children()[0]
         person.press(" ")
         person.sees("needs a simulation")
@@ -233,7 +233,7 @@ def test_a_machine_that_sleeps_is_no_fault_of_the_network(begin) -> None:
         process.resume()
     output, errors = run.communicate(timeout=DEADLINE_S)
     assert all(check["ok"] for check in json.loads(output)["checks"]), errors
-    stood_s = re.search(r"Processes stood still for ([\d.]+) s", errors)
+    stood_s = re.search(r"Processes were stalled for ([\d.]+) s", errors)
     assert stood_s is not None, errors
     assert 2.5 < float(stood_s[1]) < DEADLINE_S
 

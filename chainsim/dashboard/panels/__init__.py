@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.panels import agreement, events, flow, headline, money, network, validators
-from chainsim.dashboard.rows import Row, heading, in_words
+from chainsim.dashboard.rows import Row, heading, in_protocol_terms
 from chainsim.dashboard.scene import Scene
 
 Draw = Callable[[Scene, int, int], list[Row]]
@@ -32,13 +32,13 @@ def _log_key(scene: Scene) -> object:
 
 def _network_key(scene: Scene) -> object:
     probe = scene.probe
-    return probe.lines, probe.messages, probe.dropped, scene.groups
+    return probe.links, probe.messages, probe.dropped, scene.groups
 
 
 def _faults_key(scene: Scene) -> object:
     acted = tuple(row.until_us for row in scene.model.faults)
     idle = tuple(scene.model.idle.items())
-    return acted, idle, scene.cast.faults, scene.now_us * 1_000 // scene.cast.duration_us
+    return acted, idle, scene.info.faults, scene.now_us * 1_000 // scene.info.duration_us
 
 
 PANELS: Final[dict[str, Panel]] = {
@@ -81,9 +81,9 @@ class PanelCache:
         panel = PANELS[name]
         rows: list[Row] = []
         if panel.title:
-            title = scene.cast.protocol.say(panel.title)
+            title = scene.info.protocol.say(panel.title)
             rows.append(_title(title, scene, name, width))
-        rows += in_words(panel.draw(scene, width, height - len(rows)), scene.cast.protocol)
+        rows += in_protocol_terms(panel.draw(scene, width, height - len(rows)), scene.info.protocol)
         return rows[:height] + [()] * (height - len(rows))
 
 

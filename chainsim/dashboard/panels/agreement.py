@@ -40,7 +40,7 @@ def _slot(
     among = partial(scene.model.among, committee)
     accepted, prepared, committed = (among(slot.stage[event]) for event in MILESTONES)
     executed = among(slot.executed)
-    wanted = quorum - 1 if scene.cast.protocol.proposal_votes else quorum
+    wanted = quorum - 1 if scene.info.protocol.proposal_votes else quorum
     done = sequence <= scene.model.height
     spans = [
         span(f" {sequence:>5} {slot.view:>4} ", "dim" if done else "strong"),
@@ -49,8 +49,8 @@ def _slot(
         *_votes(among(slot.commits), any(committed), quorum, (*form, -1)),
         span(f" {sum(executed)}/{n}", "ok" if all(executed) else ""),
     ]
-    if slot.rivals:
-        spans.append(span(f" {1 + len(slot.rivals)} DIGESTS: somebody lies", "bad"))
+    if slot.conflicting:
+        spans.append(span(f" {1 + len(slot.conflicting)} DIGESTS: equivocation", "bad"))
     return row(*spans)
 
 

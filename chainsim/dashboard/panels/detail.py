@@ -43,7 +43,7 @@ def _machine(world: World, host: Host) -> Iterator[Row]:
         cpu = "runs"
     yield row(
         span(" machine   ", "head"),
-        f"CPU {cpu}, {host.ingress.waiting} events wait; disk {disk.synced:,} writes durable, "
+        f"CPU {cpu}, {host.ingress.waiting} events queued; disk {disk.synced:,} writes durable, "
         f"{disk.appended - disk.synced} not yet",
     )
 
@@ -58,7 +58,7 @@ def _timers(world: World, host: Host) -> Iterator[Row]:
 def _mempool(node: Validator, width: int) -> Iterator[Row]:
     pool = node.mempool
     oldest = ", ".join(f"{client} {number}" for client, number in list(pool.oldest().items())[:8])
-    words = f"{pool.waiting} requests wait, {len(pool)} in no proposal yet"
+    words = f"{pool.waiting} requests pending, {len(pool)} not yet proposed"
     words += f"; oldest: {oldest}" if oldest else ""
     yield row(span(" mempool   ", "head"), cells(words, width - 12))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Property, Scene
-from chainsim.dashboard.wording import clock, worded
+from chainsim.dashboard.wording import clock, describe
 from chainsim.trace.records import FaultChanged, Record
 
 
@@ -27,14 +27,14 @@ def _matching(scene: Scene) -> list[Record]:
 
 
 def _matches(record: Record, words: list[str]) -> bool:
-    text = f"{record.node} {worded(record)[2]}".lower()
+    text = f"{record.node} {describe(record)[2]}".lower()
     return all(word in text for word in words)
 
 
 def _event(scene: Scene, record: Record, width: int) -> Row:
-    mark, style, text = worded(record)
-    if isinstance(record, FaultChanged) and record.index < len(scene.cast.faults):
-        planned = scene.cast.faults[record.index]
+    mark, style, text = describe(record)
+    if isinstance(record, FaultChanged) and record.index < len(scene.info.faults):
+        planned = scene.info.faults[record.index]
         # For a partition, show its groups instead of the list of all affected nodes.
         text = text if "|" not in planned.what else f"{text.partition(':')[0]}: {planned.what}"
     who = f"{cells(record.node, 10)} " if record.node else ""

@@ -27,8 +27,8 @@ def finality(scene: Scene, width: int, height: int) -> list[Row]:
     rows.append(
         row(
             f" {pulse.finals:,} of {wanted:,} final, ",
-            span(f"{waiting} wait", "warn" if waiting > 50 else "dim"),
-            span("; 1 s a column", "dim"),
+            span(f"{waiting} pending", "warn" if waiting > 50 else "dim"),
+            span("; 1 s/column", "dim"),
         )
     )
     return rows[:height]
@@ -36,12 +36,12 @@ def finality(scene: Scene, width: int, height: int) -> list[Row]:
 
 def timeline(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws past, active and planned faults over the run's duration; │ marks the current time."""
-    faults = scene.cast.faults
+    faults = scene.info.faults
     if not faults:
-        return [row(span(" none planned: press c, i, b or f to do something", "dim"))]
+        return [row(span(" none planned: inject one with c, i, b or f", "dim"))]
     label = min(34, max(16, width * 2 // 5))
     chart = max(10, width - label - 3)
-    ends = f"{clock(scene.cast.duration_us, 0)} s"
+    ends = f"{clock(scene.info.duration_us, 0)} s"
     rows = [row(span(f" {'':<{label}} 0 s{ends:>{chart - 3}}", "head"))]
     acted: dict[int, list[FaultRow]] = {}
     for each in scene.model.faults:
@@ -62,7 +62,7 @@ def _active(windows: list[FaultRow]) -> bool:
 
 def _fault(scene: Scene, fault: PlannedFault, acted: list[FaultRow], form: tuple[int, int]) -> Row:
     label, chart = form
-    duration_us = scene.cast.duration_us
+    duration_us = scene.info.duration_us
     marks = ["·"] * chart
 
     def place(at_us: int) -> int:
@@ -88,5 +88,4 @@ def _fault(scene: Scene, fault: PlannedFault, acted: list[FaultRow], form: tuple
         span("".join(marks[:now]), style),
         span("│", "strong"),
         span("".join(marks[now + 1 :]), "dim"),
-        span(" acts" if active else "", "bad"),
     )

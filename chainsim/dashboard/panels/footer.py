@@ -13,8 +13,8 @@ HINTS = (
     ("↑↓", "select"),
     ("c", "crash"),
     ("i", "isolate"),
-    ("b", "hostile"),
-    ("w", "write"),
+    ("b", "Byzantine"),
+    ("w", "save"),
     ("enter", "detail"),
     ("+-", "speed"),
     (".", "event"),
@@ -39,7 +39,7 @@ def footer(scene: Scene, width: int) -> Row:
     if scene.footer:
         return row(span(cells(" " + scene.footer, width), "warn"))
     spans = [span(" q", "key"), span(" quit", "dim")]
-    space = width - 8
+    space = width - len(" q quit")
     for key, what in HINTS:
         if (scene.recorded and key in REPLAY_LACKS) or (scene.real and key in REAL_LACKS):
             continue
@@ -60,7 +60,7 @@ def help_rows(
     say = protocol.say
     parts = [_item(f"{' '.join(same):>11} ", say(what), width) for what, same in named.items()]
     legend = [_item("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
-    parts += [[heading("Reading", width), *legend[0]], *legend[1:]]
+    parts += [[heading("Legend", width), *legend[0]], *legend[1:]]
     return _paged("Keys (? or Escape goes back)", parts, width, height, page)
 
 
@@ -74,12 +74,12 @@ def _votes(protocol: Declaration) -> str:
 
 
 MARKS = (
-    "★ primary   ✗ down or cut   ≠ cut off   ! hostile   ‖ frozen",
+    "★ primary   ✗ down or cut   ≠ cut off   ! Byzantine   ‖ frozen",
     "⟳ changing view   ↑ behind   · backup, or observer",
 )
 LEGEND = (
-    "OUT lists who is out; QUORUM says how many more failures halt the network.",
-    "Your faults begin at once. w writes them to a file that gives the same digest.",
+    "OUT lists faulty nodes; QUORUM says how many more failures halt the network.",
+    "Injected faults start at once. w saves a scenario that reproduces the run.",
 )
 
 
@@ -118,4 +118,4 @@ def _paged(title: str, parts: list[list[Row]], width: int, height: int, page: in
     page %= len(pages)
     rows = [head, *pages[page]]
     rows += [()] * (height - 1 - len(rows))
-    return [*rows, row(span(f"  page {page + 1} of {len(pages)}: ↑↓ turns it", "strong"))]
+    return [*rows, row(span(f"  page {page + 1} of {len(pages)}: ↑↓ for more", "strong"))]

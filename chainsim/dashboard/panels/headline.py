@@ -19,9 +19,9 @@ CONSEQUENCES: Final = {
     "DOWN": "nothing is proposed until the view changes",
     "HALTED": "nothing is proposed until the view changes",
     "FROZEN": "nothing is proposed until the view changes",
-    "CUT OFF": "its proposals reach too few",
-    "DISK LIES": "if it crashes, it forgets what it signed",
-    "HOSTILE": "it may propose anything, or nothing",
+    "CUT OFF": "its proposals reach no quorum",
+    "LOSING WRITES": "if it crashes, it forgets what it signed",
+    "BYZANTINE": "it may propose anything, or nothing",
     "": "its proposals come late",
 }
 """State of a faulty primary -> its consequence."""
@@ -31,21 +31,21 @@ MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶�
 def header(scene: Scene, width: int, _height: int) -> list[Row]:
     """Draws the header bar: scenario, playback state, time, height and view."""
     mode = scene.mode
-    state = {"ahead": "to the goal", "again": "executing again"}.get(mode, mode)
+    state = {"ahead": "seeking", "again": "executing again"}.get(mode, mode)
     if mode == "running":
         state += f" {scene.speed}"
     day = f"{scene.ledger.day}" if scene.ledger.day else ""
     what = "replay of " if scene.recorded else ""
     digits = 6 if mode == "PAUSED" else 3
     pieces = [
-        f" {what}{scene.cast.scenario}",
+        f" {what}{scene.info.scenario}",
         f"{MARKS[mode]} {state}",
-        f"{clock(scene.now_us, digits)} of {clock(scene.cast.duration_us, 0)} s",
+        f"{clock(scene.now_us, digits)} of {clock(scene.info.duration_us, 0)} s",
         f"height {scene.model.height}",
         f"view {scene.view}",
         f"stops at: {scene.breakpoint}" if scene.breakpoint else "",
         day,
-        f"seed {scene.cast.seed}",
+        f"seed {scene.info.seed}",
     ]
     text = pieces[0]
     for piece in pieces[1:]:
@@ -70,15 +70,13 @@ def _leading(scene: Scene) -> Row:
     if scene.view_change:
         return _view_change(scene)
     primary = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
-    wrong = "DOWN"  # the ledger gives seats to parties, also to one without a machine
+    wrong = "DOWN"  # a party can be a committee member without running a node
     if primary is not None:
         wrong = _fault_labels(scene, primary)
     words = f" leads view {scene.view}; height {scene.model.height + 1} is next"
     if wrong:
         follows = next((what for state, what in CONSEQUENCES.items() if state in wrong), "")
-        words = f" of view {scene.view} is {wrong}: {follows}".replace(
-            "is DISK LIES", "has a DISK that LIES"
-        )
+        words = f" of view {scene.view} is {wrong}: {follows}"
     style = "warn" if wrong else "calm"
     spans: list[str | tuple[str, str]] = [span(f"★ {scene.primary}", "primary"), words]
     ahead = [node for node in scene.changing if node.view > scene.view]
@@ -108,7 +106,7 @@ def _last_change(change: ViewChange) -> str:
     why = change.why(past=True)
     if not why:
         return f"{since}: {change.cause}"
-    return f"{since}, {why}" if why.startswith(("amid", "after")) else f"{since}, as {why}"
+    return f"{since}, {why}" if why.startswith(("during", "after")) else f"{since}, as {why}"
 
 
 def _view_change(scene: Scene) -> Row:
@@ -127,9 +125,9 @@ def _view_change(scene: Scene) -> Row:
 
 def _quorum(scene: Scene, width: int) -> Row:
     margin = scene.margin
-    if margin.at_mercy:
-        hostile = ", ".join(node.id for node in scene.probe.nodes if node.hostile)
-        words = f"DEPENDS ON hostile {hostile}: {margin.quorum} must take part, "
+    if margin.needs_byzantine:
+        byzantine = ", ".join(node.id for node in scene.probe.nodes if node.byzantine)
+        words = f"DEPENDS ON Byzantine {byzantine}: {margin.quorum} must take part, "
         words += f"{margin.quorum - margin.short} honest ones do"
         return _answer("QUORUM", "alarm", span(words, "bad"))
     if margin.halted:
@@ -157,12 +155,12 @@ def _quorum(scene: Scene, width: int) -> Row:
     if len(lead + some + words) > width - LABEL - 2:
         lead = f"{part} of {margin.n}, {margin.quorum} needed; "
         some = f"{margin.more} more halt{'s' if margin.more == 1 else ''} it"
-        present = {seat.role for seat in scene.cast.seats if seat.id in margin.taking_part}
+        present = {node.role for node in scene.info.nodes if node.id in margin.taking_part}
         # If any k validators suffice, k roles with one validator each add no information.
         informative = [
             c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members
         ]
-        roles = briefly(informative, present)
+        roles = summarise_roles(informative, present)
         if margin.more == 1:
             words = f": {enough}"
         elif margin.anyone:
@@ -172,7 +170,7 @@ def _quorum(scene: Scene, width: int) -> Row:
     return _answer("QUORUM", style, lead, span(some, "strong"), words)
 
 
-def briefly(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
+def summarise_roles(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
     """Summarises the roles that can halt the network alone or in pairs.
 
     A role that pairs with every other role in ``present`` is listed once.
@@ -194,10 +192,10 @@ def _out(scene: Scene) -> Row:
     found: dict[str, list[str]] = {}
     for node in scene.probe.nodes:
         if labels := _fault_labels(scene, node):
-            name = node.id if node.id in scene.committee else f"{node.id} (no seat)"
+            name = node.id if node.id in scene.committee else f"{node.id} (observer)"
             found.setdefault(labels, []).append(name)
     if not found:
-        return _answer("OUT", "calm", "nobody: all run and are connected")
+        return _answer("OUT", "calm", "none: all nodes are up and connected")
     words = "; ".join(f"{', '.join(ids)} {what}" for what, ids in found.items())
     return _answer("OUT", "warn", words)
 
@@ -213,7 +211,7 @@ def _money(scene: Scene) -> Row:
         words += [f"{p.name} violated" for p in sorted(broken, key=lambda p: p.kind != "money")]
         return _answer("MONEY", "alarm", span("✗ NOT SAFE: " + "; ".join(words), "bad"))
     ledger = scene.ledger
-    words_ = ": supply equal, nobody overdrawn"
+    words_ = ": supply equal, no overdrafts"
     if money.dvp["proposed"]:
         words_ = f": supply equal, 0 of {money.dvp['settled']} DvPs half-settled"
     if ledger.cap_cents and ledger.series:
@@ -231,8 +229,8 @@ def _fault_labels(scene: Scene, node: NodeProbe) -> str:
         return "DOWN"
     states = {
         "HALTED": node.halted,
-        "HOSTILE": node.hostile,
-        "DISK LIES": node.lying_disk,
+        "BYZANTINE": node.byzantine,
+        "LOSING WRITES": node.loses_fsyncs,
         "CUT OFF": node.id in scene.cut_off,
         "FROZEN": node.paused,
         f"SLOW x{node.slow}": node.slow > 1,
@@ -246,12 +244,12 @@ def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str, str]:
     if not node.up:
         return "✗", "DOWN", "alarm"
     if labels := _fault_labels(scene, node):
-        bad = node.hostile or node.halted or node.lying_disk
+        bad = node.byzantine or node.halted or node.loses_fsyncs
         mark = "!" if bad else "≠" if node.id in scene.cut_off else "‖"
         return mark, labels, "bad" if bad else "fault"
     if not node.active and node.epoch == scene.committee.epoch and node.view > scene.view:
         return "⟳", "changing view", "warn"
-    if node.id not in scene.committee:  # it follows from checkpoint to checkpoint: never behind
+    if node.id not in scene.committee:  # observers sync only at checkpoints, so lag is normal
         return "·", "observer", "dim"
     behind = scene.model.height - node.executed
     if behind > 2:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.ledger_status import LedgerStatus, SeriesStatus
+from chainsim.dashboard.money import LedgerStatus, SeriesStatus
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import amount, bar
@@ -32,7 +32,7 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
     space = height - len(rows)
     if space > 1:
         rows.append(row(span(" largest accounts", "head")))
-        ranked = sorted(books.balance.items(), key=lambda item: (-item[1], item[0]))
+        ranked = sorted(books.balances.items(), key=lambda item: (-item[1], item[0]))
         rows += [
             row(f" {cells(account, 18)} {amount(balance):>13} ", span(asset, "dim"))
             for (account, asset), balance in ranked[: space - 1]

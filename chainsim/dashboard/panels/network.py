@@ -14,7 +14,7 @@ STYLES: Final = {"·": "dim", "✗": "alarm", "~": "warn", " ": ""}
 def network(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the link matrix (rows send to columns), then partitions, then message losses."""
     rows: list[Row] = []
-    n = len(scene.cast.seats)
+    n = len(scene.info.nodes)
     step = 3 if width >= 24 + 3 * n else 2
     if n <= MAX_MATRIX_NODES and 15 + step * n <= width and n + 1 <= height:
         rows += _matrix(scene, step)
@@ -28,10 +28,10 @@ def network(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def _matrix(scene: Scene, step: int) -> list[Row]:
-    ids = scene.cast.ids
+    ids = scene.info.ids
     numbers = "".join(f"{place + 1:>{step}}" for place in range(len(ids)))
     rows = [row(span(f" {'from / to':<13}{numbers}", "head"))]
-    for place, (node, marks) in enumerate(zip(scene.probe.nodes, scene.probe.lines, strict=True)):
+    for place, (node, marks) in enumerate(zip(scene.probe.nodes, scene.probe.links, strict=True)):
         name = row(span(f" {place + 1:>2} {cells(node.id, 10)}", "" if node.up else "bad"))
         if not node.up:
             rows.append((*name, span("  down", "bad")))
@@ -46,9 +46,9 @@ def _sides(scene: Scene, width: int) -> list[Row]:
     if len(scene.groups) > 1:
         words = "≠ SPLIT " + " | ".join(", ".join(group) for group in scene.groups)
         return [row(span(f" {line}", "bad")) for line in wrapped(words, width - 1, 3)]
-    marks = "".join(scene.probe.lines)
+    marks = "".join(scene.probe.links)
     if "✗" in marks:
-        return [row(span(f" ✗ {marks.count('✗')} of the lines are cut", "warn"))]
+        return [row(span(f" ✗ {marks.count('✗')} of the links are cut", "warn"))]
     if "~" in marks:
-        return [row(span(f" ~ {marks.count('~')} of the lines are impaired", "warn"))]
-    return [row(span(" · all lines are open", "ok"))]
+        return [row(span(f" ~ {marks.count('~')} of the links are impaired", "warn"))]
+    return [row(span(" · all links are up", "ok"))]

@@ -22,25 +22,25 @@ NARROW: Final = 90
 
 def validators(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws a header and one row per validator, scrolled to keep the selected one visible."""
-    seats = scene.cast.seats
+    nodes = scene.info.nodes
     wide = width >= NARROW
     visible = max(1, height - 1)
-    first = max(0, min(scene.selected - visible // 2, len(seats) - visible))
-    name = min(14, max(9, *(len(config.id) for config in seats)))
-    role = min(12, max(4, *(len(config.role) for config in seats)))
+    first = max(0, min(scene.selected - visible // 2, len(nodes) - visible))
+    name = min(14, max(9, *(len(config.id) for config in nodes)))
+    role = min(12, max(4, *(len(config.role) for config in nodes)))
     head = f"   {'node':<{name}} {'role':<{role}} "
     if wide:
         head += f"{'city':<10} "
     head += f"{'state':<16} view {'phase':<13} height  cpu disk"
     rows = [row(span(head, "head"))]
-    for place in range(first, min(first + visible, len(seats))):
+    for place in range(first, min(first + visible, len(nodes))):
         rows.append(_validator(scene, place, name, role, wide=wide))
     return rows
 
 
 def _validator(scene: Scene, place: int, name: int, role: int, *, wide: bool) -> Row:
     """``name`` and ``role`` are the widths of their columns."""
-    config, node = scene.cast.seats[place], scene.probe.nodes[place]
+    config, node = scene.info.nodes[place], scene.probe.nodes[place]
     chosen = place == scene.selected
     mark, words, style = state_of(scene, node)
     leads = node.id == scene.primary

@@ -206,7 +206,7 @@ def test_compare_html_draws_both_runs_in_each_chart(chainsim: Chainsim, runs: li
 
 
 @pytest.mark.parametrize(
-    ("labels", "complaint"), [(["a"], "wanted one for each"), (["a", "a"], "the same --label")]
+    ("labels", "complaint"), [(["a"], "give one per run"), (["a", "a"], "the same --label")]
 )
 def test_compare_rejects_missing_or_duplicate_labels(
     chainsim: Chainsim, labels: list[str], complaint: str

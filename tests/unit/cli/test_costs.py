@@ -40,4 +40,4 @@ def test_trades_option_simulates_the_requested_daily_volume(chainsim: Chainsim) 
 def test_costs_rejects_an_invalid_trade_rate(chainsim: Chainsim, trades: str) -> None:
     done = chainsim("costs", "quick", "--trades", trades)
     assert done.returncode == 2
-    assert "--trades wants" in done.stderr
+    assert "--trades requires" in done.stderr

@@ -91,7 +91,7 @@ def test_full_disk_is_not_reported_as_an_internal_error(
         entry.main(["list"])
     assert end.value.code == 70
     stderr = capsys.readouterr().err
-    assert stderr == "Error: no space is left on the disk. Free some, or write to another place.\n"
+    assert stderr == "Error: no space is left on the disk. Free some space, or write elsewhere.\n"
 
 
 def printed_to(stream: IO[str] | int, arguments: list[str]) -> subprocess.CompletedProcess[bytes]:

@@ -52,7 +52,9 @@ def test_coupon_is_an_obligation_only_if_the_run_reaches_its_payment_day() -> No
     genesis = make_genesis(scenario, Keys(1, "fast"))
     [coupon] = obligations(scenario, genesis, ())
     assert (coupon.number, coupon.due_by_us, coupon.paid_us) == (4, END_OF_THIRD_US, None)
-    assert obligations(replace(scenario, workload=()), genesis, ()) == [], "nobody opens days"
+    assert obligations(replace(scenario, workload=()), genesis, ()) == [], (
+        "no workload opens business days"
+    )
     short = replace(scenario, duration=2 * DAY_US)
     assert obligations(short, genesis, ()) == [], "over before the payment day begins"
 
@@ -153,7 +155,7 @@ def test_stranded_reservations_are_counted_from_check_findings() -> None:
     checks = [CheckResult("delivery-versus-payment", "money", False, "", (stranded,))]
     found = market(scenario, genesis, (), [], checks, 0)
     assert (found["stranded_reservations"], found["half_settled_dvps"]) == (1, 0)
-    assert "availability_ppm" not in found, "nothing was asked of it"
+    assert "availability_ppm" not in found, "there were no requests"
 
 
 @pytest.mark.parametrize(("ppm", "shown"), [(1_000_000, "100.00 %"), (999_590, "99.95 %")])

@@ -35,7 +35,7 @@ def module(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     file = tmp_path / "third_party.py"
     file.write_text(MODULE, encoding="utf-8")
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.delitem(sys.modules, "third_party", raising=False)  # that of the test before
+    monkeypatch.delitem(sys.modules, "third_party", raising=False)  # from an earlier test
     return file
 
 
@@ -56,7 +56,7 @@ def test_invalid_effect_names_the_custom_protocol_as_a_possible_cause(chainsim: 
     done = chainsim("run", "quick", "--set", "consensus.protocol=third_party:Mute")
     assert done.returncode == 70
     assert done.stderr.startswith("A run of the protocol third_party:Mute ended in KeyError")
-    assert "Either it doesn't keep to ConsensusProtocol" in done.stderr
+    assert "Either it violates ConsensusProtocol" in done.stderr
 
 
 @pytest.mark.parametrize(

@@ -79,7 +79,7 @@ def _interrupt_twice() -> None:
             show(HERE)
         with pytest.raises(KeyboardInterrupt):  # the second one doesn't wait
             os.kill(os.getpid(), signal.SIGINT)
-    with pytest.raises(KeyboardInterrupt):  # and afterwards all is as it was
+    with pytest.raises(KeyboardInterrupt):  # the default handler is restored
         os.kill(os.getpid(), signal.SIGINT)
 
 

@@ -81,7 +81,7 @@ def test_report_without_bokeh_gives_install_advice(
     assert done.returncode == 2
     assert "needs Bokeh" in done.stderr
     assert "make report" in done.stderr
-    assert "-m pip install bokeh" in done.stderr
+    assert '-m pip install ".[report]"' in done.stderr
 
 
 def test_report_rejects_an_unwritable_target_before_replaying(

@@ -124,7 +124,7 @@ def test_repeated_run_gets_a_numbered_folder_and_becomes_the_last_run(
     done = chainsim("replay", "@last", "--verify")
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith(f"{second}: equal")
-    assert chainsim("replay", "small", "--verify").returncode == 2  # two runs answer
+    assert chainsim("replay", "small", "--verify").returncode == 2  # ambiguous prefix
     assert chainsim("replay", f"{tmp_path}/{first}", "--verify").returncode == 0
 
 
@@ -332,5 +332,5 @@ def test_full_disk_keeps_the_partial_run_folder(
     assert done.returncode == 70
     (kept,) = (tmp_path / "runs").iterdir()
     assert kept.name.startswith("small-5-")
-    assert f"What was written before is in runs/{kept.name}" in done.stderr
+    assert f"Partial output is in runs/{kept.name}" in done.stderr
     assert "a bug" not in done.stderr

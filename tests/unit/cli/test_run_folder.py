@@ -93,7 +93,7 @@ def test_lookup_of_the_last_run_fails_if_there_are_no_runs(tmp_path: Path) -> No
 def test_unreadable_runs_folder_is_named_in_the_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, argument: str
 ) -> None:
-    def denied(folder: Path) -> None:  # root, whom tests may run as, may read everything
+    def denied(folder: Path) -> None:  # chmod has no effect when tests run as root
         raise PermissionError(errno.EACCES, "Permission denied", str(folder))
 
     monkeypatch.setattr(Path, "iterdir", denied)

@@ -87,7 +87,7 @@ def test_list_json_has_all_shipped_scenarios_introductory_first() -> None:
     assert names[:2] == ["quick", "sovereign-day"]  # what a newcomer should see first
     bases = ["explore-base", "explore-money", "explore-twins"]
     assert [name for name in names if name in bases] == bases
-    assert names.index(bases[0]) > len(names) - 6, "for who knows what to look for"
+    assert names.index(bases[0]) > len(names) - 6, "explore bases come last"
 
 
 @pytest.mark.parametrize(("n", "halt", "fork"), [(4, 2, 2), (5, 2, 3), (6, 3, 2), (7, 3, 3)])

@@ -142,12 +142,12 @@ def test_vary_csv_has_a_row_per_setting_and_seed(
     ("arguments", "words"),
     [
         (["--vary", "network.loss=0,7"], "network.loss: wanted a probability"),
-        (["--vary", "network.loss=,"], "--vary wants PATH=A,B,C"),
+        (["--vary", "network.loss=,"], "--vary requires PATH=A,B,C"),
         (["--vary", "seed=1,2", "--vary", "seed=3"], "is varied twice"),
-        (["--vary", "network.loss"], "--vary wants PATH=A,B,C"),
-        (["--vary", "network.loss=0..0.5"], "a search wants one range and a limit"),
+        (["--vary", "network.loss"], "--vary requires PATH=A,B,C"),
+        (["--vary", "network.loss=0..0.5"], "a search requires one range and a limit"),
         (["--vary", "network.loss=0,1", "--chart", "x.gif"], ".svg, .png or .pdf"),
-        (["--limit", "finality_p99 <= 1s"], "go with --vary"),
+        (["--limit", "finality_p99 <= 1s"], "require --vary"),
         (["--vary", "network.loss=0..0.5", "--limit", "speed <= 1s"], 'no metric "speed"'),
     ],
 )
@@ -179,7 +179,7 @@ def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path
     (table,) = tables([row], 200)
     cells = {str(column.header): next(iter(column.cells)) for column in table.columns}
     assert cells["verdict"] == "STALLS"
-    assert str(cells["p99"]).startswith("over "), "requests still wait"
+    assert str(cells["p99"]).startswith("over "), "requests are pending"
     draw([row], tmp_path / "chart.svg")
     assert "still open" in (tmp_path / "chart.svg").read_text()
 

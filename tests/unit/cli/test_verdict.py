@@ -95,7 +95,7 @@ def test_expectation_rounds_a_duration_unless_that_hides_a_failure(p99_us: int, 
 @pytest.mark.parametrize(
     ("sign", "bound", "met"),
     [
-        ("<=", "1ms", False),  # 8 of 10 wait, for 90 us by now: who knows for how long?
+        ("<=", "1ms", False),  # 8 of 10 requests are still pending after 90 us
         ("<", "1ms", False),
         ("==", "90us", False),
         (">=", "90us", True),

@@ -208,11 +208,11 @@ def verdict(path: Path) -> Verdict:
 @pytest.mark.parametrize(
     ("text", "word"),
     [
-        ("", "no file of evidence"),
-        ("[]", "no file of evidence"),
+        ("", "not an evidence file"),
+        ("[]", "not an evidence file"),
         ('{"culprit": "v2"}', "missing required field"),
-        ("\x00\xff", "no file of evidence"),
-        ("[" * 100_000, "no file of evidence"),
+        ("\x00\xff", "not an evidence file"),
+        ("[" * 100_000, "not an evidence file"),
     ],
 )
 def test_verify_exits_2_for_a_file_that_is_not_evidence(

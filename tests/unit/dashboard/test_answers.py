@@ -7,7 +7,7 @@ import re
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.panels.headline import briefly
+from chainsim.dashboard.panels.headline import summarise_roles
 from chainsim.results.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
@@ -70,16 +70,16 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         links = {h.id: {o.id for o in hosts if h.rules.get(o.instance)} for h in hosts}
         cut = any(links.values())
         assert ("CUT OFF" in out) == (cut and len(down) < n)
-        assert ("nobody" in out) == (not down and not cut and "HOSTILE" not in out)
+        assert ("none" in out) == (not down and not cut and "BYZANTINE" not in out)
         # Quorum margin.
-        hostile = {host.id for host in hosts if world.director.is_hostile(host)}
-        assert named(out, " HOSTILE") == hostile - down
-        left = n - len(down | hostile)
+        byzantine = {host.id for host in hosts if world.director.is_hostile(host)}
+        assert named(out, " BYZANTINE") == byzantine - down
+        left = n - len(down | byzantine)
         if not cut and left >= quorum_size(n):
             more = left - quorum_size(n) + 1
             plural = "failure halts" if more == 1 else "failures halt"
             assert f"{more} more {plural} it" in label(text, "QUORUM")
-        elif not cut and left + len(hostile - down) < quorum_size(n):
+        elif not cut and left + len(byzantine - down) < quorum_size(n):
             assert label(text, "QUORUM").startswith("HALTED")
             seen.add("halted")
         # Money.
@@ -97,7 +97,7 @@ def test_money_line_reports_a_safety_violation() -> None:
     assert "agreement violated" in label(text, "MONEY")
     assert "─ Properties: " in text
     assert "VIOLATED" in text
-    app.run.model.money.total["PKR"] += 1  # what no run can do
+    app.run.model.money.total["PKR"] += 1  # corrupt the books directly
     assert "supply of PKR unequal" in screen(app, 120, 40)
 
 
@@ -125,4 +125,4 @@ def test_quorum_line_fits_the_halting_roles_into_80_columns(at_us: int, wanted: 
 def test_halting_roles_are_summarised_as_singles_and_pairs(
     roles: str, needed: int, words: str
 ) -> None:
-    assert briefly(smallest(roles.split(), needed), set(roles.split())) == words
+    assert summarise_roles(smallest(roles.split(), needed), set(roles.split())) == words

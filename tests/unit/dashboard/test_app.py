@@ -124,7 +124,7 @@ def test_paging_shows_every_help_and_menu_entry(
     shown: list[str] = []
     while True:
         lines = screen(app, *size).splitlines()[6:-1]
-        last = re.fullmatch(r"  page (\d+) of (\d+): ↑↓ turns it", lines[-1])
+        last = re.fullmatch(r"  page (\d+) of (\d+): ↑↓ for more", lines[-1])
         shown += lines[:-1] if last else lines
         if last is None or last[1] == last[2]:
             break
@@ -177,7 +177,7 @@ def test_invalid_breakpoint_is_rejected_with_a_hint(text: str, message: str) -> 
 
 
 def model() -> ViewModel:
-    return ViewModel(live().model.cast, frozenset(NODES))
+    return ViewModel(live().model.info, frozenset(NODES))
 
 
 def test_slot_tracks_votes_and_conflicting_digests_of_its_latest_view() -> None:
@@ -185,13 +185,17 @@ def test_slot_tracks_votes_and_conflicting_digests_of_its_latest_view() -> None:
     for node, kind in (("v0", "pre-prepare"), ("v1", "prepare"), ("v2", "prepare")):
         seen.on_record(Signed(1, node, kind, 0, 0, 1, b"a"))
     slot = seen.slots[1]
-    assert (slot.prepares, slot.commits, dict(slot.rivals)) == (0b0110, 0, {})
+    assert (slot.prepares, slot.commits, dict(slot.conflicting)) == (0b0110, 0, {})
     seen.on_record(Signed(2, "v3", "prepare", 0, 0, 1, b"b"))
-    assert (slot.prepares, list(slot.rivals)) == (0b0110, [b"b"])
+    assert (slot.prepares, list(slot.conflicting)) == (0b0110, [b"b"])
     # A later view resets the slot, and votes of earlier views are ignored.
     seen.on_record(Signed(3, "v1", "pre-prepare", 0, 1, 1, b"a"))
     seen.on_record(Signed(4, "v3", "prepare", 0, 0, 1, b"b"))
-    assert (seen.slots[1].view, seen.slots[1].prepares, dict(seen.slots[1].rivals)) == (1, 0, {})
+    assert (seen.slots[1].view, seen.slots[1].prepares, dict(seen.slots[1].conflicting)) == (
+        1,
+        0,
+        {},
+    )
 
 
 def test_view_change_records_its_first_requester_and_the_primarys_fault() -> None:
@@ -202,8 +206,8 @@ def test_view_change_records_its_first_requester_and_the_primarys_fault() -> Non
     seen.on_record(Reached(9, "v3", "view-change-started", 1, 0, b"", "2 others changed view"))
     (change,) = seen.view_changes
     assert (change.node, change.cause, change.callers) == ("v2", "too slow", 0b1100)
-    assert change.why() == "v0 is hostile"
-    assert change.why(past=True) == "v0 was hostile"
+    assert change.why() == "v0 is Byzantine"
+    assert change.why(past=True) == "v0 was Byzantine"
     assert seen.notable == [5, 9]
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from chainsim.dashboard import frame_history, scenario_file
+from chainsim.dashboard import scenario_file
 from chainsim.dashboard.app import App
-from chainsim.dashboard.frame_history import FrameHistory
+from chainsim.dashboard.screen import MAX_FRAMES, FrameHistory
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import arrive, live, screen, until
 
@@ -61,9 +61,9 @@ def test_injecting_or_undoing_a_fault_drops_outdated_frames() -> None:
 
 def test_frame_history_is_bounded_and_keeps_the_first_frame() -> None:
     kept = FrameHistory()
-    for at_us in range(3 * frame_history.MOST):
+    for at_us in range(3 * MAX_FRAMES):
         kept.keep(at_us, (80, 24), [(0, 0, 1, ())])
-    assert len(kept._frames) <= frame_history.MOST
+    assert len(kept._frames) <= MAX_FRAMES
     found = kept.nearest(0, (80, 24))
     assert found is not None
     assert found[0] == 0
@@ -71,7 +71,9 @@ def test_frame_history_is_bounded_and_keeps_the_first_frame() -> None:
 
 def test_saved_scenario_lists_live_faults_in_its_header(tmp_path: Path) -> None:
     app, _ = watched(500_000)
-    assert "# Nothing was done by hand." in scenario_file.save(app.run, tmp_path).read_text("utf-8")
+    assert "# No faults were injected live." in scenario_file.save(app.run, tmp_path).read_text(
+        "utf-8"
+    )
     app.press("c")
     until(app.run, 1_200_000)
     app.press("c")
@@ -79,7 +81,7 @@ def test_saved_scenario_lists_live_faults_in_its_header(tmp_path: Path) -> None:
     app.press("i")
     text = scenario_file.save(app.run, tmp_path).read_text("utf-8")
     assert text.splitlines()[1:4] == [
-        "# Done by hand, as the last of the faults below:",
+        "# Injected live (the last faults listed below):",
         "#   0.500001 s: crash v0, until 1.200001 s",
         "#   1.200001 s: isolate v1, to the end",
     ]

@@ -5,8 +5,14 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.dashboard.fault_switch import FaultSwitch, Refused
-from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_BEHAVIOURS, LIVE_FAULTS
+from chainsim.dashboard.live_faults import (
+    CRASH,
+    ISOLATE,
+    LIVE_BEHAVIOURS,
+    LIVE_FAULTS,
+    FaultSwitch,
+    Refused,
+)
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.runs.build import build
 from chainsim.trace.records import Executed, Reached
@@ -47,10 +53,10 @@ def test_single_stepping_to_the_end_gives_the_same_digest() -> None:
 
 def test_timeline_shows_start_and_end_of_a_live_fault_immediately() -> None:
     run = live()
-    run.inject(FAULTS["isolate"](node=run.model.cast.ids[1], at=1_000))
+    run.inject(FAULTS["isolate"](node=run.model.info.ids[1], at=1_000))
     until(run, 2_000)
     run.end_live(len(run.given))
-    row = run.model.cast.faults[-1]
+    row = run.model.info.faults[-1]
     assert (row.kind, row.live, row.until_us) == ("isolate", True, run.now_us + 1)
 
 
@@ -157,7 +163,7 @@ def test_rewinding_returns_to_the_exact_event_or_time() -> None:
     for _ in range(3):
         run.step()
     height, events = run.model.height, run.simulation.world.scheduler.events
-    FaultSwitch(run).switch(ALL["silent"], "v3")  # hostile: executed again up to here
+    FaultSwitch(run).switch(ALL["silent"], "v3")  # Byzantine: executed again up to here
     arrive(run)
     assert (run.model.height, run.simulation.world.scheduler.events) == (height, events)
     until(run, 4_000_000)

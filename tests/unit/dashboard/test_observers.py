@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.probe import look
+from chainsim.dashboard.probe import take_probe
 from scenarios.loader import load
 from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
 from tests.unit.dashboard.test_answers import label
@@ -61,11 +61,11 @@ def test_dashboard_lists_validators_and_full_observers(more: str) -> None:
     result = finish(run)
     assert result.ok
     assert result.watchers[0].height > 0
-    cast = run.model.cast
-    assert cast.ids == ("v0", "v1", "v2", "v3", "joiner")
-    assert tuple(node.id for node in look(run.simulation.world).nodes) == cast.ids
+    info = run.model.info
+    assert info.ids == ("v0", "v1", "v2", "v3", "joiner")
+    assert tuple(node.id for node in take_probe(run.simulation.world).nodes) == info.ids
     # The genesis committee has four members.
-    assert (cast.committee.quorum, cast.committee.primary(4)) == (3, "v0")
+    assert (info.committee.quorum, info.committee.primary(4)) == (3, "v0")
     assert run.model.committee.n == (5 if more else 4)
 
 
@@ -80,7 +80,7 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
     until(app.run, 950_000)
     text = screen(app, 80, 24)
     assert label(text, "QUORUM").startswith("4 of 4 take part, 3 needed; 2 more failures halt it")
-    assert label(text, "OUT") == "joiner (no seat) DOWN"
+    assert label(text, "OUT") == "joiner (observer) DOWN"
 
 
 def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
@@ -88,17 +88,17 @@ def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     until(app.run, 3_500_000)
     text = screen(app, 120, 40)
     assert "HALTED: 3 must take part, but the network is split 2 | 2" in text
-    assert label(text, "OUT") == "v0, v1, v2, v3, joiner (no seat) CUT OFF"
+    assert label(text, "OUT") == "v0, v1, v2, v3, joiner (observer) CUT OFF"
 
 
 def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     app = reconfiguring_app(16_000_000)
-    press(app, "c", "down", "down", "down", "c")  # v0, which has no seat any more, and v3
+    press(app, "c", "down", "down", "down", "c")  # v0, which has left, and v3
     until(app.run, 19_000_000)
     text = screen(app, 80, 24)
     assert label(text, "PRIMARY").startswith("★ v1 leads view 0; height 116 is next")
     assert label(text, "QUORUM") == "3 of 4 take part, 3 needed; 1 more failure halts it (any)"
-    assert label(text, "OUT") == "v0 (no seat), v3 DOWN"
+    assert label(text, "OUT") == "v0 (observer), v3 DOWN"
     assert "3/4         ■■■■■ 2/2 ✓ ★●·● ■■■■■ 3/3 ✓ ●●·● 3/4" in text
     press(app, "c", "down", "c")
     until(app.run, 19_500_000)
@@ -157,7 +157,7 @@ def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:
 def test_byzantine_count_warning_covers_later_committees() -> None:
     app = five_member_app()
     press(app, "down", "b", "q", "up", "up", "f", "l")  # v1, and joiner of the second committee
-    assert "2 are hostile, PBFT tolerates 1; a control run now" in screen(app, 120, 40)
+    assert "2 are Byzantine, PBFT tolerates 1; a control run now" in screen(app, 120, 40)
     result = finish(app.run)
     assert unwatched(app.run.scenario).digest == result.digest
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.dashboard.keys import KeyReader
 from chainsim.dashboard.pacing import BadSpeed, Pace, parse_speed, show_speed
 from chainsim.dashboard.rows import PLAIN, Painter, cells, row, span, wrapped
 from chainsim.dashboard.screen import BEGIN, END, Screen
+from chainsim.dashboard.terminal import KeyReader
 
 SECOND_NS = 10**9
 
@@ -78,7 +78,7 @@ def test_text_is_padded_truncated_and_wrapped_by_cell_width() -> None:
 )
 def test_key_reader_decodes_whole_and_fragmented_input(data: bytes, keys: list[str]) -> None:
     assert KeyReader().feed(data) == keys
-    reader = KeyReader()  # and byte by byte, as a slow line brings them
+    reader = KeyReader()  # and byte by byte, as over a slow connection
     found = [key for place in range(len(data)) for key in reader.feed(data[place : place + 1])]
     assert found + reader.flush() == keys
 
@@ -109,7 +109,7 @@ def test_pace_catches_up_on_a_small_lag_and_resets_after_a_large_one() -> None:
     assert pace.target_us(2 * SECOND_NS) == 9_000_000
     pace.reached(2 * SECOND_NS, 8_500_000)  # a quarter of a second behind: it will catch up
     assert pace.target_us(2 * SECOND_NS) == 9_000_000
-    pace.reached(4 * SECOND_NS, 8_500_000)  # hopelessly behind: forgiven
+    pace.reached(4 * SECOND_NS, 8_500_000)  # too far behind: pacing restarts
     assert pace.target_us(4 * SECOND_NS) == 8_500_000
 
 

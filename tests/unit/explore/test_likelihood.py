@@ -154,7 +154,7 @@ def test_a_share_that_never_rises_is_said_to(capsys: pytest.CaptureFixture[str])
     found = Likelihood(check="c", detail="d", failed_us=2, points=points, events=())
     output.console().print(when.render(found))
     told = capsys.readouterr().out
-    assert "It never rises: the run fails from the start" in told
+    assert "The share never rises: the run fails from the start" in told
     assert "rises most" not in told
 
 
@@ -166,7 +166,7 @@ def test_the_command(chainsim: Chainsim, tmp_path: Path) -> None:
         found = json.loads(chainsim(*asked, "--json").stdout)
     assert plot.returncode == 0, plot.stderr
     assert "100%" in plot.stdout
-    assert "It rises most between" in plot.stdout
+    assert "The share rises most between" in plot.stdout
     assert found["check"] == "agreement"
     assert found["points"][-1]["share"] == 1.0
     assert len(found["rise_us"]) == 2

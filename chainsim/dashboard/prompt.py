@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final
 
 
-class Question:
+class Prompt:
     """A prompt in the footer that calls ``on_answer`` when the user presses Enter."""
 
     def __init__(self, label: str, on_answer: Callable[[str], None], answer: str = "") -> None:

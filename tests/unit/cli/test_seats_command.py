@@ -10,7 +10,7 @@ from tests.unit.cli.conftest import Chainsim
 def test_adding_a_validator_changes_the_halting_coalitions(chainsim: Chainsim) -> None:
     done = chainsim("seats", "sovereign-day", "--add", "exchange:dubai", COLUMNS="200")
     assert done.returncode == 0, done.stderr
-    today, then = done.stdout.split("then: ")
+    today, then = done.stdout.split("changed: ")
     assert "7 validators, quorum 5, 2 may be hostile" in today
     assert "by role  bank + exchange; " in today
     assert "by city  islamabad; dubai + karachi; karachi + london" in today
@@ -27,10 +27,10 @@ def test_seats_lists_coalitions_by_owner_if_owners_are_given(chainsim: Chainsim)
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (["--add", "exchange"], "wants ROLE:CITY"),
+        (["--add", "exchange"], "requires ROLE:CITY"),
         (["--add", "exchanges:dubai"], 'did you mean "exchange"'),
         (["--remove", "spb"], 'did you mean "sbp"'),
-        (["--move", "sbp"], "wants ID:CITY"),
+        (["--move", "sbp"], "requires ID:CITY"),
         (["--move", "spb:lahore"], 'did you mean "sbp"'),
         (["--remove", "sbp", "--remove", "sbp"], 'no validator is called "sbp"'),
     ],

@@ -9,12 +9,12 @@ from typing import Final
 PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 
 
-def complaint() -> str:
+def problem() -> str:
     """The reason why chainsim can't run in this interpreter; empty if it can."""
     if not __debug__:
         return (
             "chainsim relies on its assertions, and python -O (or PYTHONOPTIMIZE) strips them: "
-            "run it without."
+            "run it without that option."
         )
     return misplaced({name: folder_of(name) for name in PACKAGES})
 

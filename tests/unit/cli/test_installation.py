@@ -6,22 +6,22 @@ import subprocess
 import sys
 from pathlib import Path
 
-from chainsim.cli import house
+from chainsim.cli import installation
 
 ROOT = Path(__file__).parents[3]
 
 
 def test_this_checkout_passes_the_startup_checks() -> None:
-    assert house.complaint() == ""
+    assert installation.problem() == ""
 
 
 def test_startup_check_names_a_shadowed_or_missing_package() -> None:
     here, elsewhere = Path("/here"), Path("/elsewhere")
-    folders: dict[str, Path | None] = {name: here / name for name in house.PACKAGES}
-    assert house.misplaced(folders) == ""
-    wrong = house.misplaced({**folders, "nodes": elsewhere / "nodes"})
+    folders: dict[str, Path | None] = {name: here / name for name in installation.PACKAGES}
+    assert installation.misplaced(folders) == ""
+    wrong = installation.misplaced({**folders, "nodes": elsewhere / "nodes"})
     assert "'nodes' comes from /elsewhere/nodes, not from beside /here/chainsim" in wrong
-    assert "no package 'scenarios'" in house.misplaced({**folders, "scenarios": None})
+    assert "no package 'scenarios'" in installation.misplaced({**folders, "scenarios": None})
 
 
 def test_python_without_assertions_is_refused() -> None:
