@@ -1,7 +1,7 @@
-"""For each transaction type a world in which one certain transaction of it succeeds.
+"""A valid sample transaction of each type, with the setup that it needs.
 
-Each sample prepares a desk and returns (sender, body, co-signers). The generated access tests
-then vary one thing at a time: who sends, who co-signs, the licence, a pause.
+Each sample prepares a ledger and returns (sender, body, co-signers). The access tests then vary one
+thing at a time: sender, co-signers, licence or pause.
 """
 
 from __future__ import annotations
@@ -214,7 +214,7 @@ def open_day(desk: Desk) -> Sample:
 
 
 def first_day_of(desk: Desk, day: date) -> None:
-    """The chain is young and its first business day is ``day``: no walk of a hundred openings."""
+    """Jump to business date ``day`` without opening the days in between."""
     desk.ok("sbp", "DAY_OPEN", date=AUCTION_DAY)
     desk.ledger._state.apply({("day",): Day(day)})
 
@@ -236,7 +236,7 @@ def redeem(desk: Desk) -> Sample:
 
 
 def cancel_securities(desk: Desk) -> Sample:
-    """Of bonds that an exchange gave back."""
+    """Sample SECURITIES_CANCEL of bonds that an exchange returned to the ministry."""
     amount = money(10 * MILLION, "pib-51-3y")
     desk.ok(
         "exchange-a", "TRANSFER", source="exchange-a/main", target="mof/proceeds", amount=amount
@@ -319,7 +319,7 @@ def define_gold(desk: Desk, **terms: Any) -> None:
 
 
 def attest_vault(desk: Desk) -> Sample:
-    """Two bars of 400 ounces, and one that somebody else has a claim on."""
+    """Sample VAULT_ATTEST of three 400-ounce bars, one of them encumbered."""
     desk.open_day()
     define_gold(desk)
     bars = [
@@ -344,7 +344,7 @@ def redeem_commodity(desk: Desk) -> Sample:
 
 
 def two_commits(desk: Desk, number: int = 2, second: bytes = b"b" * 32) -> Misbehaviour:
-    """A validator signed COMMITs for two batches in one place."""
+    """Evidence of a validator signing COMMITs for two batches in one slot."""
     name, signer = f"node-{number}", voter(number)
     commits = [
         signed(Commit(desk.ledger.genesis.hash, 0, name, 0, 7, digest), signer)

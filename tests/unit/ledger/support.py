@@ -1,4 +1,4 @@
-"""A small sovereign world for ledger tests: who is there, and how one sends transactions."""
+"""A small genesis for ledger tests, and a driver that sends transactions."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ AUCTION_DAY = date(2021, 3, 3)
 SETTLEMENT_DAY = date(2021, 3, 4)
 RECORD_DAY = date(2021, 8, 19)
 COUPON_DAY = date(2021, 8, 20)
-"""A Friday: coupon 2 of ``PIB`` is paid, to who held at Thursday's close."""
+"""A Friday on which coupon 2 of ``PIB`` is paid to Thursday's closing holders."""
 BIDS_CSV = Path(__file__).parents[3] / "scenarios" / "data" / "pib-51-3y-bids.csv"
 
 
@@ -151,7 +151,7 @@ class Desk:
         expiry: int = 0,
         **changes: Any,
     ) -> Request:
-        """A request of the next number of ``sender``; ``changes`` to the envelope's fields."""
+        """Build the sender's next request; ``changes`` override envelope fields."""
         if number is None:
             number = self.numbers[sender] = self.numbers.get(sender, 0) + 1
         operation = body if isinstance(body, bytes) else encode(Transaction(body, expiry))
@@ -179,15 +179,15 @@ class Desk:
         return outcome
 
     def send(self, sender: str, body: AnyBody | bytes, *cosigners: str, **more: Any) -> Receipt:
-        """One transaction in a block of its own."""
+        """Execute one transaction in its own block and return the receipt."""
         return self.block(self.request(sender, body, cosigners, **more)).receipts[0]
 
     def do(self, sender: str, type_name: str, *cosigners: str, **fields: Any) -> Receipt:
-        """As ``send``, the body given by type and plain fields."""
+        """Execute a transaction given by type name and plain fields."""
         return self.send(sender, body_of(type_name, fields), *cosigners)
 
     def ok(self, sender: str, type_name: str, *cosigners: str, **fields: Any) -> Receipt:
-        """As ``do``, and it must succeed."""
+        """Execute a transaction and assert that it succeeds."""
         receipt = self.do(sender, type_name, *cosigners, **fields)
         assert receipt.code == "OK", receipt
         return receipt
@@ -204,6 +204,6 @@ def money(amount: int, asset: str = "PKR") -> dict[str, Any]:
 
 
 def csv_rows() -> list[dict[str, str]]:
-    """The State Bank's own log."""
+    """The rows of the State Bank's published bid log."""
     with BIDS_CSV.open(encoding="utf-8", newline="") as file:
         return list(csv.DictReader(file))

@@ -57,13 +57,13 @@ def role_of(desk: Desk, party: str) -> str:
 
 
 def set_licence(desk: Desk, party: str, licence: str) -> None:
-    """Put a party in a licence state without walking there."""
+    """Set a party's licence state directly, bypassing the transitions."""
     changed: Any = replace(desk.ledger.get("party", party), licence=licence)
     state = desk.ledger._state
     state.adopt({("party", party): changed}, state.rehashed({("party", party): changed}))
 
 
-def test_the_specification_is_shipped_unchanged() -> None:
+def test_both_copies_of_roles_csv_are_identical() -> None:
     copy = ROOT / "scenarios" / "data" / "roles.csv"
     assert copy.read_bytes() == SPECIFICATION.read_bytes()
 
@@ -74,7 +74,9 @@ def test_every_type_has_body_row_and_handler() -> None:
 
 
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_the_right_one_may(type_name: str, make: Callable[[Desk], Sample]) -> None:
+def test_sample_transaction_succeeds_for_an_authorised_sender(
+    type_name: str, make: Callable[[Desk], Sample]
+) -> None:
     """The control for all tests below: unchanged, the sample succeeds."""
     desk = Desk()
     sender, body, cosigners = make(desk)
@@ -85,7 +87,7 @@ def test_the_right_one_may(type_name: str, make: Callable[[Desk], Sample]) -> No
 
 
 def envelope(type_name: str, body: Any, cosigners: tuple[str, ...]) -> dict[str, Any]:
-    """KEY_ROTATE is co-signed by the new key."""
+    """Extra request fields for a sample: KEY_ROTATE needs the new key's co-signature."""
     if type_name != "KEY_ROTATE" or not cosigners:
         return {}
     from consensus.messages import CoSignature
@@ -95,7 +97,9 @@ def envelope(type_name: str, body: Any, cosigners: tuple[str, ...]) -> dict[str,
 
 @pytest.mark.parametrize("role", ROLES)
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_the_wrong_role_may_not(type_name: str, make: Callable[[Desk], Sample], role: str) -> None:
+def test_transaction_from_an_unauthorised_role_is_refused(
+    type_name: str, make: Callable[[Desk], Sample], role: str
+) -> None:
     if row_of(type_name, role) is not None:
         return  # may: another party of that role fails, if at all, for a reason of its own
     desk = Desk()
@@ -109,7 +113,9 @@ def test_the_wrong_role_may_not(type_name: str, make: Callable[[Desk], Sample], 
 
 
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_while_paused(type_name: str, make: Callable[[Desk], Sample]) -> None:
+def test_pause_blocks_exactly_the_types_marked_in_roles_csv(
+    type_name: str, make: Callable[[Desk], Sample]
+) -> None:
     if type_name in ("PAUSE", "UNPAUSE"):
         return  # their samples are about the pause itself
     desk = Desk()
@@ -128,8 +134,9 @@ def test_while_paused(type_name: str, make: Callable[[Desk], Sample]) -> None:
 
 @pytest.mark.parametrize("licence", LICENCES)
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_licence(type_name: str, make: Callable[[Desk], Sample], licence: str) -> None:
-    """Binds VASPs, and investors through their custodian."""
+def test_vasps_and_their_clients_need_a_licence_state_from_roles_csv(
+    type_name: str, make: Callable[[Desk], Sample], licence: str
+) -> None:
     desk = Desk()
     sender, body, cosigners = make(desk)
     role = role_of(desk, sender)
@@ -161,7 +168,9 @@ def test_a_dealers_client_needs_no_licence() -> None:
 
 
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_missing_co_signer(type_name: str, make: Callable[[Desk], Sample]) -> None:
+def test_transaction_without_its_required_cosigner_is_refused(
+    type_name: str, make: Callable[[Desk], Sample]
+) -> None:
     desk = Desk()
     sender, body, cosigners = make(desk)
     if not cosigners:
@@ -176,12 +185,12 @@ def test_missing_co_signer(type_name: str, make: Callable[[Desk], Sample]) -> No
 
 @pytest.mark.parametrize("first", ["mof", "sbp", "pvara"])
 @pytest.mark.parametrize("second", ["mof", "sbp", "pvara", "secp"])
-def test_any_two_of_three_pause(first: str, second: str) -> None:
+def test_pause_needs_two_of_the_three_authorities(first: str, second: str) -> None:
     receipt = Desk().do(first, "PAUSE", *([second] if second != first else []))
     assert (receipt.code == "OK") == (second not in (first, "secp"))
 
 
-def test_two_of_one_role_are_not_two_authorities() -> None:
+def test_two_parties_of_one_role_cannot_pause_the_ledger() -> None:
     deputy = party("pvara-deputy", "pvara")
     desk = Desk(replace(GENESIS, parties=(*GENESIS.parties, deputy)))
     assert desk.do("pvara", "PAUSE", "pvara-deputy").code == "E_ROLE"

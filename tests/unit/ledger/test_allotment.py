@@ -34,12 +34,12 @@ def shares(bids: list[Offer], cutoff_e4: int, millions: int) -> dict[int, int]:
     return {number: share // MILLION for number, share in given.items()}
 
 
-def test_the_real_target_takes_all_bids() -> None:
+def test_published_auction_target_fills_all_bids() -> None:
     assert clearing(real_bids(), 40_000 * MILLION) == (949_435, 11_601 * MILLION)
     assert sum(shares(real_bids(), 949_435, 11_601).values()) == 11_601
 
 
-def test_the_tied_cut_off_of_10130_million() -> None:
+def test_bids_tied_at_the_cutoff_share_pro_rata() -> None:
     """Bids 13 and 14 tie: pro rata gives 800 and 200, and 29 stay unsold."""
     cutoff_e4, amount = clearing(real_bids(), 10_130 * MILLION)
     assert (cutoff_e4, amount) == (949_435, 10_130 * MILLION)
@@ -65,11 +65,13 @@ def test_the_tied_cut_off_of_10130_million() -> None:
         ((100, 60), 155, {1: 100, 2: 50}),
     ],
 )
-def test_at_the_cut_off(at_cutoff: tuple[int, ...], rest: int, expected: dict[int, int]) -> None:
+def test_cutoff_bids_are_rounded_to_steps_within_the_remaining_amount(
+    at_cutoff: tuple[int, ...], rest: int, expected: dict[int, int]
+) -> None:
     assert shares(offers(*((size, 900_000) for size in at_cutoff)), 900_000, rest) == expected
 
 
-def test_above_and_below_the_cut_off() -> None:
+def test_bids_above_the_cutoff_are_filled_and_those_below_get_nothing() -> None:
     bids = offers((10, 900_002), (500, 900_001), (70, 900_000), (80, 899_999))
     assert shares(bids, 900_000, 580) == {1: 10, 2: 500, 3: 70}
     assert clearing(bids, 530 * MILLION) == (900_000, 530 * MILLION)
@@ -77,7 +79,7 @@ def test_above_and_below_the_cut_off() -> None:
         allot(bids, 900_000, 509 * MILLION)
 
 
-def test_no_bids() -> None:
+def test_auction_without_bids_allots_nothing() -> None:
     assert clearing([], 1) == (0, 0)
     assert allot([], 900_000, 0) == {}
 
@@ -86,7 +88,9 @@ bid_lists = st.lists(st.tuples(st.integers(1, 400), st.integers(900_000, 900_003
 
 
 @given(bid_lists, st.integers(1, 2_000))
-def test_bounds(sizes: list[tuple[int, int]], target: int) -> None:
+def test_allotments_never_exceed_the_bid_or_the_accepted_amount(
+    sizes: list[tuple[int, int]], target: int
+) -> None:
     bids = offers(*sizes)
     cutoff_e4, amount = clearing(bids, target * MILLION)
     given = allot(bids, cutoff_e4, amount)

@@ -1,4 +1,4 @@
-"""Auctions on the ledger, the real one first: equal to the State Bank's log in every column."""
+"""Auctions on the ledger, including a replay of the State Bank's published bid log."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def real_auction(target: int, accepted: int) -> tuple[Desk, AuctionReport]:
     return desk, report
 
 
-def test_all_columns_of_the_real_auction() -> None:
+def test_auction_report_matches_every_column_of_the_published_log() -> None:
     desk, report = real_auction(40_000, 11_601)
     rows = csv_rows()
     assert Row.__struct_fields__[:CSV_COLUMNS] == tuple(rows[0])
@@ -69,7 +69,7 @@ def test_all_columns_of_the_real_auction() -> None:
     assert desk.ledger.balance("mof/proceeds", "PKR") == report.paid
 
 
-def test_each_holder_pays_once_rounded_half_up() -> None:
+def test_bid_payment_is_rounded_once_half_up() -> None:
     _, report = real_auction(40_000, 11_601)
     accrued_e4 = bonds.accrued_e4(PIB, SETTLEMENT_DAY)
     for row in report.rows:
@@ -79,7 +79,7 @@ def test_each_holder_pays_once_rounded_half_up() -> None:
     assert report.rows[0].paid == 95_903_344
 
 
-def test_the_tied_cut_off() -> None:
+def test_tie_at_the_cutoff_settles_pro_rata_and_leaves_a_remainder_unsold() -> None:
     """Target 10,130: bids 13 and 14 get 800 and 200, and 29 million stay unsold."""
     desk, report = real_auction(10_130, 10_130)
     assert [row.allotted // MILLION for row in report.rows[12:]] == [800, 200]
@@ -123,7 +123,9 @@ def test_a_wrong_allotment_is_refused(number: int, by: int) -> None:
         ({"target": MILLION + 1}, "E_DENOM"),
     ],
 )
-def test_open(changes: dict[str, Any], code: str) -> None:
+def test_auction_open_validates_day_series_target_and_id(
+    changes: dict[str, Any], code: str
+) -> None:
     fields = {"id": "a", "series": "pib-51-3y", "target": 100 * MILLION} | changes
     desk = Desk()
     assert desk.do("sbp", "AUCTION_OPEN", **fields).code in ("E_DATE", "E_TERMS"), "no day yet"
@@ -134,7 +136,7 @@ def test_open(changes: dict[str, Any], code: str) -> None:
         assert desk.do("sbp", "AUCTION_OPEN", **fields).code == "E_DUP"
 
 
-def test_no_auction_that_settles_after_maturity() -> None:
+def test_auction_settling_at_maturity_is_refused() -> None:
     matured = replace(PIB, issue_date=date(2018, 3, 4), maturity_date=date(2021, 3, 4))
     desk = Desk(replace(GENESIS, series=(matured,)))
     desk.open_day()
@@ -163,7 +165,9 @@ def opened(**more: Any) -> Desk:
         ({"cash_account": "nowhere"}, "E_UNVERIFIED"),
     ],
 )
-def test_bid(changes: dict[str, Any], code: str) -> None:
+def test_bid_validates_auction_amount_price_and_accounts(
+    changes: dict[str, Any], code: str
+) -> None:
     desk = opened()
     body = replace(bid_body("dealer-1", 1, 5 * MILLION, 950_000), **changes)
     assert desk.send("dealer-1", body).code == code
@@ -172,7 +176,7 @@ def test_bid(changes: dict[str, Any], code: str) -> None:
         assert desk.send("dealer-2", bid_body("dealer-2", 1, MILLION, 1_100_000)).code == "OK"
 
 
-def test_late_bids() -> None:
+def test_bid_after_deadline_close_or_auction_day_is_late() -> None:
     good = bid_body("dealer-1", 1, MILLION, 950_000)
     desk = opened(closes_at_us=10_000)
     first = desk.request("dealer-1", good)
@@ -200,7 +204,9 @@ def test_late_bids() -> None:
         (950_000, Decimal("250.05"), "E_DENOM"),
     ],
 )
-def test_close(cutoff_e4: int, millions: Any, code: str) -> None:
+def test_auction_close_requires_cutoff_and_amount_to_fit_the_bids(
+    cutoff_e4: int, millions: Any, code: str
+) -> None:
     desk = opened()
     desk.send("dealer-1", bid_body("dealer-1", 1, 100 * MILLION, 951_000))
     desk.send("dealer-2", bid_body("dealer-2", 1, 200 * MILLION, 950_000))
@@ -223,7 +229,7 @@ def test_a_rejected_auction_ends_with_nothing_sold() -> None:
     assert [row.outcome for row in report.rows] == ["REJECTED"]
 
 
-def test_order_of_the_steps() -> None:
+def test_open_auction_cannot_be_allotted_or_settled() -> None:
     desk = opened()
     for kind in ("AUCTION_ALLOT", "AUCTION_SETTLE"):
         more: dict[str, Any] = {"allotments": []} if kind == "AUCTION_ALLOT" else {}
@@ -231,7 +237,7 @@ def test_order_of_the_steps() -> None:
         assert desk.do("sbp", kind, auction="b", **more).code == "E_STATE"
 
 
-def settled(genesis: Genesis = GENESIS, rate_e4: int | None = 1_570_000) -> Desk:
+def ready_to_settle(genesis: Genesis = GENESIS, rate_e4: int | None = 1_570_000) -> Desk:
     """An auction in which dealer-1 got 100 million, on its settlement day, unsettled."""
     desk = Desk(genesis)
     desk.send(*allot_auction(desk)[:2])
@@ -241,25 +247,24 @@ def settled(genesis: Genesis = GENESIS, rate_e4: int | None = 1_570_000) -> Desk
     return desk
 
 
-def test_settles_on_its_day_and_once() -> None:
+def test_auction_settles_once_and_not_before_its_settlement_date() -> None:
     desk = Desk()
     desk.send(*allot_auction(desk)[:2])
     assert desk.do("sbp", "AUCTION_SETTLE", auction="a").code == "E_DATE"
-    desk = settled()
+    desk = ready_to_settle()
     desk.ok("sbp", "AUCTION_SETTLE", auction="a")
     assert desk.do("sbp", "AUCTION_SETTLE", auction="a").code == "E_STATE"
 
 
 def test_a_late_settlement_keeps_its_terms() -> None:
-    """If the day passes without it, the contracted amount is paid later, and no more."""
-    on_time = settled()
+    on_time = ready_to_settle()
     paid = dict(on_time.ok("sbp", "AUCTION_SETTLE", auction="a").data)["paid"]
-    late = settled()
+    late = ready_to_settle()
     late.open_day(date(2021, 3, 5))
     assert dict(late.ok("sbp", "AUCTION_SETTLE", auction="a").data)["paid"] == paid
 
 
-def test_a_defaulters_allotment_lapses() -> None:
+def test_allotment_lapses_if_the_bidder_lacks_cash() -> None:
     """Atomic per bid: the one without cash gets nothing and pays nothing, the other settles."""
     desk = opened()
     for dealer in ("dealer-1", "dealer-2"):
@@ -285,13 +290,13 @@ def test_a_defaulters_allotment_lapses() -> None:
     ]
 
 
-def test_programme_cap() -> None:
+def test_auction_settlement_above_the_programme_cap_is_refused() -> None:
     """100 million rupees at 157.0000 are USD 636,942.68 (rounded up), beside 1,250,000 before."""
     before, more = 125_000_000, 63_694_268
-    room = settled(with_policies(programme_cap_cents=before + more))
+    room = ready_to_settle(with_policies(programme_cap_cents=before + more))
     room.ok("sbp", "AUCTION_SETTLE", auction="a")
     assert room.ledger.get("programme").locked_cents == before + more
-    full = settled(with_policies(programme_cap_cents=before + more - 1))
+    full = ready_to_settle(with_policies(programme_cap_cents=before + more - 1))
     state = full.ledger.state_root
     receipt = full.do("sbp", "AUCTION_SETTLE", auction="a")
     assert (receipt.code, receipt.postings) == ("E_CAP", ())
@@ -301,7 +306,7 @@ def test_programme_cap() -> None:
 @pytest.mark.parametrize(("max_age", "code"), [(0, "E_FX_STALE"), (1, "E_FX_STALE"), (2, "OK")])
 def test_stale_rates_stop_minting(max_age: int, code: str) -> None:
     """The last fix is of 2 March, settlement on 4 March."""
-    desk = settled(with_policies(fx_max_age_business_days=max_age), rate_e4=None)
+    desk = ready_to_settle(with_policies(fx_max_age_business_days=max_age), rate_e4=None)
     assert desk.do("sbp", "AUCTION_SETTLE", auction="a").code == code
 
 
@@ -337,7 +342,9 @@ def non_competitive(investor: str, reference: int, millions: int) -> Any:
         (1_000, "ali", 1, "E_ROLE"),  # another's client
     ],
 )
-def test_ceiling(target: int, investor: str, millions: int, code: str) -> None:
+def test_noncompetitive_bid_needs_an_eligible_client_and_respects_the_ceiling(
+    target: int, investor: str, millions: int, code: str
+) -> None:
     desk = Desk(NCB)
     desk.open_day()
     desk.ok("sbp", "AUCTION_OPEN", id="a", series="pib-51-3y", target=target * MILLION)
@@ -354,7 +361,7 @@ def close_with_one_competitive(desk: Desk) -> list[dict[str, Any]]:
     ]
 
 
-def test_they_pay_the_price_of_the_weighted_average_yield() -> None:
+def test_noncompetitive_bids_pay_the_price_of_the_weighted_average_yield() -> None:
     desk = opened()
     assert desk.send("dealer-1", non_competitive("sara", 2, 20)).code == "OK"
     allotments = close_with_one_competitive(desk)
@@ -376,7 +383,7 @@ def test_they_pay_the_price_of_the_weighted_average_yield() -> None:
 
 
 @pytest.mark.parametrize("how_many", [2, 3])
-def test_a_second_one_of_an_investor_voids_all(how_many: int) -> None:
+def test_second_noncompetitive_bid_voids_all_bids_of_the_investor(how_many: int) -> None:
     desk = opened()
     for reference in range(2, 2 + how_many):
         assert desk.send("dealer-1", non_competitive("sara", reference, 1)).code == "OK"
@@ -385,7 +392,7 @@ def test_a_second_one_of_an_investor_voids_all(how_many: int) -> None:
     assert desk.ledger.get("auction", "a").ncb_price_e4 == 0
 
 
-def test_bills_are_auctioned_too() -> None:
+def test_bill_auction_settles_without_accrued_interest() -> None:
     """No coupon, no accrued interest; ties of half a paisa go up."""
     desk = Desk()
     desk.open_day()
@@ -402,7 +409,7 @@ def test_bills_are_auctioned_too() -> None:
     assert desk.ledger.balance("dealer-1/main", "mtb-364") == 500_000
 
 
-def test_report_of_an_auction_under_way() -> None:
+def test_report_of_a_newly_opened_auction_has_no_rows() -> None:
     desk = Desk()
     desk.send(*open_auction(desk)[:2])
     [report] = auction_reports(desk.receipts)
@@ -410,7 +417,7 @@ def test_report_of_an_auction_under_way() -> None:
     assert report.settlement_date > AUCTION_DAY
 
 
-def test_where_pro_rata_rounds_everything_away_nobody_gets_anything() -> None:
+def test_noncompetitive_bids_get_nothing_if_all_shares_round_to_zero() -> None:
     """Two bids of PKR 100 million share 20: each share rounds to 0, and no yield has a weight."""
     desk = opened()
     for dealer in ("dealer-1", "dealer-2"):

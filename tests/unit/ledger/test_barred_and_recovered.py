@@ -1,4 +1,4 @@
-"""Who is barred from the market, and whose key was lost or stolen."""
+"""Barring parties from the market, and recovering lost or stolen keys."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class TestBarred:
         desk.ok("pvara", "PARTY_BAR", party=party, order="decision 3")
         return desk
 
-    def test_whoever_vouches(self) -> None:
+    def test_barred_party_stays_unverified_despite_identity_claims(self) -> None:
         desk = self.barred()
         for firm in ("exchange-a", "exchange-b", "dealer-1"):
             desk.ok(firm, "CLAIM_ADD", subject="ali", topic="identity")
@@ -45,7 +45,7 @@ class TestBarred:
         desk.ok("pvara", "PARTY_READMIT", party="ali", order="decision 4")
         desk.ok("ali", "TRANSFER", **PAY)
 
-    def test_its_trades_do_not_settle(self) -> None:
+    def test_trade_of_a_barred_party_cannot_settle(self) -> None:
         desk = Desk()
         desk.send("exchange-a", dvp_body())
         desk.ok("exchange-b", "DVP_ACCEPT", id="d")
@@ -53,15 +53,14 @@ class TestBarred:
         assert desk.do("exchange-a", "DVP_SETTLE", id="d").code == "E_UNVERIFIED"
         desk.ok("exchange-a", "DVP_CANCEL", id="d")
 
-    def test_a_licence_is_another_matter(self) -> None:
-        """A barred exchange trades nothing of its own; its clients go on."""
+    def test_barring_an_exchange_does_not_block_its_clients(self) -> None:
         desk = self.barred("exchange-a")
         own = {"source": "exchange-a/main", "target": "sara/main", "amount": money(5)}
         assert desk.do("exchange-a", "TRANSFER", **own).code == "E_UNVERIFIED"
         desk.ok("ali", "TRANSFER", **PAY)
         desk.ok("exchange-a", "ACCOUNT_OPEN", id="ali/new", owner="ali")
 
-    def test_what_an_issuer_owes_arrives(self) -> None:
+    def test_barred_holder_still_receives_coupons(self) -> None:
         desk = self.barred("dealer-1")
         desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(7 * MILLION))
         before = desk.ledger.balance("dealer-1/main", "PKR")
@@ -71,7 +70,7 @@ class TestBarred:
         assert desk.ledger.balance("dealer-1/main", "PKR") == before + 350_000_000
         desk.ok("sbp", "CASH_BURN", "dealer-1", account="dealer-1/main", amount=money(5))
 
-    def test_codes(self) -> None:
+    def test_invalid_bar_or_readmit_is_refused(self) -> None:
         desk = self.barred()
 
         def bar(party: str, order: str = "o", kind: str = "PARTY_BAR") -> str:
@@ -91,7 +90,7 @@ class TestRecovered:
         body = {"party": party, "public_key": key(name)}
         return str(desk.do("exchange-a", "KEY_RECOVER", "pvara", **body).code)
 
-    def test_everything_goes_with_the_new_key(self) -> None:
+    def test_key_recovery_preserves_accounts_lei_and_freezes(self) -> None:
         desk = Desk(with_party("ali", lei=LEI))
         part = {"account": "ali/main", "amount": money(300 * MILLION), "order": "court 7"}
         desk.ok("pvara", "FREEZE", **part)
@@ -104,8 +103,7 @@ class TestRecovered:
         rest = PAY | {"amount": money(800 * MILLION)}
         assert desk.do("ali", "TRANSFER", **rest).code == "E_FROZEN"
 
-    def test_a_thiefs_rotation_is_undone(self) -> None:
-        """The thief has put in a key of its own; a rotation more is on the way."""
+    def test_key_recovery_invalidates_requests_signed_by_a_thief(self) -> None:
         desk = Desk()
         rotate = lambda name: body_of("KEY_ROTATE", {"new_public_key": key(name)})  # noqa: E731
         stolen = _signs(desk.request("ali", rotate("thief")), "ali", "thief")
@@ -120,7 +118,7 @@ class TestRecovered:
         assert desk.ledger.get("party", "ali").public_key == key("ali")
         desk.ok("ali", "TRANSFER", **PAY)
 
-    def test_the_rotation_came_first(self) -> None:
+    def test_key_recovery_overrides_a_rotation_in_the_same_block(self) -> None:
         desk = Desk()
         rotation = desk.request("ali", body_of("KEY_ROTATE", {"new_public_key": key("thief")}))
         body = body_of("KEY_RECOVER", {"party": "ali", "public_key": key("ali, again")})
@@ -130,8 +128,7 @@ class TestRecovered:
         assert desk.ledger.get("party", "ali").public_key == key("ali, again")
         assert desk.ledger.get("key", key("thief").hex()) is None
 
-    def test_a_thief_does_not_use_up_the_numbers(self) -> None:
-        """With the highest number used there would be none left for the owner."""
+    def test_recovery_with_a_new_key_resets_exhausted_request_numbers(self) -> None:
         desk = Desk()
         desk.ok("ali", "TRANSFER", **PAY)
         pay = body_of("TRANSFER", PAY)
@@ -144,7 +141,7 @@ class TestRecovered:
         assert desk.ledger.is_stale("ali", 1)
         assert not desk.ledger.is_stale("ali", 2)
 
-    def test_nothing_is_sent_again_under_a_key_that_comes_back(self) -> None:
+    def test_restoring_an_old_key_does_not_allow_replays(self) -> None:
         desk = Desk()
         old = [desk.request("ali", body_of("TRANSFER", PAY)) for _ in range(3)]
         desk.block(*old)
@@ -160,7 +157,7 @@ class TestRecovered:
             codes = [receipt.code for receipt in desk.block(*replays).receipts]
             assert codes == ["E_NONCE"] * len(replays)
 
-    def test_codes(self) -> None:
+    def test_recovery_with_a_used_key_wrong_custodian_or_unknown_party_is_refused(self) -> None:
         desk = Desk()
         assert self.recover(desk, "sara") == "E_KEY"
         assert self.recover(desk, party="sara") == "E_CUSTODY"
@@ -168,7 +165,7 @@ class TestRecovered:
         assert self.recover(desk, party="x") == "E_UNVERIFIED"
 
     @pytest.mark.parametrize("party", ["sara", "exchange-a", "sbp", "mof"])
-    def test_two_authorities_recover_anybodys(self, party: str) -> None:
+    def test_two_authorities_can_recover_the_key_of_any_party(self, party: str) -> None:
         desk = Desk()
         first, second = [who for who in ("mof", "sbp", "pvara") if who != party][:2]
         body = {"party": party, "public_key": key("new")}

@@ -1,4 +1,4 @@
-"""Claims of trusted issuers: who may make which, until when they count, and who takes them back."""
+"""Claims and approvals: trusted issuers, expiry and revocation."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def opens(desk: Desk, id_: str = "omar/main") -> str:
     return desk.do("exchange-a", "ACCOUNT_OPEN", id=id_, owner="omar").code
 
 
-def test_a_claim_of_identity_verifies() -> None:
+def test_identity_claim_verifies_a_party() -> None:
     desk = Desk()
     newcomer(desk)
     assert opens(desk) == "E_UNVERIFIED"
@@ -45,7 +45,7 @@ def test_a_claim_of_identity_verifies() -> None:
     assert opens(desk) == "OK"
 
 
-def test_until_it_expires_or_is_revoked() -> None:
+def test_identity_claim_counts_until_expired_or_revoked() -> None:
     desk = Desk()
     newcomer(desk)
     desk.open_day(AUCTION_DAY)
@@ -65,7 +65,7 @@ def test_until_it_expires_or_is_revoked() -> None:
     assert desk.do("exchange-a", "TRANSFER", **pay).code == "E_UNVERIFIED"
 
 
-def test_renewing_replaces_ones_own_claim() -> None:
+def test_renewed_claim_replaces_the_issuers_earlier_one() -> None:
     desk = Desk()
     for _ in range(3):
         desk.ok("exchange-a", "CLAIM_ADD", subject="ali", topic="accredited")
@@ -84,7 +84,9 @@ def test_renewing_replaces_ones_own_claim() -> None:
         ("dealer-1", {"topic": "identity"}, "E_ISSUER"),
     ],
 )
-def test_trust_is_by_topic(sender: str, fields: dict[str, Any], code: str) -> None:
+def test_claim_requires_an_issuer_trusted_for_its_topic(
+    sender: str, fields: dict[str, Any], code: str
+) -> None:
     topics = (
         TrustedIssuers(topic="identity", issuers=("pvara", "vasp")),
         TrustedIssuers(topic="accredited", issuers=("exchange-a",)),
@@ -94,7 +96,7 @@ def test_trust_is_by_topic(sender: str, fields: dict[str, Any], code: str) -> No
     assert desk.do(sender, "CLAIM_ADD", **body).code == code
 
 
-def test_only_ones_own_claims() -> None:
+def test_only_the_issuer_can_revoke_a_claim() -> None:
     desk = Desk()
     desk.ok("exchange-a", "CLAIM_ADD", subject="ali", topic="accredited")
     for who in ("exchange-b", "dealer-1", "pvara"):
@@ -104,7 +106,7 @@ def test_only_ones_own_claims() -> None:
     assert desk.ledger.get("claim", "ali", "accredited", "") is None
 
 
-def test_registering_somebody_as_verified_is_a_claim_too() -> None:
+def test_registrar_can_revoke_the_verification_given_at_registration() -> None:
     desk = Desk()
     pay = {"source": "exchange-a/main", "target": "ali/main", "amount": money(1)}
     assert desk.do("exchange-b", "CLAIM_REVOKE", subject="ali", topic="identity").code == "E_ISSUER"
@@ -117,8 +119,7 @@ def test_registering_somebody_as_verified_is_a_claim_too() -> None:
     assert desk.do("exchange-a", "TRANSFER", **back).code == "E_UNVERIFIED"
 
 
-def test_a_client_moves_to_another_custodian() -> None:
-    """Its firm has lost the licence; the client signs, the new firm opens, the client transfers."""
+def test_client_of_a_revoked_firm_can_move_to_another_custodian() -> None:
     desk = Desk()
     for state in ("SUSPENDED", "REVOKED"):
         desk.ok("pvara", "LICENCE_SET", party="exchange-a", state=state)
@@ -134,7 +135,7 @@ def test_a_client_moves_to_another_custodian() -> None:
     assert desk.do("ali", "TRANSFER", **back).code == "E_LICENCE", "nothing flows back in"
 
 
-def test_nobody_takes_over_a_firm() -> None:
+def test_custodian_cannot_take_another_firm_as_its_client() -> None:
     desk = Desk()
     account = {"id": "x", "owner": "dealer-1"}
     assert desk.do("exchange-b", "ACCOUNT_OPEN", "dealer-1", **account).code == "E_CUSTODY"
@@ -156,21 +157,20 @@ def market() -> Desk:
     return Desk(replace(GENESIS, series=(replace(PIB, rules=Rules(approval=True)),)))
 
 
-def test_approvals_add_up() -> None:
-    """Two of ten are two transfers of ten, and none of twenty."""
+def test_two_approvals_allow_two_transfers_but_not_their_sum() -> None:
     desk = market()
     assert [approved(desk, 10), approved(desk, 10)] == ["OK", "OK"]
     assert sells(desk, 20) == "E_TOPIC"
     assert [sells(desk, 10) for _ in range(3)] == ["OK", "OK", "E_TOPIC"]
 
 
-def test_the_smallest_that_does_is_used_up() -> None:
+def test_transfer_consumes_the_smallest_sufficient_approval() -> None:
     desk = market()
     assert [approved(desk, 50), approved(desk, 10)] == ["OK", "OK"]
     assert [sells(desk, 10), sells(desk, 50)] == ["OK", "OK"]
 
 
-def test_an_approval_may_name_the_buyer() -> None:
+def test_approval_naming_a_buyer_is_valid_only_for_that_buyer() -> None:
     desk = market()
     approved(desk, 10)
     approved(desk, 20, "dealer-2")
@@ -179,7 +179,7 @@ def test_an_approval_may_name_the_buyer() -> None:
     assert approved(desk, 10, "nobody") == "E_UNVERIFIED"
 
 
-def test_approvals_that_lapsed_go_and_all_are_taken_back_at_once() -> None:
+def test_expired_approvals_are_pruned_and_revocation_removes_the_rest() -> None:
     desk = market()
     desk.open_day(AUCTION_DAY)
     approved(desk, 10, expires=AUCTION_DAY)

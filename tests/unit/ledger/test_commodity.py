@@ -107,7 +107,7 @@ def test_redeemed_metal_backs_nothing_more() -> None:
     assert [mint(desk, 1), mint(desk, 1)] == ["OK", "E_BACKING"]
 
 
-def test_who_redeems() -> None:
+def test_metal_redemption_needs_owner_vault_signature_and_free_balance() -> None:
     desk = attested()
     mint(desk, 1_000)
     assert redeem(desk, 5) == "E_ROLE", "the vault must hand it out"
@@ -119,7 +119,7 @@ def test_who_redeems() -> None:
     assert redeem(desk, 5, "vault") == "E_FROZEN"
 
 
-def test_a_mint_takes_its_value_from_the_programme_and_redeeming_gives_it_back() -> None:
+def test_metal_mint_uses_the_programme_cap_and_redemption_releases_it() -> None:
     """500 ounces at PKR 272,000 and 157: USD 866,242.03 and a bit, rounded up."""
     desk = attested(Desk(with_policies(programme_cap_cents=12_500_000 * 10 + 86_624_203)))
     before = desk.ledger.get("programme").locked_cents
@@ -136,12 +136,12 @@ def test_a_mint_takes_its_value_from_the_programme_and_redeeming_gives_it_back()
 
 
 def mint_commodity_again() -> Any:
-    """The sample's body for a desk that is ready."""
+    """The sample COMMODITY_MINT as arguments for ``send``."""
     sender, body, cosigners = mint_commodity(Desk())
     return sender, body, *cosigners
 
 
-def test_prices_and_rates_go_stale() -> None:
+def test_metal_mint_needs_a_fresh_price_and_exchange_rate() -> None:
     desk = attested()
     for day in (SETTLEMENT_DAY, FRIDAY):
         desk.open_day(day)
@@ -172,7 +172,7 @@ def test_a_price_is_fixed_once_and_today(day: date, code: str) -> None:
     [{"metal": ""}, {"denomination": 1_000}, {"maturity_date": FRIDAY}, {"coupon_e4": 1},
      {"instrument": "mtb"}],
 )  # fmt: skip
-def test_terms(terms: dict[str, Any]) -> None:
+def test_commodity_with_invalid_terms_is_refused(terms: dict[str, Any]) -> None:
     desk = Desk()
     desk.open_day()
     fields = {"id": "gold", "instrument": "commodity", "metal": "gold", "denomination": 1}

@@ -24,7 +24,7 @@ from tests.unit.ledger.support import (
 
 
 def ruled(**rules: Any) -> Genesis:
-    """The genesis whose bond has these modules; dealer-2 is from Dubai and has two accounts."""
+    """A genesis whose bond has ``rules``; dealer-2 is in the UAE and has two accounts."""
     parties = tuple(replace(p, country="AE") if p.id == "dealer-2" else p for p in GENESIS.parties)
     second = Account(id="dealer-2/second", owner="dealer-2")
     return replace(
@@ -40,7 +40,7 @@ def send(desk: Desk, amount: int, target: str = "dealer-2/main", source: str = "
     return desk.do(source, "TRANSFER", **where, amount=money(amount * MILLION, PIB.id)).code
 
 
-def test_country() -> None:
+def test_transfer_to_a_holder_in_an_excluded_country_is_refused() -> None:
     desk = Desk(ruled(countries=("PK",)))
     assert send(desk, 10) == "E_COUNTRY"
     assert send(desk, 10, "exchange-b/main") == "OK"
@@ -48,14 +48,14 @@ def test_country() -> None:
     assert desk.do("dealer-1", "TRANSFER", **pay).code == "OK", "cash has no modules"
 
 
-def test_claims_of_holders() -> None:
+def test_recipient_needs_the_claims_that_the_series_requires() -> None:
     desk = Desk(ruled(topics=("accredited",)))
     assert send(desk, 10) == "E_TOPIC"
     desk.ok("exchange-a", "CLAIM_ADD", subject="dealer-2", topic="accredited")
     assert send(desk, 10) == "OK"
 
 
-def test_most_per_identity_over_all_its_accounts() -> None:
+def test_max_balance_applies_across_all_accounts_of_a_party() -> None:
     desk = Desk(ruled(max_balance=30 * MILLION))
     assert send(desk, 20) == "OK"
     assert send(desk, 20, "dealer-2/second") == "E_MAXBAL"
@@ -68,7 +68,7 @@ def test_most_per_identity_over_all_its_accounts() -> None:
     assert send(desk, 10, "dealer-2/third") == "E_MAXBAL", "a new account is seen at once"
 
 
-def test_frozen_and_reserved_count_as_held() -> None:
+def test_frozen_holdings_count_towards_max_balance() -> None:
     desk = Desk(ruled(max_balance=30 * MILLION))
     assert send(desk, 20) == "OK"
     frozen = {"account": "dealer-2/main", "order": "x", "amount": money(20 * MILLION, PIB.id)}
@@ -76,7 +76,7 @@ def test_frozen_and_reserved_count_as_held() -> None:
     assert send(desk, 20) == "E_MAXBAL"
 
 
-def test_windows() -> None:
+def test_transfer_limit_applies_per_holder_and_resets_with_the_window() -> None:
     desk = Desk(ruled(window_days=2, window_limit=30 * MILLION))
     assert send(desk, 10) == "E_WINDOW", "no business date yet"
     desk.open_day(AUCTION_DAY)
@@ -128,13 +128,13 @@ def instruct(desk: Desk, id_: str, amount: int) -> str:
         ({"max_balance": 20 * MILLION}, "OK"),
     ],
 )
-def test_a_settlement_is_no_way_round(rules: dict[str, Any], code: str) -> None:
+def test_dvp_acceptance_enforces_the_series_rules(rules: dict[str, Any], code: str) -> None:
     desk = Desk(ruled(**rules))
     desk.open_day(AUCTION_DAY)
     assert instruct(desk, "a", 20) == code
 
 
-def test_what_changed_since_accepting_counts_at_settlement() -> None:
+def test_dvp_settlement_rechecks_the_series_rules() -> None:
     desk = Desk(ruled(max_balance=30 * MILLION, approval=True))
     claim = {"subject": "dealer-1", "topic": "approval", "scope": PIB.id}
     desk.ok("pvara", "CLAIM_ADD", **claim, amount=30 * MILLION)
@@ -157,7 +157,7 @@ def test_what_changed_since_accepting_counts_at_settlement() -> None:
         ({"max_balance": 190 * MILLION}, "E_MAXBAL"),
     ],
 )
-def test_an_allotment_that_a_module_forbids_lapses(rules: dict[str, Any], code: str) -> None:
+def test_allotment_that_violates_series_rules_lapses(rules: dict[str, Any], code: str) -> None:
     desk = Desk(ruled(**rules))
     sender, body, _ = settle_auction(desk)
     receipt = desk.send(sender, body)
@@ -180,7 +180,7 @@ class TestForcedTransfer:
             desk.ok(who, "FREEZE", **where, amount=money(amount * MILLION))
         return desk
 
-    def test_only_the_shortfall_is_unfrozen(self) -> None:
+    def test_forced_transfer_unfreezes_only_the_shortfall(self) -> None:
         desk = self.frozen()
         receipt = self.take(desk, 400 * MILLION)
         assert dict(receipt.data)["unfrozen"] == "0"
@@ -190,13 +190,13 @@ class TestForcedTransfer:
         orders = desk.ledger.get("freeze", "ali/main", "PKR").orders
         assert [order.amount for order in orders] == [250 * MILLION, 200 * MILLION]
 
-    def test_the_same_orders_freeze_goes_first(self) -> None:
+    def test_forced_transfer_takes_its_own_orders_freeze_first(self) -> None:
         desk = self.frozen()
         self.take(desk, 750 * MILLION, "two")
         orders = desk.ledger.get("freeze", "ali/main", "PKR").orders
         assert [(order.order, order.amount) for order in orders] == [("one", 250 * MILLION)]
 
-    def test_codes(self) -> None:
+    def test_forced_transfer_validates_order_amount_and_accounts(self) -> None:
         desk = self.frozen()
         assert self.take(desk, 5, "").code == "E_NO_ORDER"
         assert self.take(desk, 1_001 * MILLION).code == "E_AMOUNT"

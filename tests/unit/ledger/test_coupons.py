@@ -1,4 +1,4 @@
-"""Coupons: who held at the record date's close is paid, once, exactly, whatever happens between."""
+"""Coupons: each holder at the record date is paid exactly once."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ AFTER = date(2021, 8, 23)
 
 
 def on(desk: Desk, day: date) -> None:
-    """The business day ``day`` has been opened, and all before it."""
+    """Set the ledger's business date directly."""
     desk.ledger._state.apply({("day",): Day(day)})
 
 
@@ -57,8 +57,8 @@ def pay(desk: Desk, number: int = 2, **more: Any) -> dict[str, str]:
     return dict(desk.ok("sbp", "COUPON_PAY", series="pib-51-3y", number=number, **more).data)
 
 
-def test_dates() -> None:
-    """20 February 2021 is a Saturday: paid on Monday to who held on Friday."""
+def test_payment_and_record_dates_skip_weekends_and_holidays() -> None:
+    """20 February 2021 is a Saturday, so Friday's holders are paid on Monday."""
     first, second, *_, last = schedule(PIB, frozenset())
     assert (first.unadjusted, first.payment_date, first.record_date) == (
         date(2021, 2, 20),
@@ -71,7 +71,7 @@ def test_dates() -> None:
     assert (holiday.payment_date, holiday.record_date) == (AFTER, RECORD_DAY)
 
 
-def test_everybody_is_paid_and_the_issuer_pays_the_sum() -> None:
+def test_coupon_credits_all_holders_and_debits_the_issuer_by_the_sum() -> None:
     desk = funded()
     send(desk, "exchange-a/main", "exchange-b/main", 30 * MILLION)
     on(desk, COUPON_DAY)
@@ -87,8 +87,7 @@ def test_everybody_is_paid_and_the_issuer_pays_the_sum() -> None:
     assert issuer - cash(desk, "mof/proceeds") == 200 * MILLION * 35 // 1000
 
 
-def test_the_close_of_the_day_before_counts() -> None:
-    """A sale on the payment day itself, before the declaration: the coupon is the seller's."""
+def test_sale_after_the_record_date_leaves_the_coupon_with_the_seller() -> None:
     desk = funded()
     on(desk, COUPON_DAY)
     before = cash(desk, "exchange-a/main"), cash(desk, "exchange-b/main")
@@ -102,8 +101,7 @@ def test_the_close_of_the_day_before_counts() -> None:
     assert not desk.ledger.values("recorded"), "notes are gone when they have served"
 
 
-def test_two_coupons_late_each_to_its_own_holders() -> None:
-    """Nobody declared coupon 2; by the time of coupon 3 the bonds are elsewhere."""
+def test_overdue_coupon_goes_to_the_holders_of_its_own_record_date() -> None:
     desk = funded()
     on(desk, COUPON_DAY)
     send(desk, "exchange-a/main", "exchange-b/main", 100 * MILLION)
@@ -122,7 +120,7 @@ def test_two_coupons_late_each_to_its_own_holders() -> None:
     assert [b - a for a, b in zip(before, after, strict=True)] == [one, one, 0]
 
 
-def test_codes() -> None:
+def test_premature_or_repeated_coupon_transaction_is_refused() -> None:
     desk = funded()
     for kind in ("COUPON_DECLARE", "COUPON_PAY"):
         for fields, code in (
@@ -144,7 +142,7 @@ def test_codes() -> None:
         assert desk.do("sbp", kind, **coupon).code == "E_DUP", "nobody is paid twice"
 
 
-def test_an_issuer_without_the_money_pays_nobody() -> None:
+def test_coupon_payment_fails_atomically_if_the_issuer_lacks_cash() -> None:
     desk = Desk()
     on(desk, COUPON_DAY)
     declare(desk)
@@ -157,7 +155,7 @@ def test_an_issuer_without_the_money_pays_nobody() -> None:
 
 
 def crowd(holders: int, quantity: int = UNIT) -> Any:
-    """Genesis with so many clients of dealer-1, each with a bond."""
+    """A genesis with ``holders`` clients of dealer-1, each holding ``quantity`` of the bond."""
     names = [f"c{number:05d}" for number in range(holders)]
     return replace(
         GENESIS,
@@ -179,7 +177,7 @@ def crowd(holders: int, quantity: int = UNIT) -> Any:
     )
 
 
-def test_page_by_page_nobody_is_left_out_or_paid_twice() -> None:
+def test_paged_coupon_pays_every_holder_exactly_once() -> None:
     """Pages of 7 over 22 holders, who trade among themselves between the pages."""
     desk = funded(crowd(20))
     on(desk, COUPON_DAY)
@@ -201,7 +199,7 @@ def test_page_by_page_nobody_is_left_out_or_paid_twice() -> None:
     assert desk.do("sbp", "COUPON_PAY", series="pib-51-3y", number=2, limit=1).code == "E_DUP"
 
 
-def test_each_holder_is_rounded_once_half_up() -> None:
+def test_coupon_is_exact_to_the_paisa_for_each_holder() -> None:
     """A coupon of 7.0001 % on one unit is 350,005 paisa; of 7.00005 it would be a tie."""
     series = replace(PIB, denomination=10_000_000, coupon_e4=70_001)
     genesis = replace(crowd(3), series=(series, *GENESIS.series[1:]))
@@ -230,7 +228,7 @@ def test_a_frozen_holding_earns_frozen_cash() -> None:
     desk.ok("pvara", "UNFREEZE", **back, amount=money(coupon * 30 // 100))
 
 
-def test_a_reserved_holding_is_a_holding() -> None:
+def test_reserved_holding_earns_its_coupon() -> None:
     from tests.unit.ledger.samples import accept
 
     desk = funded()
@@ -243,7 +241,7 @@ def test_a_reserved_holding_is_a_holding() -> None:
 
 
 @pytest.mark.parametrize("issued", [date(2021, 2, 4), date(2021, 8, 20)])
-def test_a_series_defined_later_owes_no_coupon_of_before(issued: date) -> None:
+def test_newly_defined_series_skips_past_coupons(issued: date) -> None:
     desk = funded()
     on(desk, date(2021, 9, 1))
     desk.ok(

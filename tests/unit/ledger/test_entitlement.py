@@ -1,7 +1,6 @@
-"""Who gets a coupon when a trade, an issue or an order falls around its record date.
+"""Coupon entitlement when a trade, issue or order falls around the record date.
 
-Amounts are reckoned by hand: 3.5 of 100 on the bond. Every story is also judged by the check that
-reckons entitlements from the trace, and most are told twice: late, and in time.
+The bond pays 3.5 per 100. Each case is also verified by the trace-based entitlements check.
 """
 
 from __future__ import annotations
@@ -57,7 +56,7 @@ Balances = dict[tuple[str, str, str], int]
 
 
 class Story(TracedDesk):
-    """A desk on the eve of the record date, whose trace is judged whenever balances are asked."""
+    """A ledger on the day before the record date; ``balances`` also runs the trace checks."""
 
     def __init__(self) -> None:
         super().__init__(WORLD)
@@ -128,15 +127,15 @@ class Story(TracedDesk):
         }
 
     def got(self, account: str, partition: str = "free") -> int:
-        """Cash of an account since genesis, in thousands: 35 on a million."""
+        """An account's cash change since genesis, in thousands of rupees."""
         opening = 0 if partition == "frozen" else self.opening.get((account, "PKR", "free"), 0)
         change = self.balances().get((account, "PKR", partition), 0) - opening
         assert change % (MILLION // 1000) == 0
         return change // (MILLION // 1000)
 
 
-def told(*steps: tuple[date, Callable[[Story], None]]) -> Balances:
-    """What everybody has after steps on their days."""
+def balances_after(*steps: tuple[date, Callable[[Story], None]]) -> Balances:
+    """Run each step on its day and return the final balances."""
     story = Story()
     for day, step in steps:
         story.until(day)
@@ -160,16 +159,18 @@ PAYING: tuple[Callable[[Story], None], ...] = (
         (Story.auction, Story.issue),
     ],
 )
-def test_what_settles_late_ends_as_if_in_time(
+def test_late_settlement_gives_the_same_balances_as_timely_settlement(
     agree: Callable[[Story], None], settle: Callable[[Story], None], place: int
 ) -> None:
     """A trade, and an issue, due by the record date; settled at each point of the payment day."""
     paying = [(COUPON_DAY, step) for step in PAYING]
     late = [*paying[:place], (COUPON_DAY, settle), *paying[place:]]
-    assert told((EVE, agree), *late) == told((EVE, agree), (RECORD_DAY, settle), *paying)
+    assert balances_after((EVE, agree), *late) == balances_after(
+        (EVE, agree), (RECORD_DAY, settle), *paying
+    )
 
 
-def test_the_figures_of_a_late_issue() -> None:
+def test_buyer_of_a_late_issue_pays_accrued_interest_and_gets_the_coupon() -> None:
     """dealer-2 pays 10 million and 180 of 181 days of 350,000, and gets 350,000."""
     story = Story()
     story.auction()
@@ -182,7 +183,7 @@ def test_the_figures_of_a_late_issue() -> None:
     assert cash == 20_000 * MILLION - 10 * MILLION - accrued + 35 * MILLION // 100
 
 
-def test_an_issue_in_time_for_the_next_coupon_only() -> None:
+def test_issue_due_after_the_record_date_gets_no_coupon() -> None:
     """Auctioned on the record date, it settles on the payment day: nothing accrued, no coupon."""
     story = Story()
     story.until(RECORD_DAY)
@@ -195,8 +196,7 @@ def test_an_issue_in_time_for_the_next_coupon_only() -> None:
 
 
 @pytest.mark.parametrize("end", ["cancelled", "expired", "agreed later", "sent later"])
-def test_no_claim_without_a_trade_that_was_due(end: str) -> None:
-    """The coupon on all that exchange-a held at the record date stays there."""
+def test_seller_keeps_the_coupon_unless_a_due_trade_settles(end: str) -> None:
     story = Story()
     if end in ("cancelled", "expired"):
         story.agree()
@@ -222,7 +222,9 @@ def test_no_claim_without_a_trade_that_was_due(end: str) -> None:
 
 
 @pytest.mark.parametrize(("due", "claim"), [(RECORD_DAY, 350), (COUPON_DAY, 0)])
-def test_the_date_on_which_a_trade_is_due_decides(due: date, claim: int) -> None:
+def test_buyer_gets_the_coupon_only_if_the_trade_was_due_by_the_record_date(
+    due: date, claim: int
+) -> None:
     """Accepted before the record date in any case."""
     story = Story()
     face = money(10 * MILLION, BOND)
@@ -237,7 +239,7 @@ def test_the_date_on_which_a_trade_is_due_decides(due: date, claim: int) -> None
 
 
 def test_a_trade_waits_until_its_seller_can_pass_the_coupon_on() -> None:
-    """Sold for a paisa by somebody who has spent the coupon: 350,000 short, all or nothing."""
+    """The price is one paisa and the seller has already spent the coupon."""
     story = Story()
     price = {"source": "exchange-b/main", "target": "exchange-a/main", "amount": money(1)}
     story._agree("exchange-a", "exchange-b", money(10 * MILLION, BOND), "d", payment=price)
@@ -257,7 +259,7 @@ def test_a_trade_waits_until_its_seller_can_pass_the_coupon_on() -> None:
     assert held["exchange-b/main", BOND, "free"] == 15 * MILLION
 
 
-def test_an_order_may_take_coupons_along() -> None:
+def test_forced_transfer_with_coupons_moves_the_entitlement() -> None:
     """60 of 100 are seized with their coupon; of the other 40 the buyer of 10 claims its part.
 
     30 of 100 were frozen: they earn frozen cash as far as what is left goes.
@@ -280,8 +282,7 @@ def test_an_order_may_take_coupons_along() -> None:
     assert story.got("exchange-b/main") == 350 + 175 - 1_000
 
 
-def test_no_coupon_goes_along_while_it_is_being_paid() -> None:
-    """dealer-1 has had its page, so that exchange-a's coupon could only get lost."""
+def test_forced_transfer_of_coupons_to_an_already_paid_account_is_refused() -> None:
     story = Story()
     story.until(COUPON_DAY)
     story.declare()
@@ -292,8 +293,7 @@ def test_no_coupon_goes_along_while_it_is_being_paid() -> None:
     assert story.got("exchange-b/main") == 175 + 35
 
 
-def test_pending_over_two_record_dates() -> None:
-    """Both coupons are the buyer's, who sells on in between without passing on either."""
+def test_trade_pending_over_two_record_dates_gives_the_buyer_both_coupons() -> None:
     story = Story()
     story.agree()
     for number, day in ((2, COUPON_DAY), (3, date(2022, 2, 21))):
@@ -310,7 +310,7 @@ def test_pending_over_two_record_dates() -> None:
 
 @pytest.mark.parametrize("late", [False, True])
 def test_rentals_are_rounded_once_for_each_holder(late: bool) -> None:
-    """Three units earn 1,357,262 paisa, two 904,841: the third one's buyer gets what lacks."""
+    """Three units earn 1,357,262 paisa and one earns 452,421; the buyer gets the difference."""
     story = Story()
     story.agree("gis", GIS.denomination, "x")
     story.agree("gis", GIS.denomination, "y")
@@ -328,7 +328,7 @@ def test_rentals_are_rounded_once_for_each_holder(late: bool) -> None:
     assert held["exchange-b/main", "PKR", "free"] + price - 20_000 * MILLION == 904_841
 
 
-def test_frozen_then_is_frozen_cash_now() -> None:
+def test_frozen_share_of_a_coupon_is_fixed_at_the_record_date() -> None:
     """40 of 100 are frozen at the record date; what orders do later changes nothing."""
     after: dict[str, Callable[[Story], None]] = {
         "nothing": lambda story: None,
@@ -350,7 +350,7 @@ def test_frozen_then_is_frozen_cash_now() -> None:
         assert (order.by, order.order) == ("pvara", "o")
 
 
-def test_a_paisa_that_orders_can_not_share_goes_to_the_oldest() -> None:
+def test_rounding_remainder_of_a_frozen_coupon_goes_to_the_oldest_order() -> None:
     """Three orders of one unit each on a rental of 1,357,262 paisa."""
     story = Story()
     for name in ("x", "y", "z"):
@@ -363,7 +363,7 @@ def test_a_paisa_that_orders_can_not_share_goes_to_the_oldest() -> None:
     assert [order.amount for order in orders] == [452_422, 452_420, 452_420]
 
 
-def test_the_issuer_owes_itself_nothing() -> None:
+def test_issuers_own_holdings_earn_no_coupon() -> None:
     """20 million came back to the ministry: it pays 3.5 on the other 205, and nothing to itself."""
     story = Story()
     story.until(COUPON_DAY)
@@ -374,8 +374,7 @@ def test_the_issuer_owes_itself_nothing() -> None:
     assert dict(story.receipts[-1].data)["holders"] == "3"
 
 
-def test_what_is_noted_survives_as_bytes() -> None:
-    """Claims of a pending trade, changed dues and orders of then, as a snapshot carries them."""
+def test_entitlement_entries_round_trip_through_their_encoding() -> None:
     story = Story()
     story.agree()
     story.agree("gis", GIS.denomination, "x")

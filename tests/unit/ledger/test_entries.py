@@ -10,7 +10,7 @@ from tests.unit.ledger.test_coupons import declare, funded, on
 
 
 def busy() -> Desk:
-    """Between two pages of a coupon, with live, settled and expired instructions, and freezes."""
+    """A ledger midway through a paged coupon, with trades in several states and a freeze."""
     desk = funded()
     desk.send(*accept(desk)[:2])
     for id_, deadline in (("e", 3), ("f", 10**12), ("g", 30_000)):
@@ -26,7 +26,7 @@ def busy() -> Desk:
 
 
 def restored(desk: Desk) -> Desk:
-    """A desk whose ledger was made of another's entries alone (and its reply table, rule 9)."""
+    """A ledger rebuilt from another's state entries and reply table (rule 9)."""
     other = Desk()
     other.ledger._state = State.of(dict(desk.ledger._state.values).items())  # type: ignore[misc]
     other.ledger._replies = desk.ledger._replies  # type: ignore[misc]
@@ -35,7 +35,7 @@ def restored(desk: Desk) -> Desk:
     return other
 
 
-def test_entries_restore_everything_that_execution_looks_at() -> None:
+def test_state_rebuilt_from_entries_executes_identically() -> None:
     first, second = busy(), busy()
     assert first.roots() == second.roots()
     second = restored(second)
@@ -54,7 +54,7 @@ def test_entries_restore_everything_that_execution_looks_at() -> None:
     assert [receipt.code for receipt in outcomes[0][0].receipts] == ["OK"] * 3
 
 
-def test_every_entry_is_in_the_tree() -> None:
+def test_removing_any_entry_changes_the_state_root() -> None:
     state = busy().ledger._state
     assert State.of(state.values.items()).root == state.root
     for key in state.values:

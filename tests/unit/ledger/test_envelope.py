@@ -59,7 +59,7 @@ def test_envelope_failures_change_nothing(changes: dict[str, Any], code: str) ->
     assert desk.block(good).receipts[0].code == "OK", "the number is still to be had"
 
 
-def test_an_ordered_expiry_is_final() -> None:
+def test_transaction_past_its_expiry_height_is_refused() -> None:
     desk = Desk()
     late = desk.request("exchange-a", pay(), expiry=1)
     in_time = desk.request("exchange-a", pay(), expiry=2)
@@ -71,7 +71,7 @@ def test_an_ordered_expiry_is_final() -> None:
     assert desk.roots() != before
 
 
-def test_other_failures_use_up_the_number_and_nothing_else() -> None:
+def test_handler_failure_consumes_only_the_request_number() -> None:
     desk = Desk()
     before = desk.ledger.state_root
     request = desk.request("exchange-a", pay(10**17))
@@ -94,7 +94,7 @@ def test_rule_30_a_repeat_gets_the_first_reply() -> None:
     assert desk.ledger.balance("exchange-b/main", "PKR") == 2_000_000_000_000 + 7
 
 
-def test_rule_30_numbers_in_any_order_inside_the_window_and_never_below() -> None:
+def test_rule_30_numbers_execute_in_any_order_but_not_below_the_window() -> None:
     desk = Desk(with_policies(request_window=4))
     order = [3, 1, 7, 4, 3, 5, 6, 2, 8, 4, 5]
     requests = [desk.request("exchange-a", pay(), number=number) for number in order]
@@ -115,7 +115,7 @@ def test_rule_30_numbers_in_any_order_inside_the_window_and_never_below() -> Non
 
 
 @given(st.lists(st.integers(1, 40), max_size=60), st.integers(1, 9))
-def test_rule_30_window_against_its_definition(numbers: list[int], width: int) -> None:
+def test_rule_30_request_window_matches_a_reference_model(numbers: list[int], width: int) -> None:
     table, used, highest = ReplyTable(width), set[int](), 0
     for number in numbers:
         stale = number in used or number <= highest - width
@@ -134,8 +134,9 @@ def test_rule_30_window_against_its_definition(numbers: list[int], width: int) -
 
 
 @given(st.permutations(range(1, 6)), st.permutations(range(1, 6)))
-def test_rule_09_reply_root_depends_on_what_was_used(one: list[int], other: list[int]) -> None:
-    """And on the results, but not on the order or on how blocks were cut."""
+def test_rule_09_reply_root_is_independent_of_execution_order(
+    one: list[int], other: list[int]
+) -> None:
     table, second = ReplyTable(8), ReplyTable(8)
     scope = table.scope()
     for number in one:
@@ -213,6 +214,6 @@ def test_decoding_never_raises(operation: bytes) -> None:
     assert (type_of(operation) == "?") == (transaction is None)
 
 
-def test_blocks_come_in_order() -> None:
+def test_executing_a_block_out_of_order_asserts() -> None:
     with pytest.raises(AssertionError, match="block 2 after 0"):
         Desk().ledger.execute_block(2, 0, NULL_BATCH)

@@ -1,4 +1,4 @@
-"""EVIDENCE: what is proven flags a validator, once; nothing else does."""
+"""EVIDENCE: only valid proof flags a validator, once per kind."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_a_conflicting_pair_flags_its_signer_once() -> None:
     assert give(desk, two_commits(desk, 3)).code == "OK"
 
 
-def test_what_proves_nothing() -> None:
+def test_malformed_or_forged_evidence_is_refused() -> None:
     desk = Desk()
     good = two_commits(desk)
     for wrong in (
@@ -48,8 +48,7 @@ def test_what_proves_nothing() -> None:
         assert desk.ledger.state_root == before
 
 
-def test_of_an_epoch_that_is_over() -> None:
-    """The committee has changed; what its old member signed then still counts."""
+def test_evidence_from_a_past_epoch_is_accepted() -> None:
     desk = Desk(replace(GENESIS, checkpoint_interval=2, window=4))
     carried = {"change": "remove", "validator": "node-2"}
     receipt = desk.do("node-1", "VALIDATOR_UPDATE", "node-3", "node-4", "node-5", **carried)
@@ -60,7 +59,7 @@ def test_of_an_epoch_that_is_over() -> None:
     assert give(desk, two_commits(desk)).code == "OK"
 
 
-def test_a_ledger_without_a_verifier_believes_nothing() -> None:
+def test_ledger_without_a_verifier_refuses_evidence() -> None:
     desk = Desk()
     desk.ledger = Ledger(GENESIS)
     assert give(desk, two_commits(desk)).code == "E_EVIDENCE"

@@ -1,4 +1,4 @@
-"""The chain id covers everything, and what is wrong with a genesis is said all at once."""
+"""The chain id, validation and opening state of a genesis."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat
 from nodes.ledger.records import MAX_SUPPLY, Account, FederalAsset, FxFix
 from tests.unit.ledger.support import GENESIS, PIB, key, party, voter, with_party
-from tests.unit.ledger.test_standing import REAL_LEI
+from tests.unit.ledger.test_parties import REAL_LEI
 
 REAL_ISIN = "US0378331005"
 
@@ -99,7 +99,7 @@ def test_the_chain_id_covers_every_field(field: str) -> None:
         ("policies", Policies(programme_cap_cents=-1), "programme_cap_cents"),
     ],
 )
-def test_problems(field: str, value: Any, message: str) -> None:
+def test_invalid_genesis_field_is_reported(field: str, value: Any, message: str) -> None:
     assert GENESIS.problems() == []
     wrong = replace(GENESIS, **{field: value})
     assert any(message in problem for problem in wrong.problems()), wrong.problems()
@@ -107,13 +107,13 @@ def test_problems(field: str, value: Any, message: str) -> None:
         Ledger(wrong)
 
 
-def test_all_problems_at_once() -> None:
+def test_genesis_validation_reports_all_errors_at_once() -> None:
     wrong = replace(GENESIS, validators=(), currencies=(), first_business_day=date(2021, 3, 6))
     paths = [problem.split(":")[0] for problem in wrong.problems()]
     assert {"validators", "first_business_day", "series[0].currency"} <= set(paths)
 
 
-def test_opening_balances_add_up_and_rates_count() -> None:
+def test_opening_state_sums_balances_and_uses_the_latest_rate() -> None:
     fixes = (FxFix(date=date(2021, 3, 2), rate_e4=2), FxFix(date=date(2021, 3, 1), rate_e4=1))
     twice = replace(GENESIS, balances=GENESIS.balances * 2, fx_fixes=fixes)
     ledger = Ledger(twice)
@@ -123,6 +123,6 @@ def test_opening_balances_add_up_and_rates_count() -> None:
     assert ledger.get("programme").locked_cents == 250_000_000
 
 
-def test_committee_is_that_of_the_seats() -> None:
+def test_first_committee_is_the_genesis_validators() -> None:
     assert GENESIS.committee.ids == tuple(f"node-{n}" for n in range(1, 6))
     assert GENESIS.committee.public_key("node-2") == voter(2).public_key

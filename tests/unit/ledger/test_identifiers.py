@@ -19,7 +19,7 @@ digits = st.text(string.digits, min_size=2, max_size=2)
 
 
 @given(stems, digits)
-def test_lei(stem: str, check: str) -> None:
+def test_lei_validation_agrees_with_stdnum(stem: str, check: str) -> None:
     assert valid_lei(stem + check) == lei_oracle.is_valid(stem + check)
 
 
@@ -32,7 +32,7 @@ def test_a_lei_with_computed_digits_is_valid(stem: str) -> None:
 
 
 @given(countries, bodies, st.sampled_from(string.digits))
-def test_isin(country: str, body: str, check: str) -> None:
+def test_isin_validation_agrees_with_stdnum(country: str, body: str, check: str) -> None:
     assert valid_isin(country + body + check) == isin_oracle.is_valid(country + body + check)
 
 
@@ -42,7 +42,7 @@ def test_an_isin_with_the_right_digit_is_valid(country: str, body: str) -> None:
     assert valid_isin(good)
 
 
-def test_what_is_no_code_at_all() -> None:
+def test_malformed_text_is_neither_isin_nor_lei() -> None:
     for text in ("", "PK", "pk0000000000", "PK00000000000000", "12345678901A", "PKé000000005"):
         assert not valid_isin(text)
         assert not valid_lei(text)

@@ -1,4 +1,4 @@
-"""Rule 22: a ledger that takes over another one's state goes on exactly like it."""
+"""Rule 22: a ledger that installs a snapshot behaves exactly like its source."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def request_of(desk: Desk, type_name: str, sample: Sample) -> Request:
 
 
 def taken_over(desk: Desk, other: Desk) -> Desk:
-    """``other``, whose ledger took over the first one's state."""
+    """Install the first ledger's state in ``other`` and return ``other``."""
     other.ledger.install(desk.ledger.height, desk.time_us, *desk.ledger.trees)
     other.time_us = desk.time_us
     return other
@@ -40,8 +40,7 @@ def test_rule_22_every_kind_of_value_is_read_back_from_its_bytes(
 
 
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_rule_22_what_is_executed_next_gives_the_same(type_name: str, make: object) -> None:
-    """From genesis, and from the state just before: the same receipts and roots as ever."""
+def test_rule_22_installed_state_executes_like_its_source(type_name: str, make: object) -> None:
     for behind in (False, True):
         desk = Desk()
         other = Desk()
@@ -56,8 +55,7 @@ def test_rule_22_what_is_executed_next_gives_the_same(type_name: str, make: obje
 
 
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_rule_22_what_was_wrong_in_ones_own_state_is_gone(type_name: str, make: object) -> None:
-    """Rule 11: who has another state than a quorum takes over theirs, whatever it had."""
+def test_rule_22_installing_a_snapshot_erases_divergent_state(type_name: str, make: object) -> None:
     wrong, right = Desk(), Desk()
     sample: Sample = make(wrong)  # type: ignore[operator]
     wrong.block(request_of(wrong, type_name, sample))
@@ -82,8 +80,7 @@ def test_rule_22_the_reply_table_comes_with_the_state() -> None:
     assert other.ledger.reply_root == desk.ledger.reply_root
 
 
-def test_rule_22_a_state_can_be_taken_over_in_steps() -> None:
-    """Costs what differs: each step starts from the one before."""
+def test_rule_22_successive_snapshots_each_install_exactly() -> None:
     desk, follower = Desk(), Ledger(GENESIS)
     for _, make in ALL[:12]:
         fresh = Desk()

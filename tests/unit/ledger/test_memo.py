@@ -1,4 +1,4 @@
-"""The memo of executed blocks: equal places and equal batches only, and a bound."""
+"""The cache of block results: keys, read-only views and eviction."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def pay(desk: Desk, amount: int = MILLION) -> None:
 
 
 def history(desk: Desk) -> list[tuple[bytes, bytes]]:
-    """Transfers, a DvP that is accepted and expires, a refusal: all that a block can change."""
+    """Execute transfers, an expiring trade and a refusal; return the roots along the way."""
     roots = []
     pay(desk)
     desk.send(*propose(desk)[:2])
@@ -29,7 +29,7 @@ def history(desk: Desk) -> list[tuple[bytes, bytes]]:
     return roots
 
 
-def test_whoever_recalls_ends_where_whoever_executes_does() -> None:
+def test_cached_results_give_the_same_state_as_execution() -> None:
     memo = ExecutionMemo()
     plain, first, second = Desk(), Desk(memo=memo), Desk(memo=memo)
     wanted = history(plain)
@@ -46,7 +46,7 @@ def test_whoever_recalls_ends_where_whoever_executes_does() -> None:
     assert second.roots() == plain.roots(), "and goes on from there"
 
 
-def test_another_state_is_another_place() -> None:
+def test_memo_does_not_share_results_between_different_states() -> None:
     memo = ExecutionMemo()
     first, second = Desk(memo=memo), Desk(memo=memo)
     pay(first)
@@ -56,7 +56,7 @@ def test_another_state_is_another_place() -> None:
     assert first.block(request).state_root != second.block(request).state_root
 
 
-def test_equal_digests_do_not_make_equal_batches() -> None:
+def test_memo_misses_for_a_different_batch_with_an_equal_digest() -> None:
     """All null batches have one digest; only the time that they propose differs."""
     desk = Desk(memo=ExecutionMemo())
     place = (1, 0, *desk.roots())
@@ -68,7 +68,7 @@ def test_equal_digests_do_not_make_equal_batches() -> None:
     assert memo.recall(place, Batch(6, ())) is None
 
 
-def test_a_reader_takes_and_never_gives() -> None:
+def test_read_only_memo_stores_no_results() -> None:
     memo = ExecutionMemo()
     reading = Desk(memo=memo.reader())
     pay(reading)
@@ -78,7 +78,7 @@ def test_a_reader_takes_and_never_gives() -> None:
     assert len(memo) == 1
 
 
-def test_the_oldest_goes_first() -> None:
+def test_full_memo_evicts_the_oldest_result() -> None:
     memo = ExecutionMemo(limit=2)
     desk = Desk(memo=memo)
     places = []

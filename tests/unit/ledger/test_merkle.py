@@ -1,4 +1,4 @@
-"""RFC 9162 section 2.1: the published vectors, and what any two trees must satisfy."""
+"""Merkle trees (RFC 9162, section 2.1): published vectors and properties of proofs."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ F = "0ebc5d3437fbe2db158b9f126a1d118e308181031d0a949f8dededebc558ef6a"
 
 
 @pytest.mark.parametrize("size", range(9))
-def test_known_roots(size: int) -> None:
+def test_merkle_roots_match_published_vectors(size: int) -> None:
     assert merkle.root(LEAVES[:size]).hex() == ROOTS[size]
 
 
@@ -56,7 +56,7 @@ def test_known_roots(size: int) -> None:
         (1, 5, [ROOTS[1], B, D]),
     ],
 )
-def test_known_inclusion_proofs(index: int, size: int, path: list[str]) -> None:
+def test_inclusion_proofs_match_published_vectors(index: int, size: int, path: list[str]) -> None:
     assert [item.hex() for item in merkle.inclusion_proof(index, LEAVES[:size])] == path
 
 
@@ -64,11 +64,13 @@ def test_known_inclusion_proofs(index: int, size: int, path: list[str]) -> None:
     ("first", "second", "path"),
     [(1, 1, []), (1, 8, [A, B, C]), (6, 8, [F, E, ROOTS[4]]), (2, 5, [B, D])],
 )
-def test_known_consistency_proofs(first: int, second: int, path: list[str]) -> None:
+def test_consistency_proofs_match_published_vectors(
+    first: int, second: int, path: list[str]
+) -> None:
     assert [item.hex() for item in merkle.consistency_proof(first, LEAVES[:second])] == path
 
 
-def test_example_of_rfc_9162() -> None:
+def test_merkle_proofs_match_the_example_in_rfc_9162() -> None:
     """Section 2.1.5: the proofs in the tree of seven leaves, by the names drawn there."""
     data = [bytes([i]) for i in range(7)]
     a, b, c, d, e, f, j = (merkle.leaf_hash(item) for item in data)
@@ -84,7 +86,7 @@ def test_example_of_rfc_9162() -> None:
     assert merkle.consistency_proof(6, data) == (i, j, k)
 
 
-def test_out_of_range() -> None:
+def test_merkle_proof_with_an_out_of_range_index_is_rejected() -> None:
     with pytest.raises(IndexError):
         merkle.inclusion_proof(2, LEAVES[:2])
     with pytest.raises(ValueError, match="no prefix of 0"):
@@ -97,7 +99,7 @@ leaves = st.lists(st.binary(max_size=3), min_size=1, max_size=40)
 
 
 @given(leaves, st.data())
-def test_inclusion(data: list[bytes], draw: st.DataObject) -> None:
+def test_inclusion_proof_verifies_only_if_unaltered(data: list[bytes], draw: st.DataObject) -> None:
     index = draw.draw(st.integers(0, len(data) - 1))
     root, proof = merkle.root(data), merkle.inclusion_proof(index, data)
     assert merkle.verify_inclusion(data[index], index, len(data), proof, root)
@@ -112,7 +114,9 @@ def test_inclusion(data: list[bytes], draw: st.DataObject) -> None:
 
 
 @given(leaves, st.data())
-def test_consistency(data: list[bytes], draw: st.DataObject) -> None:
+def test_consistency_proof_verifies_only_if_unaltered(
+    data: list[bytes], draw: st.DataObject
+) -> None:
     first = draw.draw(st.integers(1, len(data)))
     proof = merkle.consistency_proof(first, data)
     old, new = merkle.root(data[:first]), merkle.root(data)

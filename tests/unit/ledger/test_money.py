@@ -1,4 +1,4 @@
-"""Cash, transfers, freezes, pause: where money may go, and what holds it."""
+"""Cash, transfers, freezes and pauses."""
 
 from __future__ import annotations
 
@@ -46,12 +46,14 @@ def test_mint_and_burn_leave_postings_and_supply() -> None:
         ("dealer-1/main", "pib-51-3y", "E_FUNDS"),
     ],
 )
-def test_mint(account: str, asset: str, code: str) -> None:
+def test_cash_mint_requires_a_verified_account_and_a_currency(
+    account: str, asset: str, code: str
+) -> None:
     receipt = Desk().do("sbp", "CASH_MINT", account=account, amount=money(10**7, asset))
     assert receipt.code == code
 
 
-def test_no_minting_for_clients_of_a_firm_that_may_hold_none() -> None:
+def test_cash_mint_to_clients_of_a_suspended_firm_depends_on_policy() -> None:
     desk = Desk(with_party("exchange-a", licence="SUSPENDED"))
     mint = {"account": "ali/main", "amount": money(5)}
     assert desk.do("sbp", "CASH_MINT", **mint).code == "E_LICENCE"
@@ -60,7 +62,7 @@ def test_no_minting_for_clients_of_a_firm_that_may_hold_none() -> None:
     assert desk.do("sbp", "CASH_MINT", **mint).code == "OK"
 
 
-def test_custody_with_a_no_objection_certificate_begins_with_goaml() -> None:
+def test_custody_under_a_no_objection_certificate_requires_goaml() -> None:
     policies = Policies(custody_states=("NOC_GRANTED", "LICENSED"))
     early = with_party("exchange-a", licence="NOC_GRANTED", goaml=False)
     desk = Desk(replace(early, policies=policies))
@@ -70,7 +72,7 @@ def test_custody_with_a_no_objection_certificate_begins_with_goaml() -> None:
     assert desk.do("sbp", "CASH_MINT", **mint).code == "OK"
 
 
-def test_what_a_client_has_with_a_dealer_is_bound_by_no_licence() -> None:
+def test_account_at_a_dealer_is_unaffected_by_exchange_suspension() -> None:
     """She is the exchange's client now, and still has an account at the dealer."""
     desk = Desk(with_party("sara", custodian="exchange-a"))
     desk.ok("pvara", "LICENCE_SET", party="exchange-a", state="SUSPENDED")
@@ -78,8 +80,7 @@ def test_what_a_client_has_with_a_dealer_is_bound_by_no_licence() -> None:
     assert desk.do("sbp", "CASH_MINT", account="ali/main", amount=money(5)).code == "E_LICENCE"
 
 
-def test_supply_stays_countable() -> None:
-    """However much is minted, every balance fits 64 bits: then it is refused, not wrapped."""
+def test_mint_beyond_the_maximum_supply_is_refused() -> None:
     desk = Desk()
     codes = [
         desk.do("sbp", "CASH_MINT", account="sbp/main", amount=money(10**17)).code
@@ -89,7 +90,7 @@ def test_supply_stays_countable() -> None:
     assert codes[39:] == ["E_CAP"] * 2
 
 
-def test_burn_needs_the_funds() -> None:
+def test_cash_burn_above_the_balance_is_refused() -> None:
     burn = {"account": "ali/main", "amount": money(1_000 * MILLION + 1)}
     assert Desk().do("sbp", "CASH_BURN", "ali", **burn).code == "E_FUNDS"
 
@@ -113,7 +114,9 @@ def test_burn_needs_the_funds() -> None:
         ("dealer-2", pay("dealer-2", "exchange-b", 10**7, "pib-51-3y"), "E_FREE_BAL"),
     ],
 )
-def test_transfer(sender: str, fields: dict[str, Any], code: str) -> None:
+def test_transfer_checks_ownership_licence_balance_and_denomination(
+    sender: str, fields: dict[str, Any], code: str
+) -> None:
     desk = Desk()
     before = desk.ledger.state_root
     receipt = desk.do(sender, "TRANSFER", **fields)
@@ -128,7 +131,7 @@ def test_transfer(sender: str, fields: dict[str, Any], code: str) -> None:
 
 
 @pytest.mark.parametrize("who", ["ali", "sara"])
-def test_both_sides_must_be_verified(who: str) -> None:
+def test_transfer_requires_verified_sender_and_recipient(who: str) -> None:
     desk = Desk(with_party(who, verified=False))
     assert desk.do("ali", "TRANSFER", **pay("ali", "sara", 1)).code == "E_UNVERIFIED"
     accounts = tuple(replace(a, verified=a.id != f"{who}/main") for a in GENESIS.accounts)
@@ -146,14 +149,16 @@ def test_both_sides_must_be_verified(who: str) -> None:
         ("exchange-a", "dealer-1", 1_000, "OK"),  # not a VASP
     ],
 )
-def test_travel_rule(sender: str, target: str, amount: int, code: str) -> None:
+def test_large_transfer_between_vasps_requires_a_travel_hash(
+    sender: str, target: str, amount: int, code: str
+) -> None:
     desk = Desk(with_policies(travel_rule_threshold=1_000))
     assert desk.do(sender, "TRANSFER", **pay(sender, target, amount)).code == code
     with_hash = pay(sender, target, amount, travel_hash=bytes(32))
     assert desk.do(sender, "TRANSFER", **with_hash).code == "OK"
 
 
-def test_freezes_stand_under_their_orders() -> None:
+def test_frozen_amount_is_released_only_by_its_own_authority_and_order() -> None:
     desk = Desk()
 
     def order(kind: str, who: str, amount: int, reference: str = "o-1") -> str:
@@ -186,7 +191,7 @@ def test_freezing_twice_under_one_order_adds_up() -> None:
     assert desk.ok("sbp", "UNFREEZE", **(fields | {"amount": money(10)})).code == "OK"
 
 
-def test_pause_is_a_state() -> None:
+def test_pause_blocks_transfers_until_unpause_and_cannot_repeat() -> None:
     desk = Desk()
     assert desk.do("mof", "UNPAUSE", "sbp").code == "E_STATE"
     desk.ok("mof", "PAUSE", "sbp")

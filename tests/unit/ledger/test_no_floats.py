@@ -49,7 +49,7 @@ def floats_in(tree: ast.AST, may_divide: set[str], function: str = "") -> Iterat
 
 
 @pytest.mark.parametrize("module", MODULES, ids=lambda path: path.name)
-def test_no_floats(module: Path) -> None:
+def test_ledger_module_uses_no_floats(module: Path) -> None:
     tree = ast.parse(module.read_text(encoding="utf-8"))
     assert list(floats_in(tree, MAY_DIVIDE.get(module.name, set()))) == []
 
@@ -59,12 +59,11 @@ def test_no_floats(module: Path) -> None:
     ["x = 1.5", "x = 2j", "x = float(3)", "import math", "from math import sqrt", "x = 1 / 2",
      "def f():\n    x /= 2"],
 )  # fmt: skip
-def test_the_search_finds_them(source: str) -> None:
+def test_float_detector_flags_literals_imports_and_division(source: str) -> None:
     assert list(floats_in(ast.parse(source), set()))
 
 
-def test_allowed_divisions_exist() -> None:
-    """An entry that no longer names a function is a hole."""
+def test_division_allowlist_has_no_stale_entries() -> None:
     for name, functions in MAY_DIVIDE.items():
         tree = ast.parse(next(FOLDER.rglob(name)).read_text(encoding="utf-8"))
         defined = {node.name for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}

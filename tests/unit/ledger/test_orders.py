@@ -1,4 +1,4 @@
-"""What authorities order reaches all that somebody has: traded, empty, or still to come."""
+"""Freezes and forced transfers, including reserved amounts and future inflows."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def freeze(desk: Desk, amount: int, account: str = SELLER, asset: str = BOND) ->
 
 
 class TestReserved:
-    def test_a_freeze_cancels_the_trade_that_holds_it(self) -> None:
+    def test_freezing_reserved_bonds_cancels_the_trade(self) -> None:
         desk = parked(d=DEADLINE_US)
         receipt = freeze(desk, 100)
         assert (receipt.code, receipt.data) == ("OK", (("dvp", "d"),))
@@ -52,7 +52,7 @@ class TestReserved:
         assert parts(desk, BUYER, "PKR") == (20_000, 0, 0), "the buyer has its cash back"
         assert desk.do("exchange-b", "DVP_SETTLE", id="d").code == "E_STATE"
 
-    def test_no_more_trades_than_it_takes_the_longest_first(self) -> None:
+    def test_freeze_cancels_only_needed_trades_latest_deadline_first(self) -> None:
         desk = parked(soon=10**9, late=10**12, later=10**11)
         assert freeze(desk, 70).data == (), "what is free does"
         assert freeze(desk, 10).data == (("dvp", "late"),)
@@ -60,13 +60,13 @@ class TestReserved:
         assert freeze(desk, 21).code == "E_AMOUNT", "more than there is"
         assert parts(desk, SELLER, BOND) == (0, 20, 80)
 
-    def test_the_buyers_cash_too(self) -> None:
+    def test_freezing_the_buyers_reserved_cash_cancels_the_trade(self) -> None:
         desk = parked(d=DEADLINE_US)
         assert freeze(desk, 19_995, BUYER, "PKR").data == (("dvp", "d"),)
         assert parts(desk, BUYER, "PKR") == (5, 0, 19_995)
         assert parts(desk, SELLER, BOND) == (100, 0, 0), "the seller has its bonds back"
 
-    def test_a_proposal_holds_nothing_and_stays(self) -> None:
+    def test_freeze_does_not_cancel_an_unaccepted_trade(self) -> None:
         desk = Desk()
         desk.send("exchange-a", dvp_body())
         assert freeze(desk, 100).data == ()
@@ -89,7 +89,7 @@ class TestReserved:
         assert take(20).code == "E_AMOUNT"
         assert statuses(desk) == {"a": "ACCEPTED", "b": "CANCELLED"}
 
-    def test_in_the_block_in_which_the_trade_was_accepted(self) -> None:
+    def test_freeze_cancels_a_trade_accepted_in_the_same_block(self) -> None:
         desk = Desk()
         order = {"account": SELLER, "amount": money(100 * MILLION, BOND), "order": "court 7"}
         outcome = desk.block(
@@ -107,8 +107,8 @@ GET = {"source": "sara/main", "target": "ali/main", "amount": money(MILLION)}
 
 
 @pytest.mark.parametrize("what", [ACCOUNT, PARTY])
-class TestWhole:
-    def test_nothing_leaves_and_what_comes_stays(self, what: dict[str, str]) -> None:
+class TestBlanketFreeze:
+    def test_blanket_freeze_blocks_outflows_but_allows_inflows(self, what: dict[str, str]) -> None:
         desk = Desk()
         desk.ok("pvara", "FREEZE", **what, order="court 7")
         assert desk.do("ali", "TRANSFER", **PAY).code == "E_FROZEN"
@@ -120,14 +120,14 @@ class TestWhole:
         desk.ok("pvara", "UNFREEZE", **what, order="court 7")
         desk.ok("ali", "TRANSFER", **everything)
 
-    def test_an_empty_one_too(self, what: dict[str, str]) -> None:
+    def test_freeze_of_an_empty_account_covers_later_inflows(self, what: dict[str, str]) -> None:
         desk = Desk()
         desk.ok("ali", "TRANSFER", **PAY | {"amount": money(1_000 * MILLION)})
         desk.ok("pvara", "FREEZE", **what, order="court 7")
         desk.ok("sara", "TRANSFER", **GET)
         assert desk.do("ali", "TRANSFER", **PAY).code == "E_FROZEN"
 
-    def test_two_orders_of_which_one_is_lifted(self, what: dict[str, str]) -> None:
+    def test_account_stays_frozen_until_all_orders_are_lifted(self, what: dict[str, str]) -> None:
         desk = Desk()
         desk.ok("pvara", "FREEZE", **what, order="court 7")
         assert desk.do("pvara", "FREEZE", **what, order="court 7").code == "E_DUP"
@@ -140,13 +140,13 @@ class TestWhole:
         desk.ok("ali", "TRANSFER", **PAY)
         assert not [key for key in desk.ledger._state.values if key[0] == "frozen"]
 
-    def test_an_order_takes_out_what_is_held(self, what: dict[str, str]) -> None:
+    def test_forced_transfer_overrides_a_blanket_freeze(self, what: dict[str, str]) -> None:
         desk = Desk()
         desk.ok("pvara", "FREEZE", **what, order="court 7")
         seize = PAY | {"order": "court 9", "amount": money(1_000 * MILLION)}
         desk.ok("pvara", "FORCED_TRANSFER", "sbp", **seize)
 
-    def test_amounts_are_frozen_beside_it(self, what: dict[str, str]) -> None:
+    def test_lifting_a_blanket_freeze_keeps_amount_freezes(self, what: dict[str, str]) -> None:
         desk = Desk()
         desk.ok("pvara", "FREEZE", **what, order="court 7")
         part = {"account": "ali/main", "amount": money(300 * MILLION), "order": "court 7"}
@@ -155,14 +155,13 @@ class TestWhole:
         assert parts(desk, "ali/main", "PKR") == (700, 0, 300)
         assert desk.do("pvara", "UNFREEZE", **what, order="court 7").code == "E_NO_ORDER"
 
-    def test_codes(self, what: dict[str, str]) -> None:
+    def test_blanket_freeze_needs_an_order_and_a_known_target(self, what: dict[str, str]) -> None:
         desk = Desk()
         assert desk.do("pvara", "FREEZE", **what, order="").code == "E_NO_ORDER"
         [field] = what
         assert desk.do("pvara", "FREEZE", **{field: "x"}, order="o").code == "E_UNVERIFIED"
 
-    def test_in_the_same_block_as_the_transfer(self, what: dict[str, str]) -> None:
-        """Whichever comes first, nothing moves after the order."""
+    def test_freeze_blocks_only_later_transfers_in_its_block(self, what: dict[str, str]) -> None:
         desk = Desk()
         pay = body_of("TRANSFER", PAY)
         order = body_of("FREEZE", what | {"order": "court 7"})
@@ -172,7 +171,7 @@ class TestWhole:
         assert [receipt.code for receipt in outcome.receipts] == ["OK", "OK", "E_FROZEN"]
 
 
-def test_a_party_is_more_than_its_accounts_of_today() -> None:
+def test_party_freeze_covers_its_new_accounts_but_not_its_clients() -> None:
     desk = Desk()
     desk.ok("pvara", "FREEZE", party="ali", order="court 7")
     desk.ok("exchange-a", "ACCOUNT_OPEN", id="ali/new", owner="ali")
@@ -186,8 +185,7 @@ def test_a_party_is_more_than_its_accounts_of_today() -> None:
 
 
 @pytest.mark.parametrize("side", ["exchange-a", "exchange-b"])
-def test_a_trade_of_a_frozen_side_waits(side: str) -> None:
-    """It settles once the order is lifted; until then the other side may withdraw."""
+def test_trade_of_a_frozen_party_settles_only_after_unfreeze(side: str) -> None:
     desk = parked(a=DEADLINE_US, b=DEADLINE_US)
     desk.ok("pvara", "FREEZE", party=side, order="court 7")
     for who in ("exchange-a", "exchange-b"):
@@ -199,7 +197,7 @@ def test_a_trade_of_a_frozen_side_waits(side: str) -> None:
     desk.ok(side, "DVP_SETTLE", id="a")
 
 
-def test_what_a_trade_gives_back_is_held() -> None:
+def test_bonds_released_by_an_expired_trade_stay_under_the_account_freeze() -> None:
     desk = parked(d=20_000)
     desk.ok("pvara", "FREEZE", account=SELLER, order="court 7")
     idle = desk.request("vault", body_of("PAUSE", {}))
@@ -209,7 +207,7 @@ def test_what_a_trade_gives_back_is_held() -> None:
     assert desk.do("exchange-a", "TRANSFER", **move).code == "E_FROZEN"
 
 
-def test_a_frozen_bidder_does_not_pay_with_what_is_held() -> None:
+def test_allotment_of_a_frozen_bidder_lapses() -> None:
     desk = Desk()
     sender, body, _ = settle_auction(desk)
     desk.ok("pvara", "FREEZE", party="dealer-1", order="court 7")
@@ -220,20 +218,20 @@ def test_a_frozen_bidder_does_not_pay_with_what_is_held() -> None:
     "fields",
     [{}, ACCOUNT | PARTY, PARTY | {"amount": money(5)}, {"amount": money(5)}],
 )
-def test_an_order_names_one_thing(fields: dict[str, Any]) -> None:
+def test_freeze_with_a_missing_or_ambiguous_target_is_invalid(fields: dict[str, Any]) -> None:
     for kind in ("FREEZE", "UNFREEZE"):
         with pytest.raises(ValueError, match="Expected"):
             body_of(kind, fields | {"order": "court 7"})
 
 
-def test_the_bytes_of_an_order_for_an_amount_are_what_they_were() -> None:
+def test_amount_freeze_encoding_omits_the_party_field() -> None:
     fields = {"type": "FREEZE", "account": "ali/main", "amount": money(5), "order": "court 7"}
     body = body_of("FREEZE", {name: fields[name] for name in ("account", "amount", "order")})
     assert encode(body) == msgspec.msgpack.encode(fields)
 
 
 class TestPolicies:
-    """What an ordered transfer may exceed, and whether a pause uses up time."""
+    """Policies for forced transfers, and for deadlines during a pause."""
 
     SEIZE: dict[str, Any] = {"source": "exchange-a/main", "target": "dealer-2/main", "order": "o"}  # noqa: RUF012
 
@@ -246,7 +244,9 @@ class TestPolicies:
             ((), "E_MAXBAL", "E_PAUSED"),
         ],
     )
-    def test_forced_transfer(self, exceeds: Any, limited: str, paused: str) -> None:
+    def test_forced_transfer_overrides_limits_and_pause_by_policy(
+        self, exceeds: Any, limited: str, paused: str
+    ) -> None:
         series = replace(PIB, rules=Rules(max_balance=5 * MILLION))
         policies = Policies(forced_transfer_exceeds=exceeds)
         desk = Desk(replace(GENESIS, series=(series,), policies=policies))
@@ -257,14 +257,16 @@ class TestPolicies:
         desk.ok("pvara", "FREEZE", party="ali", order="o")
         desk.ok("pvara", "UNFREEZE", party="ali", order="o")
 
-    def test_a_verified_target_is_always_needed(self) -> None:
+    def test_forced_transfer_always_needs_a_verified_target(self) -> None:
         desk = Desk(with_policies(forced_transfer_exceeds=("limits", "pause")))
         desk.ok("pvara", "PARTY_BAR", party="dealer-2", order="o")
         seize = self.SEIZE | {"amount": money(10 * MILLION, BOND)}
         assert desk.do("pvara", "FORCED_TRANSFER", "sbp", **seize).code == "E_UNVERIFIED"
 
     @pytest.mark.parametrize(("clock", "after_pause"), [("run", "EXPIRED"), ("stop", "ACCEPTED")])
-    def test_deadlines(self, clock: Any, after_pause: str) -> None:
+    def test_pause_extends_trade_deadlines_only_under_the_stop_policy(
+        self, clock: Any, after_pause: str
+    ) -> None:
         """Paused from 3 to 60 ms; the trade was to last until 50."""
         desk = Desk(with_policies(deadlines_while_paused=clock))
         desk.send("exchange-a", dvp_body(deadline_us=50_000))
@@ -283,7 +285,7 @@ class TestPolicies:
         desk.block(desk.request("vault", body_of("PAUSE", {})), after_us=1)
         assert statuses(desk) == {"d": "EXPIRED"}
 
-    def test_a_deadline_set_after_a_pause_is_block_time(self) -> None:
+    def test_deadline_is_not_extended_by_an_earlier_pause(self) -> None:
         desk = Desk(with_policies(deadlines_while_paused="stop"))
         desk.ok("mof", "PAUSE", "sbp")
         desk.block(desk.request("mof", body_of("UNPAUSE", {}), ("sbp",)), after_us=50_000)
@@ -293,7 +295,9 @@ class TestPolicies:
         assert statuses(desk) == {"d": "EXPIRED"}
 
     @pytest.mark.parametrize(("clock", "code"), [("run", "E_LATE"), ("stop", "OK")])
-    def test_auction_windows(self, clock: Any, code: str) -> None:
+    def test_pause_extends_auction_windows_only_under_the_stop_policy(
+        self, clock: Any, code: str
+    ) -> None:
         desk = Desk(with_policies(deadlines_while_paused=clock))
         desk.open_day()
         auction = {"id": "a", "series": BOND, "target": 100 * MILLION, "closes_at_us": 20_000}
@@ -302,8 +306,7 @@ class TestPolicies:
         desk.block(desk.request("mof", body_of("UNPAUSE", {}), ("sbp",)), after_us=30_000)
         assert desk.send("dealer-1", bid_body("dealer-1", 1, 100 * MILLION, 950_000)).code == code
 
-    def test_the_defaults_leave_the_chain_id(self) -> None:
-        """As of a ledger that didn't know these policies."""
+    def test_later_policies_at_their_defaults_keep_the_chain_id(self) -> None:
         known = [name for name in Policies.__struct_fields__ if name not in _HASHED_IF_SET]
         older = {name: getattr(GENESIS.policies, name) for name in known}
         fields = {name: getattr(GENESIS, name) for name in GENESIS.__struct_fields__}

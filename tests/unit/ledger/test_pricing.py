@@ -75,7 +75,7 @@ def quantlib_bond(series: Series) -> ql.FixedRateBond:
 
 @settings(max_examples=EXAMPLES)
 @given(bond_terms(), st.integers(1, 300_000))
-def test_bonds_against_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
+def test_bond_prices_and_yields_match_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
     series, settlement = terms
     oracle, on = quantlib_bond(series), quantlib_date(settlement)
     dates = [quantlib_date(day) for day in bonds.coupon_dates(series)]
@@ -125,7 +125,9 @@ def sukuk_terms(draw: st.DrawFn) -> tuple[Series, date]:
         *((BILL, BILL.issue_date + timedelta(days), False) for days in (90, 371)),
     ],
 )
-def test_tenors_are_those_of_the_market(series: Series, maturity: date, sound: bool) -> None:
+def test_tenor_must_be_up_to_50_years_or_52_whole_weeks(
+    series: Series, maturity: date, sound: bool
+) -> None:
     assert (term_problems(replace(series, maturity_date=maturity)) == []) is sound
 
 
@@ -140,7 +142,7 @@ def test_tenors_are_those_of_the_market(series: Series, maturity: date, sound: b
         (date(2020, 12, 31), date(2023, 12, 31), date(2021, 6, 30), date(2023, 6, 30)),
     ],
 )
-def test_bonds_of_the_last_days_of_a_month(
+def test_month_end_bond_has_two_regular_coupons_a_year(
     issue: date, maturity: date, first: date, last_but_one: date
 ) -> None:
     """Two coupons a year, each of half the annual rate, however long the month is."""
@@ -158,14 +160,14 @@ def test_bonds_of_the_last_days_of_a_month(
 
 
 @pytest.mark.parametrize("maturity", [date(2023, 8, 30), date(2023, 9, 1), date(2024, 2, 29)])
-def test_a_bond_is_due_on_the_day_of_its_issue(maturity: date) -> None:
+def test_bond_maturing_off_its_issue_anniversary_is_invalid(maturity: date) -> None:
     series = replace(PIB, issue_date=date(2020, 8, 31), maturity_date=maturity)
     assert "whole years" in term_problems(series)[0]
 
 
 @settings(max_examples=EXAMPLES)
 @given(sukuk_terms(), st.integers(1, 300_000))
-def test_sukuk_against_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
+def test_sukuk_prices_and_yields_match_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
     """Rentals by ACT/365, discounted over half-years: two day counts in one bond."""
     series, settlement = terms
     bond, on = quantlib_bond(series), quantlib_date(settlement)
@@ -210,7 +212,7 @@ def test_sukuk_against_quantlib(terms: tuple[Series, date], yield_e4: int) -> No
 
 @settings(max_examples=EXAMPLES)
 @given(days, st.integers(1, 52).map(lambda weeks: 7 * weeks), st.data(), st.integers(1, 300_000))
-def test_bills_against_quantlib(
+def test_bill_prices_and_yields_match_quantlib(
     issue: date, tenor: int, data: st.DataObject, yield_e4: int
 ) -> None:
     series = replace(BILL, issue_date=issue, maturity_date=issue + timedelta(tenor))
@@ -231,10 +233,9 @@ def test_bills_against_quantlib(
 
 @settings(max_examples=EXAMPLES)
 @given(bond_terms(), st.lists(st.integers(0, 20 * 366), max_size=40))
-def test_payment_and_record_days_against_quantlib(
+def test_payment_and_record_dates_match_quantlib(
     terms: tuple[Series, date], holidays: list[int]
 ) -> None:
-    """A coupon is paid on its date or the following business day, whoever held the day before."""
     series, _ = terms
     closed = frozenset(series.issue_date + timedelta(days) for days in holidays)
     calendar = ql.BespokeCalendar("weekends and holidays")
@@ -248,7 +249,7 @@ def test_payment_and_record_days_against_quantlib(
         assert quantlib_date(coupon.record_date) == calendar.advance(pays, -1, ql.Days)
 
 
-def test_the_51st_auctions_accrued_interest() -> None:
+def test_accrued_interest_matches_the_published_auction() -> None:
     """12 of 181 days of half of 7 %."""
     accrued = bonds.accrued_e4(PIB, SETTLEMENT_DAY)
     assert accrued == Fraction(35_000 * 12, 181)
@@ -261,11 +262,11 @@ def test_the_51st_auctions_accrued_interest() -> None:
         (Fraction(49, 100), 0), (Fraction(51, 100), 1), (Fraction(-49, 100), 0), (Fraction(7), 7),
     ],
 )  # fmt: skip
-def test_round_half_up(value: Fraction, rounded: int) -> None:
+def test_round_half_up_rounds_ties_away_from_zero(value: Fraction, rounded: int) -> None:
     assert pricing.round_half_up(value) == rounded
 
 
-def test_odd_bill_units_tie() -> None:
+def test_bill_price_with_half_a_paisa_rounds_up() -> None:
     """PKR 5,000 at 95.6713 is 4,783.565 rupees: half a paisa, which goes up."""
     assert pricing.share_of_face(500_000, 956_713) == Fraction(956_713, 2)
     assert pricing.round_half_up(pricing.share_of_face(500_000, 956_713)) == 478_357
@@ -282,11 +283,11 @@ def test_odd_bill_units_tie() -> None:
         (date(2023, 12, 15), 1, date(2024, 1, 15)),
     ],
 )
-def test_add_months(day: date, months: int, expected: date) -> None:
+def test_add_months_clamps_to_the_end_of_the_month(day: date, months: int, expected: date) -> None:
     assert add_months(day, months) == expected
 
 
-def test_prices_that_no_yield_gives() -> None:
+def test_yield_of_an_impossible_price_or_date_raises() -> None:
     last_day = PIB.maturity_date - timedelta(1)
     for price in (Decimal("0.0001"), Decimal(1), Decimal(200)):
         with pytest.raises(ValueError, match="no yield"):
@@ -312,6 +313,8 @@ def test_prices_that_no_yield_gives() -> None:
         (BILL, {"coupon_e4": 1}),
     ],
 )
-def test_wrong_terms(series: Series, changes: dict[str, object]) -> None:
+def test_invalid_bond_or_bill_terms_are_reported(
+    series: Series, changes: dict[str, object]
+) -> None:
     assert term_problems(series) == []
     assert term_problems(replace(series, **changes)) != []

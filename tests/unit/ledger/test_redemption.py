@@ -47,7 +47,7 @@ def redeem(desk: Desk, **more: Any) -> dict[str, str]:
     return dict(desk.ok("sbp", "REDEEM", series="mtb-364", **more).data)
 
 
-def test_face_value_and_no_supply_left() -> None:
+def test_redemption_pays_face_value_and_burns_the_whole_supply() -> None:
     desk = mature()
     before = desk.ledger.balance("exchange-a/main", "PKR")
     assert redeem(desk)["days_late"] == "0"
@@ -58,7 +58,7 @@ def test_face_value_and_no_supply_left() -> None:
     assert desk.do("sbp", "REDEEM", series="mtb-364").code == "E_DUP"
 
 
-def test_codes() -> None:
+def test_redemption_needs_maturity_funds_and_paid_coupons() -> None:
     desk = mature(0)
     assert desk.do("sbp", "REDEEM", series="nothing").code == "E_NOT_MATURE"
     assert desk.do("sbp", "REDEEM", series="pib-51-3y").code == "E_NOT_MATURE"
@@ -69,7 +69,7 @@ def test_codes() -> None:
     assert desk.do("sbp", "REDEEM", series="pib-51-3y").code == "E_NOT_DUE", "coupons first"
 
 
-def test_the_last_coupon_and_the_face() -> None:
+def test_bond_is_redeemed_after_its_last_coupon() -> None:
     desk = Desk()
     desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(500 * MILLION))
     on(desk, date(2023, 8, 22))
@@ -83,7 +83,7 @@ def test_the_last_coupon_and_the_face() -> None:
     assert cents(desk) == 0
 
 
-def test_each_holding_releases_its_own_weighted_average() -> None:
+def test_redemption_releases_each_holdings_share_of_the_cap() -> None:
     """exchange-a's 30 million at 160, dealer-1's 20 million at 320 and what it was sold at 160."""
     desk = mature()
     own = 30 * MILLION * 10_000 // RATE_E4
@@ -100,8 +100,7 @@ def test_each_holding_releases_its_own_weighted_average() -> None:
     assert before - cents(desk) == others + own
 
 
-def test_rounding_loses_no_cent() -> None:
-    """Seven moves of an odd share: the sum of what holdings take stays what it was."""
+def test_transfers_conserve_programme_cents_despite_rounding() -> None:
     desk = mature()
     before = cents(desk)
     for _ in range(7):
@@ -114,7 +113,7 @@ def test_rounding_loses_no_cent() -> None:
 
 
 def sale(id_: str, amount: int, price: int) -> Any:
-    """Of bills, by exchange-a to exchange-b."""
+    """A DVP_PROPOSE in which exchange-a sells bills to exchange-b."""
     ends = {"source": "exchange-a/main", "target": "exchange-b/main"}
     back = {"source": "exchange-b/main", "target": "exchange-a/main"}
     return dvp_body(
@@ -130,7 +129,7 @@ def cash(desk: Desk, account: str) -> tuple[int, int]:
     return held[0] - 20_000 * MILLION, held[1]
 
 
-def test_who_bought_before_maturity_gets_the_proceeds() -> None:
+def test_buyer_of_a_trade_pending_at_maturity_gets_the_proceeds() -> None:
     """Exchange A holds 30 million and has sold 10 for 9, exchange B hasn't got them yet."""
     desk = mature()
     for id_ in ("proposed", "sold"):
@@ -157,7 +156,7 @@ def test_a_trade_that_never_settles_leaves_the_proceeds_with_the_seller() -> Non
     assert cash(desk, "exchange-b/main") == (0, 0)
 
 
-def test_redeemed_page_by_page_each_sale_goes_on_when_its_seller_is_paid() -> None:
+def test_trade_settles_normally_between_redemption_pages() -> None:
     desk = mature()
     desk.send("exchange-a", sale("sold", 10 * MILLION, 9 * MILLION))
     desk.ok("exchange-b", "DVP_ACCEPT", id="sold")
@@ -168,8 +167,7 @@ def test_redeemed_page_by_page_each_sale_goes_on_when_its_seller_is_paid() -> No
     assert cash(desk, "exchange-b/main") == (1 * MILLION, 0)
 
 
-def test_instructions_of_the_same_block_too() -> None:
-    """Accepted, and redeemed, in one block: lists see what the block itself has done."""
+def test_redemption_sees_trades_and_transfers_of_its_own_block() -> None:
     desk = mature()
     delivery = {
         "source": "exchange-a/main",
@@ -202,7 +200,7 @@ def test_frozen_holdings_become_frozen_cash_under_their_orders() -> None:
     desk.ok("pvara", "UNFREEZE", **where, amount=money(10 * MILLION))
 
 
-def test_what_came_back_to_the_ministry_is_cancelled() -> None:
+def test_cancelling_returned_securities_reduces_supply_and_cap_use() -> None:
     """10 of dealer-1's 20 million, issued at 320 rupees to the dollar: USD 31,250."""
     desk = mature(0)
     bills, before = money(10 * MILLION, "mtb-364"), cents(desk)

@@ -1,4 +1,4 @@
-"""A firm that loses its licence loses its seat: by itself, one at a time, never below four."""
+"""Licence revocation removes a firm's validator, one at a time and never below four members."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from tests.unit.ledger.support import GENESIS, Desk, key
 FIRMS = ("exchange-a", "exchange-b")
 
 
-def seated(*ids: str) -> Genesis:
-    """Validators of these names; a change ordered in block c takes effect after c + 3 or c + 4."""
+def with_validators(*ids: str) -> Genesis:
+    """A genesis with validators ``ids``; a change in block c takes effect after c + 3 or c + 4."""
     seats = tuple(Seat(id=id_, public_key=key(f"{id_} votes")) for id_ in ids)
     return replace(GENESIS, validators=seats, checkpoint_interval=2, window=4)
 
 
-SIX = seated("node-1", "node-2", "node-3", "node-4", *FIRMS)
+SIX = with_validators("node-1", "node-2", "node-3", "node-4", *FIRMS)
 
 
 def revoke(desk: Desk, firm: str) -> Receipt:
@@ -43,7 +43,7 @@ def blocks(desk: Desk, count: int) -> None:
         desk.block()
 
 
-def test_the_seat_goes_with_the_licence_at_the_end_of_the_epoch() -> None:
+def test_revoked_firm_leaves_the_validator_set_at_the_end_of_the_epoch() -> None:
     desk = Desk(SIX)
     receipt = revoke(desk, "exchange-a")
     assert ("seat", "removal queued") in receipt.data
@@ -56,7 +56,7 @@ def test_the_seat_goes_with_the_licence_at_the_end_of_the_epoch() -> None:
     assert members(desk) == ["node-1", "node-2", "node-3", "node-4", "exchange-b"]
 
 
-def test_a_suspension_or_a_firm_without_a_seat_queues_nothing() -> None:
+def test_suspension_or_revoking_a_nonvalidator_queues_no_removal() -> None:
     desk = Desk(SIX)
     desk.ok("pvara", "LICENCE_SET", party="exchange-a", state="SUSPENDED")
     assert desk.ledger.get("removals") is None
@@ -66,8 +66,8 @@ def test_a_suspension_or_a_firm_without_a_seat_queues_nothing() -> None:
     assert not removals(desk)
 
 
-def test_of_four_validators_none_is_removed_until_a_fifth_sits() -> None:
-    desk = Desk(seated("node-1", "node-2", "node-3", "exchange-a"))
+def test_removal_from_four_validators_waits_for_a_fifth() -> None:
+    desk = Desk(with_validators("node-1", "node-2", "node-3", "exchange-a"))
     revoke(desk, "exchange-a")
     blocks(desk, 8)
     assert desk.ledger.configuration.scheduled is None
@@ -79,7 +79,7 @@ def test_of_four_validators_none_is_removed_until_a_fifth_sits() -> None:
     assert desk.ledger.get("removals") is None
 
 
-def test_a_removal_waits_for_a_change_in_flight_and_for_the_one_before_it() -> None:
+def test_queued_removals_wait_for_earlier_reconfigurations() -> None:
     desk = Desk(SIX)
     signed = ("node-2", "node-3", "node-4", "exchange-a", "exchange-b")
     fields = {"change": "add", "validator": "node-5", "public_key": key("node-5 votes")}
@@ -93,7 +93,7 @@ def test_a_removal_waits_for_a_change_in_flight_and_for_the_one_before_it() -> N
     assert members(desk) == ["node-1", "node-2", "node-3", "node-4", "node-5"]
 
 
-def test_who_was_voted_out_meanwhile_is_forgotten() -> None:
+def test_queued_removal_is_dropped_if_the_validator_is_voted_out() -> None:
     desk = Desk(SIX)
     others = ("node-2", "node-3", "node-4", "exchange-b")
     fields = {"change": "remove", "validator": "exchange-a"}
@@ -106,8 +106,8 @@ def test_who_was_voted_out_meanwhile_is_forgotten() -> None:
     assert members(desk) == ["node-1", "node-2", "node-3", "node-4", "exchange-b"]
 
 
-def test_who_gets_a_seat_only_at_the_end_of_the_epoch_loses_it_in_the_next() -> None:
-    desk = Desk(seated("node-1", "node-2", "node-3", "node-4"))
+def test_firm_revoked_while_joining_is_removed_in_the_next_epoch() -> None:
+    desk = Desk(with_validators("node-1", "node-2", "node-3", "node-4"))
     fields = {"change": "add", "validator": "exchange-a", "public_key": key("exchange-a votes")}
     desk.ok("node-1", "VALIDATOR_UPDATE", "node-2", "node-3", **fields)
     assert ("seat", "removal queued") in revoke(desk, "exchange-a").data
@@ -116,8 +116,8 @@ def test_who_gets_a_seat_only_at_the_end_of_the_epoch_loses_it_in_the_next() -> 
     assert desk.ledger.configuration.epoch == 2
 
 
-def test_what_is_queued_survives_a_transfer_of_the_state() -> None:
-    desk = Desk(seated("node-1", "node-2", "node-3", "exchange-a"))
+def test_removal_queue_survives_state_transfer() -> None:
+    desk = Desk(with_validators("node-1", "node-2", "node-3", "exchange-a"))
     revoke(desk, "exchange-a")
     other = Ledger(desk.ledger.genesis)
     other.install(desk.ledger.height, desk.time_us, *desk.ledger.trees)
@@ -125,9 +125,8 @@ def test_what_is_queued_survives_a_transfer_of_the_state() -> None:
     assert other.state_root == desk.ledger.state_root
 
 
-def test_who_lost_its_licence_for_good_gets_no_seat_again() -> None:
-    """Also if the quorum had signed before the regulator spoke."""
-    desk = Desk(seated("node-1", "node-2", "node-3", "node-4", "exchange-a"))
+def test_revoked_firm_cannot_rejoin_the_validator_set() -> None:
+    desk = Desk(with_validators("node-1", "node-2", "node-3", "node-4", "exchange-a"))
     revoke(desk, "exchange-a")
     blocks(desk, 12)
     again = {

@@ -1,4 +1,4 @@
-"""Sealed bids: nobody sees the book before the window is over, nobody changes a bid afterwards."""
+"""Sealed bids stay secret during the bidding window and cannot be changed afterwards."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.unit.ledger.support import MILLION, Desk
 
 
 def over(desk: Desk) -> None:
-    """The window is over: a block past 20 ms."""
+    """Advance block time past the end of the bidding window."""
     desk.block(desk.request("vault", body_of("PAUSE", {})), after_us=20_000)
 
 
@@ -31,7 +31,7 @@ def committed(*reveals: Any) -> Desk:
 BID = sealed_bid("dealer-1", 1, 100 * MILLION, 950_000)
 
 
-def test_revealed_it_is_a_bid_like_any_other() -> None:
+def test_revealed_bid_enters_the_book_once() -> None:
     desk = Desk()
     sender, body, _ = reveal_bid(desk)
     assert not desk.ledger.values("bid")
@@ -46,7 +46,7 @@ def test_revealed_it_is_a_bid_like_any_other() -> None:
     [{"price_e4": 950_001}, {"amount": 90 * MILLION}, {"salt": bytes(15) + b"\x01"},
      {"reference": 2}, {"cash_account": "dealer-2/main"}],
 )  # fmt: skip
-def test_not_what_was_committed(changes: dict[str, Any]) -> None:
+def test_reveal_that_differs_from_its_commitment_is_refused(changes: dict[str, Any]) -> None:
     desk = committed(BID)
     over(desk)
     assert desk.send("dealer-1", replace(BID, **changes)).code == "E_REVEAL"
@@ -54,7 +54,7 @@ def test_not_what_was_committed(changes: dict[str, Any]) -> None:
     assert desk.send("dealer-1", BID).code == "OK"
 
 
-def test_times() -> None:
+def test_commit_and_reveal_outside_their_windows_are_refused() -> None:
     desk = committed(BID)
     assert desk.send("dealer-1", BID).code == "E_REVEAL", "still sealed"
     over(desk)
@@ -64,7 +64,7 @@ def test_times() -> None:
     assert desk.send("dealer-1", BID).code == "E_LATE"
 
 
-def test_what_is_not_revealed_is_void() -> None:
+def test_unrevealed_bid_is_void() -> None:
     other = sealed_bid("dealer-1", 2, 200 * MILLION, 960_000)
     desk = committed(BID, other)
     over(desk)
@@ -74,7 +74,7 @@ def test_what_is_not_revealed_is_void() -> None:
     desk.ok("sbp", "AUCTION_CLOSE", **(too_much | {"amount": 100 * MILLION}))
 
 
-def test_open_and_sealed_do_not_mix() -> None:
+def test_bid_type_must_match_whether_the_auction_is_sealed() -> None:
     desk = Desk()
     sender, body, _ = commit_bid(desk)
     assert desk.send("dealer-1", bid_body("dealer-1", 3, 100 * MILLION, 950_000)).code == "E_STATE"

@@ -40,7 +40,7 @@ def status(desk: Desk) -> str:
     return str(desk.ledger.get("dvp", "d").status)
 
 
-def test_the_walk_of_a_settlement() -> None:
+def test_dvp_reserves_on_accept_and_moves_both_legs_on_settle() -> None:
     desk = Desk()
     start = held(desk, BOND), held(desk, CASH)
     desk.send(*propose(desk)[:2])
@@ -81,14 +81,16 @@ def test_the_walk_of_a_settlement() -> None:
         ({"delivery": leg("nowhere", "exchange-b", FACE, "pib-51-3y")}, "E_UNVERIFIED"),
     ],
 )
-def test_propose(changes: dict[str, Any], code: str) -> None:
+def test_dvp_proposal_validates_deadline_parties_and_legs(
+    changes: dict[str, Any], code: str
+) -> None:
     desk = Desk()
     assert desk.send("exchange-a", dvp_body(**changes)).code == code
     if code == "OK":
         assert desk.send("exchange-a", dvp_body()).code == "E_DUP"
 
 
-def test_the_buyer_may_propose_too() -> None:
+def test_buyer_can_propose_a_trade() -> None:
     desk = Desk()
     body = dvp_body(counterparty="exchange-a")
     assert desk.send("exchange-b", body).code == "OK"
@@ -120,7 +122,7 @@ def test_accepting_reserves_both_legs_or_none(spend: tuple[str, str, int, str], 
     assert status(desk) == "PROPOSED"
 
 
-def test_what_is_reserved_can_not_be_spent() -> None:
+def test_reserved_bonds_cannot_be_transferred() -> None:
     desk = Desk()
     desk.send(*accept(desk)[:2])
     pay = {"source": BOND[0], "target": "dealer-2/main", "amount": money(100 * MILLION, BOND[1])}
@@ -128,7 +130,7 @@ def test_what_is_reserved_can_not_be_spent() -> None:
 
 
 @pytest.mark.parametrize("type_name", ["DVP_ACCEPT", "DVP_SETTLE", "DVP_CANCEL"])
-def test_nothing_comes_of_an_instruction_that_nobody_proposed(type_name: str) -> None:
+def test_operation_on_an_unknown_trade_is_refused(type_name: str) -> None:
     assert Desk().do("exchange-b", type_name, id="d").code == "E_STATE"
 
 
@@ -144,7 +146,7 @@ def test_cancelling_frees_what_was_reserved(who: str, accepted: bool) -> None:
 
 
 @pytest.mark.parametrize("accepted", [False, True])
-def test_expiry_at_the_start_of_the_first_block_past_the_deadline(accepted: bool) -> None:
+def test_trade_expires_at_the_start_of_the_first_block_past_its_deadline(accepted: bool) -> None:
     desk = Desk()
     start = held(desk, BOND), held(desk, CASH)
     deadline = desk.time_us + 10_000
@@ -168,7 +170,7 @@ def test_expiry_at_the_start_of_the_first_block_past_the_deadline(accepted: bool
     assert let_time_pass(desk, deadline + 2).system_receipts == (), "once"
 
 
-def test_expiry_is_of_live_instructions_only() -> None:
+def test_settled_trade_does_not_expire() -> None:
     desk = Desk()
     desk.send(*settle(desk)[:2])
     outcome = let_time_pass(desk, DEADLINE_US + 1)
@@ -176,7 +178,7 @@ def test_expiry_is_of_live_instructions_only() -> None:
     assert status(desk) == "SETTLED"
 
 
-def test_several_expire_in_order_of_deadline_and_id() -> None:
+def test_trades_expire_in_order_of_deadline_and_id() -> None:
     desk = Desk()
     for id_, deadline in (("c", 7_000), ("b", 9_000), ("a", 9_000), ("z", 20_000)):
         assert desk.send("exchange-a", dvp_body(id=id_, deadline_us=deadline)).code == "OK"
@@ -193,8 +195,9 @@ def test_several_expire_in_order_of_deadline_and_id() -> None:
         ("settle", ["SUSPENDED", "REVOKED"], "E_LICENCE"),
     ],
 )
-def test_a_fall_of_licence_after_reserving(policy: str, states: list[str], code: str) -> None:
-    """Whoever of the two falls, and whoever then asks; cancelling always works."""
+def test_reserved_trade_settles_after_suspension_by_policy_but_never_after_revocation(
+    policy: str, states: list[str], code: str
+) -> None:
     for fallen in ("exchange-a", "exchange-b"):
         for asks in ("exchange-a", "exchange-b"):
             desk = Desk(with_policies(suspended_settlement=policy))
@@ -206,7 +209,7 @@ def test_a_fall_of_licence_after_reserving(policy: str, states: list[str], code:
                 assert desk.do(asks, "DVP_CANCEL", id="d").code == "OK"
 
 
-def test_a_custodians_fall_holds_up_its_clients_settlement() -> None:
+def test_revoking_a_custodian_blocks_its_clients_settlement() -> None:
     desk = Desk()
     body = dvp_body(
         counterparty="ali",
@@ -221,7 +224,7 @@ def test_a_custodians_fall_holds_up_its_clients_settlement() -> None:
     assert desk.do("dealer-1", "DVP_CANCEL", id="d").code == "OK"
 
 
-def test_so_does_the_fall_of_whoever_keeps_only_the_receiving_account() -> None:
+def test_revoking_the_receiving_accounts_custodian_blocks_settlement() -> None:
     kept = Account(id="dealer-1/kept", owner="dealer-1", custodian="exchange-b")
     desk = Desk(replace(GENESIS, accounts=(*GENESIS.accounts, kept)))
     payment = {"source": "ali/main", "target": kept.id, "amount": money(PRICE)}
@@ -234,7 +237,7 @@ def test_so_does_the_fall_of_whoever_keeps_only_the_receiving_account() -> None:
     assert desk.do("dealer-1", "DVP_SETTLE", id="d").code == "E_LICENCE"
 
 
-def test_no_inflow_to_an_unlicensed_firm() -> None:
+def test_trade_with_a_suspended_firm_cannot_be_accepted() -> None:
     desk = Desk()
     desk.send(*propose(desk)[:2])
     desk.ok("pvara", "LICENCE_SET", party="exchange-a", state="SUSPENDED")

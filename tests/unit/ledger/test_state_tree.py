@@ -1,4 +1,4 @@
-"""The authenticated map: contents decide the root, proofs convince, forgeries don't."""
+"""The authenticated map: roots, and proofs of presence and absence."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def tree_of(items: dict[bytes, bytes]) -> StateTree:
 
 
 def naive_root(items: dict[bytes, bytes]) -> bytes:
-    """The definition in the module's docstring, written down again without any cleverness."""
+    """A simple reference implementation of the state tree's root hash."""
 
     def node(leaves: dict[str, bytes], depth: int) -> bytes:
         if len(leaves) == 1:
@@ -44,13 +44,12 @@ def naive_root(items: dict[bytes, bytes]) -> bytes:
 
 
 @given(maps)
-def test_root_is_as_defined(items: dict[bytes, bytes]) -> None:
+def test_tree_root_matches_the_reference_implementation(items: dict[bytes, bytes]) -> None:
     assert tree_of(items).root == naive_root(items)
 
 
 @given(st.lists(st.dictionaries(keys, st.none() | st.binary(max_size=4), max_size=12), max_size=8))
 def test_root_depends_on_contents_only(blocks: list[dict[bytes, bytes | None]]) -> None:
-    """However many updates and removals led there, and in whatever order."""
     tree = StateTree()
     contents: dict[bytes, bytes] = {}
     for block in blocks:
@@ -65,8 +64,9 @@ def test_root_depends_on_contents_only(blocks: list[dict[bytes, bytes | None]]) 
 
 
 @given(maps, keys, st.binary(max_size=4))
-def test_proofs(items: dict[bytes, bytes], key: bytes, other: bytes) -> None:
-    """A proof shows a key's value, or its absence, and nothing else."""
+def test_proof_verifies_only_the_true_value_or_absence_of_a_key(
+    items: dict[bytes, bytes], key: bytes, other: bytes
+) -> None:
     tree = tree_of(items)
     proof, value = tree.prove(key), items.get(key)
     assert verify(tree.root, key, value, proof)
@@ -99,7 +99,7 @@ def test_damaged_proofs_fail(items: dict[bytes, bytes], data: st.DataObject) -> 
     assert not verify(tree.root, key, value, replace(proof, levels=proof.levels[1:]))
 
 
-def test_a_neighbour_elsewhere_proves_no_absence() -> None:
+def test_absence_proof_with_a_substituted_leaf_is_rejected() -> None:
     """A present key can't be denied by showing another leaf in its place."""
     items = {b"key-%d" % n: b"v" for n in range(50)}
     tree = tree_of(items)
@@ -117,7 +117,7 @@ def test_a_neighbour_elsewhere_proves_no_absence() -> None:
             assert not verify(tree.root, key, None, replace(proof, neighbour=neighbour))
 
 
-def test_a_child_off_the_path_proves_no_absence() -> None:
+def test_absence_proof_listing_the_keys_own_branch_is_rejected() -> None:
     """Showing all children of a branch, the key's own among them, doesn't deny the key."""
     items = {b"key-%d" % n: b"v" for n in range(50)}
     tree = tree_of(items)
@@ -128,7 +128,7 @@ def test_a_child_off_the_path_proves_no_absence() -> None:
         assert not verify(tree.root, key, None, forged)
 
 
-def test_a_neighbour_must_share_the_path() -> None:
+def test_absence_proof_with_an_off_path_neighbour_is_rejected() -> None:
     """Even under a root that no honest tree has."""
     key, other = b"key-0", b"key-1"
     path, stranger = (sha256(item).hexdigest() for item in (key, other))
@@ -140,12 +140,12 @@ def test_a_neighbour_must_share_the_path() -> None:
     assert not verify(root, key, None, Proof((Level(bitmap, ()),), (stranger, value_hash)))
 
 
-def test_unbounded_proofs_are_refused() -> None:
+def test_proof_deeper_than_the_maximum_is_rejected() -> None:
     levels = (Level(1, ()),) * (state_tree.MAX_DEPTH + 1)
     assert not verify(bytes(32), b"key", b"value", Proof(levels))
 
 
-def test_empty() -> None:
+def test_empty_tree_has_a_zero_root_and_proves_absence() -> None:
     assert StateTree().root == bytes(32)
     assert verify(bytes(32), b"anything", None, StateTree().prove(b"anything"))
     assert tree_of({b"a": b"1"}).update([(b"a", None)]).root == bytes(32)

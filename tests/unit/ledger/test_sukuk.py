@@ -39,7 +39,7 @@ TERMS = {
 
 
 def desk(value: int = 500 * MILLION) -> Desk:
-    """The motorway is registered; the first day is open."""
+    """A ledger with asset m-2 registered and the first day open."""
     made = Desk()
     made.ok("mof", "ASSET_REGISTER", "sbp", id="m-2", title="deed 9", value=money(value))
     made.open_day(AUCTION_DAY)
@@ -70,9 +70,7 @@ def rate_bid(dealer: str, reference: int, amount: int, **worth: int) -> Bid:
         (400_000, 251, "E_NCB_CAP"),
     ],
 )
-def test_non_competitive_bids_have_a_ceiling_of_their_own(
-    target: int, amount: int, code: str
-) -> None:
+def test_sukuk_has_its_own_noncompetitive_bid_ceiling(target: int, amount: int, code: str) -> None:
     made = desk(400_000 * MILLION)
     assert define(made) == "OK"
     made.ok("sbp", "AUCTION_OPEN", id="g", series=SUKUK.id, target=target * MILLION)
@@ -92,7 +90,7 @@ class TestBacking:
         again = {"id": "m-2b", "title": "deed 9", "value": money(1)}
         assert made.do("mof", "ASSET_REGISTER", "sbp", **again).code == "E_BACKING"
 
-    def test_terms(self) -> None:
+    def test_sukuk_with_invalid_terms_is_refused(self) -> None:
         made = desk()
         assert define(made, underlying="") == "E_TERMS"
         assert define(made, maturity_date=date(2025, 9, 4)) == "E_TERMS"
@@ -101,7 +99,7 @@ class TestBacking:
         assert define(made, **pib) == "E_TERMS", "only a sukuk has an underlying"
         assert define(made, **pib, underlying="") == "OK"
 
-    def test_an_isin_names_one_series(self) -> None:
+    def test_series_with_a_duplicate_or_invalid_isin_is_refused(self) -> None:
         made = desk()
         assert define(made, isin="US0378331005") == "OK"
         pib = {"instrument": "pib", "coupon_e4": 70_000, "underlying": ""}
@@ -109,7 +107,7 @@ class TestBacking:
         assert define(made, id="other", isin="US0378331004", **pib) == "E_TERMS"
         assert define(made, id="other", **pib) == "OK"
 
-    def test_never_more_than_the_asset_is_worth(self) -> None:
+    def test_sukuk_auction_above_the_asset_value_is_refused(self) -> None:
         made = desk(100 * MILLION)
         assert define(made) == "OK"
         opening = {"id": "g", "series": SUKUK.id}
@@ -117,8 +115,7 @@ class TestBacking:
         assert too_much.code == "E_BACKING"
         assert made.do("sbp", "AUCTION_OPEN", **opening, target=100 * MILLION).code == "OK"
 
-    def test_two_auctions_share_the_asset(self) -> None:
-        """Both fit when they open; what the second sells beyond the asset's value lapses."""
+    def test_second_auction_lapses_beyond_the_asset_value(self) -> None:
         made = desk(150 * MILLION)
         assert define(made, coupon_e4=90_000) == "OK"
         for id_ in ("g", "h"):
@@ -132,7 +129,7 @@ class TestBacking:
         second = dict(made.ok("sbp", "AUCTION_SETTLE", auction="h").data)
         assert (first["bid.1"], second["bid.1"]) == (str(100 * MILLION), "E_BACKING")
 
-    def test_genesis(self) -> None:
+    def test_genesis_sukuk_needs_its_own_registered_asset(self) -> None:
         asset = FederalAsset(id="m-2", title="deed 9", value=100 * MILLION)
         sound = replace(GENESIS, series=(*GENESIS.series, SUKUK), assets=(asset,))
         assert sound.problems() == []
@@ -188,7 +185,7 @@ class TestRateAuction:
         close(made, 92_000, 150)
         return made
 
-    def test_the_cut_off_becomes_the_rental_and_everybody_pays_par(self) -> None:
+    def test_cutoff_rate_becomes_the_rental_and_winners_pay_par(self) -> None:
         made = self.allotted()
         assert made.ledger.get("series", SUKUK.id).coupon_e4 == 92_000
         settle_day(made)
@@ -197,8 +194,7 @@ class TestRateAuction:
         assert made.ledger.balance("dealer-2/main", SUKUK.id) == 50 * MILLION
         assert made.ledger.balance("sara/main", SUKUK.id) == MILLION
 
-    def test_the_lowest_rates_win(self) -> None:
-        """Whoever stated that the 9.35 % bid gets something is refused."""
+    def test_rate_auction_allots_to_the_lowest_rates(self) -> None:
         made = self.opened()
         made.send("dealer-1", rate_bid("dealer-1", 1, 100, rate_e4=91_000))
         made.send("dealer-2", rate_bid("dealer-2", 1, 100, rate_e4=93_500))
@@ -212,16 +208,16 @@ class TestRateAuction:
     @pytest.mark.parametrize(
         "worth", [{"price_e4": 1_000_000}, {"rate_e4": 0}, {"rate_e4": 1, "price_e4": 1}]
     )
-    def test_prices_are_no_rates(self, worth: dict[str, int]) -> None:
+    def test_rate_auction_refuses_prices_and_zero_rates(self, worth: dict[str, int]) -> None:
         assert self.opened().send("dealer-1", rate_bid("dealer-1", 1, 1, **worth)).code == "E_PRICE"
 
-    def test_rates_are_no_prices(self) -> None:
+    def test_price_auction_refuses_rate_bids(self) -> None:
         made = desk()
         assert define(made, coupon_e4=90_000) == "OK"
         made.ok("sbp", "AUCTION_OPEN", id="g", series=SUKUK.id, target=500 * MILLION)
         assert made.send("dealer-1", rate_bid("dealer-1", 1, 1, rate_e4=9)).code == "E_PRICE"
 
-    def test_a_second_auction_by_rate_can_not_set_it_again(self) -> None:
+    def test_second_rate_auction_cannot_change_the_rental(self) -> None:
         made = self.opened()
         made.ok("sbp", "AUCTION_OPEN", id="h", series=SUKUK.id, target=100 * MILLION)
         for id_ in ("g", "h"):
@@ -265,7 +261,7 @@ def test_a_reopened_sukuk_is_sold_at_the_cut_off_price_to_all() -> None:
     ]
 
 
-def test_rentals_are_by_days() -> None:
+def test_sukuk_rental_accrues_by_actual_days_over_365() -> None:
     series = replace(SUKUK, coupon_e4=73_000)
     # 4 March to 4 September 2021 are 184 days, to 4 March 2022 another 181.
     assert sukuk.coupon_e4(series, 1) == Fraction(73_000 * 184, 365)

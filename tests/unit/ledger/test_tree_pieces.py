@@ -23,7 +23,7 @@ def large(count: int, size: int = 200) -> StateTree:
 
 
 def solve(puzzle: Puzzle, source: StateTree) -> list[str]:
-    """Fetches all that is missing; what was asked for, in order."""
+    """Fetch all missing pieces from ``source``; return the requested prefixes in order."""
     asked = []
     while not puzzle.complete:
         prefix = next(iter(puzzle.missing))
@@ -35,7 +35,7 @@ def solve(puzzle: Puzzle, source: StateTree) -> list[str]:
 
 
 @given(maps, maps)
-def test_rule_22_any_tree_is_put_together_from_any_other(
+def test_rule_22_state_transfer_rebuilds_the_target_from_any_starting_tree(
     own: dict[bytes, bytes], wanted: dict[bytes, bytes]
 ) -> None:
     source = tree_of(wanted)
@@ -46,7 +46,7 @@ def test_rule_22_any_tree_is_put_together_from_any_other(
 
 
 @given(maps, st.dictionaries(keys, st.none() | st.binary(max_size=4), max_size=12))
-def test_changes_between_trees_are_what_an_update_needs(
+def test_tree_diff_contains_exactly_the_changed_entries(
     before: dict[bytes, bytes], changes: dict[bytes, bytes | None]
 ) -> None:
     first = tree_of(before)
@@ -67,14 +67,14 @@ def test_rule_22_pieces_are_bounded_and_small_subtrees_travel_whole() -> None:
     assert len(asked) < 300  # not a piece for every leaf
 
 
-def test_rule_22_a_leaf_larger_than_a_piece_goes_alone() -> None:
+def test_rule_22_leaf_larger_than_the_piece_limit_is_transferred() -> None:
     source = tree_of({b"a": b"x" * 2 * PIECE_BYTES, b"b": b"y", b"c": b"z"})
     puzzle = Puzzle(source.root)
     solve(puzzle, source)
     assert dict(puzzle.tree().items())[b"a"] == b"x" * 2 * PIECE_BYTES
 
 
-def test_rule_22_only_what_differs_is_asked_for() -> None:
+def test_rule_22_state_transfer_requests_only_differing_subtrees() -> None:
     own = large(5_000)
     source = own.update([(b"account-77", b"changed"), (b"new", b"account")])
     whole = len(solve(Puzzle(source.root), source))
@@ -84,7 +84,7 @@ def test_rule_22_only_what_differs_is_asked_for() -> None:
     assert not solve(Puzzle(own.root, own), own)
 
 
-def test_rule_22_what_was_found_for_an_earlier_target_serves_a_later_one() -> None:
+def test_rule_22_fetched_pieces_are_reused_for_a_newer_target() -> None:
     early = large(5_000)
     late = early.update([(b"account-77", b"changed")])
     first = Puzzle(early.root)
@@ -96,7 +96,7 @@ def test_rule_22_what_was_found_for_an_earlier_target_serves_a_later_one() -> No
 
 
 @pytest.mark.parametrize("count", [3, 1_000])
-def test_rule_22_a_wrong_piece_is_refused_wherever_it_lies(count: int) -> None:
+def test_rule_22_corrupt_piece_is_refused_at_any_depth(count: int) -> None:
     source = large(count)
     puzzle = Puzzle(source.root)
     while not puzzle.complete:

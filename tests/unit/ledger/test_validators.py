@@ -1,4 +1,4 @@
-"""VALIDATOR_UPDATE: who carries it, when it takes effect, and what it refuses (rules 27, 28)."""
+"""VALIDATOR_UPDATE: quorum, scheduling and validation (rules 27, 28)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ QUICK = replace(GENESIS, checkpoint_interval=2, window=4)
 
 
 def ask(desk: Desk, change: str, validator: str, signed: int = 4, **more: Any) -> Receipt:
-    """One of the first ``signed`` validators proposes, the others carry."""
+    """Send a VALIDATOR_UPDATE signed by the first ``signed`` validators."""
     fields = {"change": change, "validator": validator} | more
     return desk.do(
         "node-1", "VALIDATOR_UPDATE", *[f"node-{n}" for n in range(2, signed + 1)], **fields
@@ -49,11 +49,11 @@ def test_rule_27_a_change_is_scheduled_and_takes_effect_after_its_boundary() -> 
 @pytest.mark.parametrize(
     ("signed", "code"), [(1, "E_QUORUM"), (3, "E_QUORUM"), (4, "OK"), (5, "OK")]
 )
-def test_rule_28_a_quorum_of_five_is_four(signed: int, code: str) -> None:
+def test_rule_28_validator_update_needs_four_of_five_signatures(signed: int, code: str) -> None:
     assert ask(Desk(QUICK), "remove", "node-5", signed).code == code
 
 
-def test_who_is_no_validator_carries_nothing() -> None:
+def test_nonvalidators_cannot_propose_or_count_towards_an_update() -> None:
     desk = Desk(QUICK)
     body = {"change": "remove", "validator": "node-5"}
     others = ("node-2", "node-3")
@@ -63,14 +63,14 @@ def test_who_is_no_validator_carries_nothing() -> None:
     assert desk.do("sbp", "VALIDATOR_UPDATE", *others, "node-4", **body).code == "E_ROLE"
 
 
-def test_a_party_with_a_seat_proposes_whatever_its_role() -> None:
+def test_validator_can_propose_an_update_regardless_of_its_role() -> None:
     seats = (*GENESIS.validators[:4], Seat(id="sbp", public_key=key("sbp votes")))
     desk = Desk(replace(QUICK, validators=seats))
     body = {"change": "remove", "validator": "node-4"}
     assert desk.do("sbp", "VALIDATOR_UPDATE", "node-1", "node-2", "node-3", **body).code == "OK"
 
 
-def test_rule_28_one_change_at_a_time() -> None:
+def test_rule_28_update_is_refused_while_another_is_scheduled() -> None:
     desk = Desk(QUICK)
     assert ask(desk, "remove", "node-5").code == "OK"
     assert ask(desk, "add", "node-6", public_key=key("vote 6")).code == "E_STATE"
@@ -81,14 +81,14 @@ def test_rule_28_one_change_at_a_time() -> None:
     assert ask(desk, "add", "node-6", public_key=key("vote 6")).code == "OK"
 
 
-def test_rule_28_fewer_than_four_are_refused() -> None:
+def test_rule_28_removal_leaving_three_validators_is_refused() -> None:
     desk = Desk(replace(QUICK, validators=GENESIS.validators[:4]))
     receipt = ask(desk, "remove", "node-4", 3)
     assert receipt.code == "E_QUORUM"
     assert "3 validators would remain" in receipt.detail
 
 
-def test_a_rotated_key_keeps_its_place_and_never_comes_back() -> None:
+def test_key_rotation_keeps_proposer_order_and_forbids_key_reuse() -> None:
     desk = Desk(QUICK)
     assert ask(desk, "rotate", "node-2", public_key=key("fresh")).code == "OK"
     desk.block(), desk.block(), desk.block()
@@ -111,7 +111,7 @@ def test_a_rotated_key_keeps_its_place_and_never_comes_back() -> None:
         ("add", "stranger", key("new"), "E_UNVERIFIED"),
     ],
 )
-def test_what_makes_no_sense_is_refused(
+def test_validator_update_with_a_wrong_member_or_key_is_refused(
     change: str, validator: str, public_key: bytes | None, code: str
 ) -> None:
     desk = Desk(QUICK)
@@ -121,7 +121,7 @@ def test_what_makes_no_sense_is_refused(
     assert desk.ledger.configuration.scheduled is None
 
 
-def test_the_schedule_is_in_the_state_that_roots_commit_to() -> None:
+def test_scheduled_reconfiguration_changes_the_state_root() -> None:
     desk = Desk(QUICK)
     root = desk.ledger.state_root
     ask(desk, "remove", "node-5")

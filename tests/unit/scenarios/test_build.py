@@ -1,4 +1,4 @@
-"""Scenario to simulation, and the verdict on it."""
+"""Building and running scenarios: expectations and exit codes."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def test_a_run_and_its_resolved_file_have_one_digest() -> None:
     assert first.digest != build(load_text(BASE + CRASH, seed=2)).run().digest
 
 
-def test_a_run_is_ok_only_if_every_line_holds() -> None:
+def test_run_fails_if_any_expectation_is_unmet() -> None:
     result = run(
         CRASH + "[expect]\nmin_height = 1000\nmax_view_changes = 0\n"
         'finality_p99 = "1ms"\nculprits = ["v0"]\nsometimes = ["view-change", "restart"]\n'
@@ -114,9 +114,9 @@ REMOVE = '[[faults]]\nkind = "remove-validator"\nnode = "exchange-a"\nat = "4s"\
     [
         ("", True, "fewer than 2 validators", "1"),
         (ADD, False, "fewer than 2 validators (of 5 in epoch 1, the closest)", "2"),
-        # It could for a while: an epoch later is too late.
+        # A later removal doesn't excuse the epoch in which the role could halt the network.
         (ADD + REMOVE, False, "fewer than 2 validators (of 5 in epoch 1, the closest)", "2"),
-        # Neither is it about who was ever there: the second comes when the first has left.
+        # Only simultaneous members count: the second exchange joins after the first has left.
         (
             FIFTH + REMOVE.replace("4s", "1s") + ADD.replace("1s", "4s"),
             True,
@@ -125,7 +125,7 @@ REMOVE = '[[faults]]\nkind = "remove-validator"\nnode = "exchange-a"\nat = "4s"\
         ),
     ],
 )
-def test_a_role_may_never_halt_the_network_alone_in_any_epoch(
+def test_halt_alone_never_is_checked_in_every_epoch(
     changes: str, ok: bool, wanted: str, got: str
 ) -> None:
     result = build(load_text(SEATS + changes), memoise=True).run()
@@ -139,27 +139,28 @@ def test_a_role_may_never_halt_the_network_alone_in_any_epoch(
     ("liveness", "code"),
     [("recovers", ExitCode.LIVENESS), ("stalls", ExitCode.OK), ("ignore", ExitCode.OK)],
 )
-def test_a_stall_is_4_unless_it_is_wanted(liveness: str, code: ExitCode) -> None:
+def test_stall_gives_the_liveness_exit_code_only_if_recovery_is_expected(
+    liveness: str, code: ExitCode
+) -> None:
     result = run(STALL, f"expect.liveness={liveness}")
     assert result.exit_code == code
     assert result.ended == "duration"
 
 
-def test_a_stall_that_was_wanted_and_did_not_come_is_1() -> None:
+def test_expected_stall_that_does_not_occur_fails_the_run() -> None:
     result = run("", "expect.liveness=stalls")
     assert rows(result)["liveness"] == (False, "stalls", "recovers")
     assert result.exit_code == ExitCode.EXPECTATION
 
 
-def test_a_violation_that_was_wanted_and_did_not_come_is_1() -> None:
+def test_expected_violation_that_does_not_occur_fails_the_run() -> None:
     result = run("", "expect.safety=violated")
     assert rows(result)["safety"] == (False, "violated", "holds")
     assert result.exit_code == ExitCode.EXPECTATION
 
 
-def test_more_may_forget_than_are_tolerated_and_nothing_break() -> None:
-    """Half of them lose their disks and stay away: as safe as it was, and dead. Neither "holds",
-    which such a scenario can't ask, nor "violated" is right."""
+def test_harmless_amnesia_beyond_f_passes_only_with_safety_ignored() -> None:
+    """Two of four validators lose their disks and stay down, so the chain stalls safely."""
     half = STALL.replace('"2s"', '"2s"\nmode = "amnesia"') + '[expect]\nliveness = "stalls"\n'
     result = run(half, "expect.safety=ignore")
     assert rows(result)["safety"] == (True, "ignore", "holds")
@@ -169,12 +170,12 @@ def test_more_may_forget_than_are_tolerated_and_nothing_break() -> None:
         run(half)
 
 
-def test_what_is_ignored_is_told() -> None:
+def test_ignored_liveness_outcome_is_still_reported() -> None:
     result = run(STALL, "expect.liveness=ignore")
     assert rows(result)["liveness"] == (True, "ignore", "stalls")
 
 
-def test_a_code_that_a_step_expects_is_a_row_of_its_own() -> None:
+def test_unmet_expect_code_of_a_step_fails_the_run() -> None:
     steps = (
         '[[workload]]\nkind = "script"\nsteps = [{ at = "1s", from = "dealer-a", tx = "TRANSFER", '
         'body = { source = "dealer-b/cash", target = "dealer-a/cash", amount = "1.00 PKR" }, '
@@ -187,7 +188,7 @@ def test_a_code_that_a_step_expects_is_a_row_of_its_own() -> None:
     assert result.exit_code == ExitCode.EXPECTATION
 
 
-def test_watching_changes_nothing_and_an_interrupt_keeps_what_was_done() -> None:
+def test_progress_callback_keeps_the_digest_and_can_interrupt_the_run() -> None:
     scenario = load_text(BASE + CRASH)
     alone = build(scenario).run()
     seen: list[Progress] = []
@@ -208,7 +209,7 @@ def test_watching_changes_nothing_and_an_interrupt_keeps_what_was_done() -> None
     assert result.ended == "interrupted"
 
 
-def test_the_party_that_is_a_validator_too_hears_its_replies() -> None:
+def test_party_sharing_a_validators_id_receives_its_replies() -> None:
     text = """
 name = "desk"
 duration = "20s"
@@ -230,13 +231,13 @@ expect_code = "OK"
     assert result.exit_code == ExitCode.OK
 
 
-def test_an_amnesiac_is_not_honest() -> None:
+def test_validator_with_amnesia_does_not_count_as_honest() -> None:
     amnesia = CRASH + 'mode = "amnesia"\n'
     assert build(load_text(BASE + CRASH)).context.honest == {"v0", "v1", "v2", "v3"}
     assert build(load_text(BASE + amnesia)).context.honest == {"v1", "v2", "v3"}
 
 
-def test_every_latency_table_runs() -> None:
+def test_run_succeeds_with_each_latency_distribution() -> None:
     for table in (
         "{ kind = 'uniform', low = '1ms', high = '9ms' }",
         "{ kind = 'normal', mean = '9ms', deviation = '3ms' }",
@@ -246,7 +247,7 @@ def test_every_latency_table_runs() -> None:
         assert run("", f"network.latency={table}").exit_code == ExitCode.OK
 
 
-def test_the_sovereign_day() -> None:
+def test_sovereign_day_passes_with_a_tied_cutoff() -> None:
     """Fourteen real bids, licensing, DvP, a crash and a partition; the smaller target's tie."""
     target = "workload[1].target=10130000000.00 PKR"
     result = build(load("sovereign-day", ["consensus.signatures=fast", target]), memoise=True).run()
@@ -264,8 +265,7 @@ def without_the_crash(scenario: Scenario) -> Scenario:
 
 
 @pytest.mark.parametrize("name", ["primary-crash", "partition-heal", "slow-primary"])
-def test_the_librarys_expectations_can_fail(name: str) -> None:
-    """Without its fault a fault scenario shows nothing, and says so."""
+def test_shipped_scenario_fails_its_expectations_without_its_faults(name: str) -> None:
     assert (
         build(without_the_crash(load(name)), memoise=True).run().exit_code == ExitCode.EXPECTATION
     )

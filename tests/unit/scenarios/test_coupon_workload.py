@@ -1,4 +1,4 @@
-"""The workload ``coupons``: what falls due in a run is declared, paid and redeemed on its day."""
+"""The ``coupons`` workload: timing of declarations, payments and redemptions."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def plan(*overrides: str) -> list[tuple[int, Any]]:
     return found
 
 
-def test_declared_and_paid_on_the_third_day_then_redeemed() -> None:
+def test_coupon_workload_declares_pays_and_redeems_on_the_due_day() -> None:
     day = 40 * SECOND + SECOND // 2
     assert plan() == [
         (day + 2 * SECOND, CouponDeclare(series=PIB, number=4)),
@@ -47,7 +47,7 @@ def test_declared_and_paid_on_the_third_day_then_redeemed() -> None:
     ]
 
 
-def test_pages_and_further_attempts() -> None:
+def test_coupon_workload_repeats_all_pages_on_each_attempt() -> None:
     found = plan(
         f'workload[0].series=["{PIB}"]',
         "workload[0].page=3",

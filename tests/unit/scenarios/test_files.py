@@ -1,4 +1,4 @@
-"""Files beside a scenario, as people save them: the same values, or the place of the mistake."""
+"""Importing data files in many formats, and locating errors in them."""
 
 from __future__ import annotations
 
@@ -100,7 +100,9 @@ EUROPEAN = PLAIN.replace(",", ";").replace(".", ",")
     ],
     ids=range(22),
 )  # fmt: skip
-def test_a_table_in_any_form_is_the_same_table(tmp_path: Path, content: str | bytes) -> None:
+def test_bid_file_parses_equally_in_all_encodings_and_layouts(
+    tmp_path: Path, content: str | bytes
+) -> None:
     assert bids(tmp_path, content) == BIDS
 
 
@@ -126,13 +128,13 @@ def test_a_table_in_any_form_is_the_same_table(tmp_path: Path, content: str | by
     ],
     ids=range(16),
 )
-def test_what_is_unclear_is_said_with_its_place(
+def test_invalid_bid_file_is_reported_with_its_location(
     tmp_path: Path, content: str | bytes, message: str
 ) -> None:
     assert message in problem(tmp_path, content)
 
 
-def test_the_scenario_settles_what_is_unclear(tmp_path: Path) -> None:
+def test_file_options_resolve_ambiguity_and_are_validated(tmp_path: Path) -> None:
     text = "bid;amount_m;price\n1;1.500;95\n"
     english = '{ file = "bids.csv", decimal = "." }'
     assert bids(tmp_path, text, english) == [(1, 150_000_000, 950_000)]
@@ -143,7 +145,7 @@ def test_the_scenario_settles_what_is_unclear(tmp_path: Path) -> None:
     assert sheet == 'bids.csv: has no sheet "Bids"; only workbooks have sheets'
 
 
-def test_a_workbook(tmp_path: Path) -> None:
+def test_bids_are_read_from_the_matching_or_named_worksheet(tmp_path: Path) -> None:
     rows = [
         ["Our auction"],
         ["No", "Face value (PKR m)", "Price", "Dealer"],
@@ -158,7 +160,7 @@ def test_a_workbook(tmp_path: Path) -> None:
     assert bids(tmp_path, content, '{ file = "bids.csv", sheet = "two" }') == BIDS[:1]
 
 
-def test_files_that_nobody_needs_are_refused_at_once(
+def test_oversized_missing_or_special_file_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(reading, "MAX_BYTES", 50)
@@ -192,7 +194,9 @@ EVENT = "BEGIN:VEVENT\r\nDTSTART;VALUE=DATE:{}\r\nDTEND;VALUE=DATE:{}\r\nEND:VEV
     ],
     ids=range(5),
 )  # fmt: skip
-def test_holidays(tmp_path: Path, content: str) -> None:
+def test_holidays_parse_equally_from_tables_lists_and_icalendar(
+    tmp_path: Path, content: str
+) -> None:
     (tmp_path / "days.csv").write_text(content, encoding="utf-8", newline="")
     made = scenario('calendar = "days.csv"', tmp_path)
     assert make_genesis(made, Keys(1, "fast")).holidays == DAYS
@@ -200,7 +204,7 @@ def test_holidays(tmp_path: Path, content: str) -> None:
     assert len(make_genesis(both, Keys(1, "fast")).holidays) == 21
 
 
-def test_an_unclear_date(tmp_path: Path) -> None:
+def test_ambiguous_date_is_refused_unless_the_order_is_given(tmp_path: Path) -> None:
     (tmp_path / "days.csv").write_text("date\n03/04/2021\n", encoding="utf-8")
     with pytest.raises(
         ScenarioErrors, match=r"days.csv, line 2, column 1: .* the day or the month"
@@ -213,7 +217,7 @@ def test_an_unclear_date(tmp_path: Path) -> None:
 SQUARE = "# From/to,lahore,Quetta,Abu Dhabi\nlahore,0,12.5,30\nquetta,,0,41\nabu_dhabi,31,41,0\n"
 
 
-def test_latencies(tmp_path: Path) -> None:
+def test_latency_file_parses_as_matrix_or_rows_and_must_be_complete(tmp_path: Path) -> None:
     text = BASE.replace('{ kind = "constant", value = "5ms" }', "LATENCY")
 
     def one_way(content: str, latency: str, pair: tuple[str, str]) -> int:
@@ -239,7 +243,7 @@ def test_latencies(tmp_path: Path) -> None:
             one_way(content, latency, ("lahore", "quetta"))
 
 
-def test_opening_balances(tmp_path: Path) -> None:
+def test_balance_file_sets_balances_and_creates_accounts(tmp_path: Path) -> None:
     (tmp_path / "opening.csv").write_text(
         "Account,Currency,Balance\npd-1/cash,PKR,\"1,250,000.50\"\npd-1/new,PKR,7\n"
         "pd-1/new,PIB-3Y-20AUG2023,500000.00\n", encoding="utf-8",
@@ -260,7 +264,7 @@ def test_opening_balances(tmp_path: Path) -> None:
         scenario('balances = "opening.csv"', tmp_path)
 
 
-def test_transactions(tmp_path: Path) -> None:
+def test_script_steps_are_read_from_csv_with_located_errors(tmp_path: Path) -> None:
     (tmp_path / "pay.csv").write_text(
         "at (s),From,TX,Source,target,amount,currency,expect code,remarks\n"
         "3.5,pd-1,Transfer,pd-1/cash,pd-2/cash,1500.25,PKR,,checked\n"
@@ -280,7 +284,7 @@ def test_transactions(tmp_path: Path) -> None:
         scenario(text, tmp_path)
 
 
-def test_files_lie_beside_the_scenario(tmp_path: Path) -> None:
+def test_data_files_resolve_relative_to_the_scenario_file(tmp_path: Path) -> None:
     folder = tmp_path / "a b #1 50%?"
     folder.mkdir()
     (folder / "bids.csv").write_text(PLAIN, encoding="utf-8")
@@ -291,7 +295,7 @@ def test_files_lie_beside_the_scenario(tmp_path: Path) -> None:
     assert log_of(auction.bids)[2].price_e4 == 940_000
 
 
-def test_an_inline_table() -> None:
+def test_inline_bids_are_parsed_and_validated() -> None:
     rows = '[{ amount = "1500000000.00 PKR", price = 95.6713 }, { amount = "1.00 PKR", price = 0 }]'
     with pytest.raises(ScenarioErrors, match=r"bids\[1\].price: wanted a price"):
         load_text(BASE + AUCTION.replace("FILE", rows))
@@ -316,7 +320,7 @@ NAMED_LAST = "lahore,quetta,dubai,City\n0,12.5,30,lahore\n12.5,0,41,quetta\n31,4
     ],
     ids=range(7),
 )
-def test_a_square_table_whose_rows_are_named_last_or_not_at_all(
+def test_latency_matrix_parses_with_trailing_or_missing_row_labels(
     tmp_path: Path, content: str
 ) -> None:
     pairs = square(tmp_path, content)
@@ -324,7 +328,7 @@ def test_a_square_table_whose_rows_are_named_last_or_not_at_all(
     assert pairs["lahore", "quetta"] == pairs["quetta", "lahore"] == 12_500
 
 
-def test_rows_in_another_order_than_the_cities_above_are_refused(tmp_path: Path) -> None:
+def test_unlabelled_matrix_with_reordered_or_missing_rows_is_refused(tmp_path: Path) -> None:
     first, *rows = UNNAMED.splitlines()
     with pytest.raises(ScenarioErrors, match=r"line 2, column 1: the rows have no names, and "):
         square(tmp_path, "\n".join([first, *reversed(rows)]))
@@ -351,7 +355,7 @@ def repeated(folder: Path, *events: str) -> tuple[date, ...]:
     return make_genesis(scenario('calendar = "days.ics"', folder), Keys(1, "fast")).holidays
 
 
-def test_holidays_that_come_again_every_year(tmp_path: Path) -> None:
+def test_yearly_icalendar_events_are_expanded(tmp_path: Path) -> None:
     def of(rule: str, first: str = "20190323", after: str = "20190324") -> tuple[date, ...]:
         return repeated(tmp_path, YEARLY.format(first, rule, after))
 
@@ -382,21 +386,23 @@ def test_a_year_whose_movable_holidays_are_missing_stays_unknown(tmp_path: Path)
         ("\r\nRECURRENCE-ID:20200323", "line 5: an event changes one day of another"),
     ],
 )
-def test_other_repetition_is_refused(tmp_path: Path, rule: str, message: str) -> None:
+def test_unsupported_icalendar_recurrence_is_refused(
+    tmp_path: Path, rule: str, message: str
+) -> None:
     with pytest.raises(ScenarioErrors) as wrong:
         repeated(tmp_path, YEARLY.format("20190323", rule, "20190324"))
     assert message in wrong.value.errors[0].message
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-8-sig"])
-def test_a_scenario_in_another_unicode_encoding(tmp_path: Path, encoding: str) -> None:
+def test_scenario_loads_from_utf16_utf32_and_utf8_with_bom(tmp_path: Path, encoding: str) -> None:
     text = BASE.replace("\nname", '\ntitle = "Zürich"\nname')
     (tmp_path / "own.toml").write_bytes(text.encode(encoding))
     assert load(str(tmp_path / "own.toml")) == load_text(text)
     assert load(str(tmp_path / "own.toml")).title == "Zürich"
 
 
-def test_a_scenario_that_is_no_text_says_where(tmp_path: Path) -> None:
+def test_undecodable_scenario_file_is_reported(tmp_path: Path) -> None:
     (tmp_path / "own.toml").write_bytes(BASE.encode("utf-16") + b"\0")
     with pytest.raises(ScenarioErrors, match="not UTF-16 text, which TOML must be"):
         load(str(tmp_path / "own.toml"))
@@ -416,6 +422,5 @@ def test_a_scenario_that_is_no_text_says_where(tmp_path: Path) -> None:
         ("cp949", "날짜;공휴일\n2021-10-03;개천절\n"),
     ],
 )
-def test_the_code_page_of_a_short_file(encoding: str, text: str) -> None:
-    """Few letters tell it; a wrong page may swallow a separator."""
+def test_code_page_of_a_short_file_is_detected(encoding: str, text: str) -> None:
     assert reading.decoded(text.encode(encoding)) == text

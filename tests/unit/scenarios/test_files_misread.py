@@ -1,4 +1,4 @@
-"""Files that a careless reader would take for other values: the right ones, or a message."""
+"""Data files that are easy to misread must give the right values or an error."""
 
 from __future__ import annotations
 
@@ -33,7 +33,9 @@ def read(use: str, text: str) -> Any:
         ("account,amount\na,5,a remark\nSource: report 2021", "5.00 PKR"),
     ],
 )
-def test_amounts(text: str, amount: str) -> None:
+def test_amount_units_come_from_titles_but_not_from_unrelated_figures(
+    text: str, amount: str
+) -> None:
     assert read("balances", text) == [{"account": "a", "amount": amount}]
 
 
@@ -48,14 +50,14 @@ def test_amounts(text: str, amount: str) -> None:
         ",x,y\nx,-,20\ny,20,-\nSource: our operator",
     ],
 )
-def test_latencies(text: str) -> None:
+def test_latency_units_come_from_titles_but_not_from_unrelated_text(text: str) -> None:
     assert {pair["ms"] for pair in read("latency", text)["pairs"]} == {Decimal(20)}
 
 
 @pytest.mark.parametrize(
     "text", ["Holidays 2021\n2021-03-23", "date,name\n2021-03-23,x\n* subject to the moon"]
 )
-def test_holidays(text: str) -> None:
+def test_holiday_list_skips_titles_and_footnotes(text: str) -> None:
     assert [str(day) for day in read("calendar", text)] == ["2021-03-23"]
 
 
@@ -72,7 +74,7 @@ def test_holidays(text: str) -> None:
         ("calendar", "2021-02-30\n2021-03-23", "line 1"),
     ],
 )
-def test_refused(use: str, text: str, message: str) -> None:
+def test_ambiguous_table_is_refused_with_its_line(use: str, text: str, message: str) -> None:
     with pytest.raises(FileError, match=message):
         read(use, text)
 

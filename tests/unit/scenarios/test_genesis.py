@@ -1,4 +1,4 @@
-"""The [genesis] section: overlays, keys, and what the ledger makes of it."""
+"""The ``[genesis]`` section: merging, keys and conversion to the ledger's genesis."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ def genesis(text: str = "", seed: int = 1) -> Genesis:
     return make_genesis(scenario, Keys(scenario.seed, "fast"))
 
 
-def test_there_is_something_to_include() -> None:
+def test_three_genesis_files_are_shipped() -> None:
     assert shipped_geneses() == ("cash", "market", "sovereign")
 
 
-def test_an_override_replaces_only_what_it_says() -> None:
+def test_genesis_override_replaces_only_the_given_fields() -> None:
     plain, changed = (
         genesis(),
         genesis('[[genesis.parties]]\nid = "exchange-a"\nlicence = "LICENSED"'),
@@ -50,7 +50,7 @@ def test_an_override_replaces_only_what_it_says() -> None:
     assert plain.hash != changed.hash
 
 
-def test_roles_of_validators_mean_their_ledger_roles() -> None:
+def test_validator_role_name_maps_to_its_ledger_role() -> None:
     made = genesis('[[genesis.parties]]\nid = "exchange-c"\nrole = "exchange"')
     assert {party.id: party.role for party in made.parties}["exchange-c"] == "vasp"
 
@@ -68,7 +68,7 @@ def test_balances_and_policies_come_in_minor_units() -> None:
     assert [b.amount for b in made.balances if b.account == "pd-1/cash"] == [5, 20_000_000]
 
 
-def test_the_real_terms_of_the_bond() -> None:
+def test_shipped_bond_has_the_published_terms() -> None:
     (series,) = genesis().series
     assert (series.coupon_e4, series.denomination) == (70_000, 10_000_000)
     assert (series.maturity_date - series.issue_date).days == 3 * 365
@@ -84,7 +84,7 @@ def test_keys_derive_from_the_seed_and_differ_by_use() -> None:
     assert keys.party("mof") is keys.party("mof")
 
 
-def test_clients_stand_where_their_party_or_validator_does() -> None:
+def test_client_gets_its_partys_city_and_a_distinct_node_id() -> None:
     cities = client_cities(load("sovereign-day"))
     assert cities["exchange-b"] == "london"
     assert cities["pd-3"] == "islamabad"
@@ -92,7 +92,7 @@ def test_clients_stand_where_their_party_or_validator_does() -> None:
     assert client_id("pd-1", ["mof", "sbp"]) == "pd-1"
 
 
-def test_compliance_modules_and_trusted_issuers() -> None:
+def test_series_rules_and_trusted_issuers_reach_the_ledger_genesis() -> None:
     made = genesis(
         """
 [[genesis.series]]
@@ -130,7 +130,9 @@ identity = ["pvara", "bank-a"]
         ("[genesis]\ncalendar = [2023-02-05, 2024-02-05]", date(2023, 1, 2)),
     ],
 )
-def test_business_days_begin_where_the_calendar_knows_them(lines: str, first: date) -> None:
+def test_default_start_date_is_a_business_day_covered_by_the_calendar(
+    lines: str, first: date
+) -> None:
     scenario = load_text(f'schema = 1\nname = "a"\nduration = "5s"\nvalidators = 4\n{lines}')
     genesis = make_genesis(scenario, Keys(1, "fast"))
     assert genesis.first_business_day == scenario.calendar.start == first

@@ -1,4 +1,4 @@
-"""The JSON Schema says what a file holds, not what the program keeps."""
+"""The JSON Schema describes file notation, not in-memory types."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_quantities_are_written_as_text_with_their_defaults() -> None:
     assert DEFS["Days"]["properties"]["pkr_per_usd"]["type"] == "number"
 
 
-def test_every_kind_is_there() -> None:
+def test_schema_lists_every_fault_and_workload_kind() -> None:
     assert sorted(DEFS["Fault"]["discriminator"]["mapping"]) == sorted(FAULTS)
     assert sorted(DEFS["Workload"]["discriminator"]["mapping"]) == sorted(WORKLOADS)
     for base in ("Fault", "Workload"):
@@ -31,13 +31,13 @@ def test_every_kind_is_there() -> None:
             assert DEFS[member["$ref"].removeprefix("#/$defs/")]["required"][0] == "kind"
 
 
-def test_nothing_of_the_program_shows_through() -> None:
+def test_schema_contains_no_internal_markers_or_nulls() -> None:
     text = json.dumps(SCHEMA)
     assert "x-unit" not in text
     assert '"null"' not in text
 
 
-def test_every_reference_leads_somewhere() -> None:
+def test_every_schema_reference_resolves() -> None:
     def walk(value: Any) -> None:
         if isinstance(value, dict):
             if "$ref" in value:
@@ -51,18 +51,17 @@ def test_every_reference_leads_somewhere() -> None:
     walk(SCHEMA)
 
 
-def test_a_number_of_validators_is_allowed() -> None:
+def test_schema_allows_a_validator_count() -> None:
     validators = DEFS["Scenario"]["properties"]["validators"]["anyOf"]
     assert {"type": "integer", "minimum": 1, "maximum": 1000} in validators
 
 
-def test_every_setting_is_explained() -> None:
-    """By the docstring below its field; ``kind`` is the table's own name."""
+def test_every_schema_field_has_a_description() -> None:
     for table, definition in DEFS.items():
         for field, schema in definition.get("properties", {}).items():
             assert field == "kind" or schema.get("description"), f"{table}.{field}"
 
 
-def test_an_explanation_says_what_the_type_wants_too() -> None:
+def test_field_description_includes_the_format_of_its_type() -> None:
     node = DEFS["Crash"]["properties"]["node"]["description"]
     assert node.startswith("The affected node. Wanted: an id, primary, random:f")

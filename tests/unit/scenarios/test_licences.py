@@ -1,4 +1,4 @@
-"""``revoke-licence``: who submits what, and when."""
+"""The transactions planned for ``revoke-licence`` faults."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ include = "market"
 
 
 def planned(*faults: str) -> list[tuple[int, str, str, str]]:
-    """(when, who, whose licence, to what state)."""
+    """The planned licence changes as (time in ms, sender, firm, new state)."""
     tables = "".join(f'[[faults]]\nkind = "revoke-licence"\n{fault}\n' for fault in faults)
     scenario = load_text(TEXT + tables)
     keys = Keys(1, "fast")
@@ -51,7 +51,7 @@ def test_the_licensor_suspends_and_then_revokes(fault: str, steps: list[tuple[in
     assert planned(fault) == [(at, "pvara", "exchange-a", state) for at, state in steps]
 
 
-def test_several_are_sent_in_order_of_time() -> None:
+def test_multiple_revocations_are_planned_in_time_order() -> None:
     found = planned('node = "exchange-a"\nat = "5s"', 'node = "exchange-b"\nat = "4500ms"')
     assert [(at, firm) for at, _, firm, _ in found] == [
         (3500, "exchange-b"),

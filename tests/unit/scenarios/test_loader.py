@@ -1,4 +1,4 @@
-"""Loading, overriding, writing back; the contract's own example."""
+"""Loading scenarios, applying overrides, and writing them back."""
 
 from __future__ import annotations
 
@@ -150,7 +150,7 @@ def errors(text: str, *overrides: str) -> list[str]:
     return [str(error) for error in caught.value.errors]
 
 
-def test_the_contracts_example_loads() -> None:
+def test_scenario_using_every_table_loads_and_round_trips() -> None:
     scenario = load_text(EXAMPLE)
     assert scenario.duration == 120_000_000
     assert scenario.calendar.start == datetime.date(2026, 1, 5)
@@ -162,11 +162,11 @@ def test_the_contracts_example_loads() -> None:
     assert load_text(resolved_toml(scenario)) == scenario
 
 
-def test_a_number_of_validators_is_a_shorthand() -> None:
+def test_validator_count_expands_to_numbered_ids() -> None:
     assert [v.id for v in load_text(SMALL).validators] == ["v0", "v1", "v2", "v3"]
 
 
-def test_validators_without_a_city_take_turns_in_those_of_the_scenario() -> None:
+def test_cities_are_assigned_round_robin_to_unplaced_validators() -> None:
     settings = ['cities=["karachi","dubai","singapore"]', "validators=5"]
     for order in (settings, settings[::-1]):
         scenario = load_text(SMALL, overrides=[*order, "validators[1].city=london"])
@@ -183,14 +183,14 @@ def test_validators_without_a_city_take_turns_in_those_of_the_scenario() -> None
         ('["karachi",3]', ["cities[1]: wanted a string, got an integer"]),
     ],
 )
-def test_a_wrong_city_is_told_once(cities: str, wrong: list[str]) -> None:
+def test_invalid_entry_in_cities_is_reported_once(cities: str, wrong: list[str]) -> None:
     with pytest.raises(ScenarioErrors) as refused:
         load_text(SMALL, overrides=["validators=9", f"cities={cities}"])
     assert [str(error) for error in refused.value.errors] == wrong
 
 
 @pytest.mark.parametrize("name", shipped())
-def test_shipped_scenarios_load_and_say_what_they_are(name: str) -> None:
+def test_shipped_scenario_loads_with_metadata_and_expectations(name: str) -> None:
     scenario = load(name)
     assert scenario.name == name
     assert scenario.title
@@ -211,7 +211,7 @@ def test_a_resolved_file_is_the_same_scenario(name: str) -> None:
     assert resolved_toml(again) == text
 
 
-def test_what_needs_escaping_survives_being_written() -> None:
+def test_special_characters_round_trip_through_toml() -> None:
     title = 'tab\t "quotes" \\ back — emoji 🙂 \x7f \x01'
     scenario = load_text(SMALL, overrides=[f"description={title}"])
     assert scenario.description == title
@@ -219,7 +219,7 @@ def test_what_needs_escaping_survives_being_written() -> None:
 
 
 class TestOverrides:
-    def test_values_are_toml_or_else_strings(self) -> None:
+    def test_override_values_parse_as_toml_or_fall_back_to_strings(self) -> None:
         scenario = load_text(
             SMALL,
             overrides=[
@@ -239,17 +239,17 @@ class TestOverrides:
         assert scenario.network.latency == ConstantLatency(value=1000)
         assert scenario.title == "Two words"
 
-    def test_the_last_wins_and_the_seed_option_after_all(self) -> None:
+    def test_last_override_wins_and_the_seed_option_beats_it(self) -> None:
         scenario = load_text(SMALL, overrides=["seed=3", "seed=4"])
         assert scenario.seed == 4
         assert load_text(SMALL, overrides=["seed=3"], seed=9).seed == 9
 
-    def test_validators_by_number_or_one_of_them(self) -> None:
+    def test_overrides_can_set_the_validator_count_and_then_one_validator(self) -> None:
         scenario = load_text(SMALL, overrides=["validators=7", "validators[6].city=dubai"])
         assert len(scenario.validators) == 7
         assert scenario.validators[6].city == "dubai"
 
-    def test_an_unknown_path_says_what_was_meant(self) -> None:
+    def test_misspelt_override_path_gets_a_suggestion(self) -> None:
         (error,) = errors(SMALL, "netwrok.loss=0.1")
         assert error == 'netwrok: unknown field; did you mean "network"?'
         (error,) = errors(SMALL, "consensus.windw=20")
@@ -257,7 +257,7 @@ class TestOverrides:
         (error,) = errors(SMALL, "faults[0].fro=3s")
         assert error.startswith('faults[0].fro: unknown field; did you mean "for"?')
 
-    def test_an_index_that_isnt_there(self) -> None:
+    def test_override_of_a_missing_array_index_is_reported(self) -> None:
         (error,) = errors(SMALL, "faults[1].at=3s")
         assert error.startswith("faults[1].at: there is no [1]: the file has 0 to 0")
         (error,) = errors(SMALL, "expect.receipts[0].count=3")
@@ -266,10 +266,10 @@ class TestOverrides:
     @pytest.mark.parametrize(
         "override", ["faults", "=3", "faults[x]=1", "[0]=1", "a..b=1", "a.=1", "seed.x=1", ""]
     )
-    def test_nonsense_is_an_error(self, override: str) -> None:
+    def test_malformed_override_is_reported(self, override: str) -> None:
         assert errors(SMALL, override)
 
-    def test_a_value_cant_smuggle_in_other_keys(self) -> None:
+    def test_override_value_cannot_inject_other_keys(self) -> None:
         scenario = load_text(SMALL, overrides=["title=1\nseed = 99"])
         assert scenario.seed == 1
         assert scenario.title == "1\nseed = 99"
@@ -291,13 +291,13 @@ class TestOverrides:
         ('faults=[{kind="clog", at="1s", from="random:x"}]', "faults[0].from"),
     ],
 )
-def test_later_rules_pass_over_what_cannot_be_read(override: str, path: str) -> None:
+def test_invalid_field_causes_no_follow_up_errors(override: str, path: str) -> None:
     with pytest.raises(ScenarioErrors) as wrong:
         load("sovereign-day", [override])
     assert [error.path for error in wrong.value.errors] == [path]
 
 
-def test_errors_cross_from_one_process_to_another() -> None:
+def test_scenario_errors_survive_pickling() -> None:
     """A pool of processes waits for ever for an exception that it can't unpickle."""
     with pytest.raises(ScenarioErrors) as caught:
         load_text(SMALL, overrides=("duration=soon",))

@@ -1,4 +1,4 @@
-"""Workloads of the market: trades, metal, exchanges on the way to a licence; crowded accounts."""
+"""The dvp, commodity and onboarding workloads, and genesis crowds."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def plan(scenario: Scenario) -> list[Submission]:
 
 
 def codes(text: str) -> dict[str, dict[str, int]]:
-    """How often each type ended in each code, in a real run; everything else holds."""
+    """Run a scenario, assert that it passes, and count receipts by type and code."""
     result = build(load_text(text)).run()
     assert result.ok, [check for check in result.checks if not check.ok]
     found: dict[str, dict[str, int]] = {}
@@ -86,7 +86,7 @@ def codes(text: str) -> dict[str, dict[str, int]]:
 
 
 class TestDvp:
-    def test_twenty_trades_of_which_five_are_cancelled(self) -> None:
+    def test_dvp_workload_cancels_every_nth_trade_and_settles_the_rest(self) -> None:
         found = codes(BASE + TRADES)
         assert found == {
             "DVP_PROPOSE": {"OK": 20},
@@ -95,11 +95,11 @@ class TestDvp:
             "DVP_CANCEL": {"OK": 5},
         }
 
-    def test_drawn_from_the_seed_alone(self) -> None:
+    def test_dvp_plan_is_determined_by_the_seed(self) -> None:
         first, again = (load_text(BASE + TRADES, seed=seed) for seed in (7, 7))
         assert plan(first) == plan(again) != plan(load_text(BASE + TRADES, seed=8))
 
-    def test_terms_keep_to_their_bounds(self) -> None:
+    def test_trade_sizes_and_prices_stay_within_their_bounds(self) -> None:
         unit = 10_000_000
         for submission in plan(load_text(BASE + TRADES)):
             transaction = decode(submission.operation)
@@ -113,13 +113,13 @@ class TestDvp:
                 assert submission.party != body.counterparty
 
 
-def test_metal_is_attested_minted_and_taken_out_every_day() -> None:
+def test_commodity_workload_attests_mints_and_redeems_daily() -> None:
     found = codes(BASE + GOLD + DAYS)
     assert found["VAULT_ATTEST"] == found["COMMODITY_MINT"] == {"OK": 4}
     assert found["COMMODITY_REDEEM"] == {"OK": 4}
 
 
-def test_from_nothing_to_a_licence_and_two_clients() -> None:
+def test_onboarding_licenses_a_new_exchange_and_registers_its_clients() -> None:
     found = codes(BASE + ONBOARDING)
     assert found["LICENCE_SET"] == {"OK": 3}
     assert found["PARTY_REGISTER"] == found["ACCOUNT_OPEN"] == {"OK": 2}
@@ -141,7 +141,7 @@ def genesis(text: str) -> Genesis:
     return make_genesis(scenario, Keys(1, "fast"))
 
 
-def test_a_crowd_is_so_many_accounts() -> None:
+def test_crowd_expands_to_numbered_funded_accounts() -> None:
     made = genesis(CROWD)
     crowd = [account for account in made.accounts if account.id.startswith("crowd/")]
     assert [account.id for account in crowd[::11]] == ["crowd/00001", "crowd/00012"]
@@ -169,7 +169,7 @@ def test_a_crowd_is_so_many_accounts() -> None:
         (ONBOARDING.replace("clients = 2", 'step = "20s"'), "workload[0].step: the last step"),
     ],
 )
-def test_what_is_wrong_is_said(text: str, error: str) -> None:
+def test_invalid_crowd_or_market_workload_is_reported_with_its_path(text: str, error: str) -> None:
     with pytest.raises(ScenarioErrors) as caught:
         load_text(BASE + text)
     errors: list[Any] = [str(found) for found in caught.value.errors]

@@ -63,7 +63,7 @@ def failing(result: RunResult) -> dict[str, str]:
     return {row.name: row.got for row in result.expectations if not row.ok}
 
 
-def test_an_unexpected_refusal_is_told_with_its_reason() -> None:
+def test_unexpected_refusal_is_reported_with_its_reason() -> None:
     result = build(load_text(TOO_MUCH.replace("EXPECTED", STRICT))).run()
     assert result.exit_code == ExitCode.EXPECTATION
     [(name, got)] = failing(result).items()
@@ -71,14 +71,14 @@ def test_an_unexpected_refusal_is_told_with_its_reason() -> None:
     assert got == "E_FREE_BAL (dealer-a/cash has 100000000.00 PKR free)"
 
 
-def test_a_scripted_step_that_names_no_code_may_get_any() -> None:
+def test_refused_step_without_expect_code_is_listed_but_passes() -> None:
     result = build(load_text(TOO_MUCH.replace("EXPECTED", ""))).run()
     assert result.exit_code == ExitCode.OK
-    [told] = [row for row in result.expectations if not row.asked]
-    assert told.got.startswith("E_FREE_BAL (")
+    [listed] = [row for row in result.expectations if not row.asked]
+    assert listed.got.startswith("E_FREE_BAL (")
 
 
-def test_several_senders_are_told_apart_from_one() -> None:
+def test_refusals_from_several_senders_are_grouped_in_one_row() -> None:
     step = TOO_MUCH[TOO_MUCH.index("[[workload.steps]]") :].replace("EXPECTED", "")
     other = step.replace("dealer-a", "dealer-c")
     result = build(load_text(TOO_MUCH.replace("EXPECTED", "") + step + other + STRICT)).run()
@@ -96,13 +96,13 @@ def test_several_senders_are_told_apart_from_one() -> None:
         ("", '[expect]\nrefusals = "ignore"'),
     ],
 )
-def test_an_expected_one_is_none(step: str, expect: str) -> None:
+def test_expected_refusal_does_not_fail_the_run(step: str, expect: str) -> None:
     result = build(load_text(TOO_MUCH.replace("EXPECTED", step) + expect)).run()
     assert (result.exit_code, failing(result)) == (ExitCode.OK, {})
     assert all(row.asked for row in result.expectations)
 
 
-def test_the_row_must_be_about_the_refusal() -> None:
+def test_expectation_for_another_sender_does_not_excuse_a_refusal() -> None:
     other = (
         '[[expect.receipts]]\ntx = "TRANSFER"\ncode = "E_FREE_BAL"\nsender = "dealer-b"\ncount = 0'
     )
@@ -117,7 +117,7 @@ def test_the_row_must_be_about_the_refusal() -> None:
         ("pkr_per_usd = 157.10", "ours, settled 2021-03-04", []),
     ],
 )
-def test_an_auction_is_settled_only_if_the_ledger_settled_it(
+def test_summary_shows_an_auction_as_settled_only_if_it_settled(
     rate: str, title: str, refused: list[str]
 ) -> None:
     scenario = load_text(AUCTION.replace("RATE", rate))
@@ -128,7 +128,7 @@ def test_an_auction_is_settled_only_if_the_ledger_settled_it(
     assert list(failing(result)) == refused
 
 
-def test_each_bid_has_its_outcome() -> None:
+def test_auction_summary_shows_the_outcome_of_each_bid() -> None:
     """Dealer 2 has spent its money by the settlement day; Sara, its rival's client, has not."""
     desk = TracedDesk()
     desk.open_day()
@@ -167,8 +167,7 @@ def test_each_bid_has_its_outcome() -> None:
     assert "lapsed E_FUNDS" in shown.get()
 
 
-def test_of_several_attempts_one_must_take_effect() -> None:
-    """A desk goes through a coupon again on later days; that it was paid by then is no failure."""
+def test_refused_retry_of_a_paid_coupon_does_not_fail_the_run() -> None:
     late = load_text(
         'name = "late"\nduration = "90s"\nvalidators = 4\nconsensus.signatures = "fast"\n'
         'calendar = { start = 2021-03-03, day = "20s" }\ngenesis.include = "market"\n'

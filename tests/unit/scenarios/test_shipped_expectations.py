@@ -1,7 +1,7 @@
-"""Each line that a shipped scenario expects can fail: a line that can't is no test.
+"""No expectation of a shipped scenario is vacuous.
 
-Every line is held against two runs that are made up: one in which nothing happened, and one in
-which everything went as far as the scenario itself lets it. It must fail in one of them.
+Each must fail against one of two synthetic results: an empty run, or one with every figure at the
+maximum that the scenario allows.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ from scenarios.workload import Submission
 KINDS: Final[tuple[Kind, ...]] = ("safety", "liveness", "money", "coverage")
 MANY: Final = 10**9
 UNPLANNED: Final = 1_000
-"""Receipts of a kind that no workload asks for by itself."""
+"""The number of synthetic receipts for a type that no workload plans."""
 CERTAIN: Final = frozenset({"block"})
-"""Happens in every run that isn't dead."""
+"""Events that occur in every run that makes progress."""
 BASES: Final = ("explore-base", "explore-money", "explore-twins")
-"""What ``chainsim explore`` starts from: what must happen in them is said of the whole sweep."""
+"""Base scenarios of ``chainsim explore``, whose coverage is judged per sweep."""
 
 BY_CHANCE: Final = ("twins",)
-"""Whether anybody can prove the lie differs from seed to seed."""
+"""Scenarios in which provable misbehaviour depends on the seed."""
 PROMISED: Final = """
     quick sovereign-day coupon-day-partition revoked-mid-settlement equivocator-redeems-itself
     colluders-fork central-bank-down-at-maturity ministry-censors-bids primary-reorders-bids
@@ -48,7 +48,7 @@ PROMISED: Final = """
     missed-two-view-changes checkpoint-lag-state-transfer state-transfer-source-lies
     equivocating-primary twins future-flood lossy-100-validators
 """
-"""People's scripts name them: none may go."""
+"""Released scenario names, which must remain available."""
 
 
 def plan(scenario: Scenario) -> list[tuple[Submission, int]]:
@@ -57,23 +57,23 @@ def plan(scenario: Scenario) -> list[tuple[Submission, int]]:
 
 
 def nothing(scenario: Scenario) -> Facts:
-    """All as at the start, and as bad as that is for what should have happened."""
+    """Synthetic results of a run with zero metrics, no receipts and failed checks."""
     return facts(scenario, ok=False, metrics=dict.fromkeys(METRICS, 0), receipts=[], planned=[])
 
 
 def everything(scenario: Scenario, planned: list[tuple[Submission, int]]) -> Facts:
-    """As much, as long and as often as the scenario's own bounds allow."""
+    """Synthetic results with every figure at the maximum that the scenario allows."""
     views = scenario.duration // scenario.consensus.view_change_timeout
-    most = {
+    maxima = {
         name: scenario.duration if metric.value == DURATION else MANY
         for name, metric in METRICS.items()
     } | {"view": views, "view_changes": views, "beside_throughput_ppm": 1_000_000}
     receipts = [receipt for row in scenario.expect.receipts for receipt in all_of(row, planned)]
-    return facts(scenario, ok=True, metrics=most, receipts=receipts, planned=planned)
+    return facts(scenario, ok=True, metrics=maxima, receipts=receipts, planned=planned)
 
 
 def all_of(row: ExpectReceipts, planned: Sequence[tuple[Submission, int]]) -> list[Receipt]:
-    """Every transaction of the row's kind ends with the row's code."""
+    """Synthetic receipts that give every matching transaction the row's code."""
     senders = [s.party for s, _ in planned if s.type == row.tx and row.sender in (None, s.party)]
     wanted = row.sender or "anybody"
     return [
@@ -109,7 +109,7 @@ def loaded(name: str) -> Scenario:
 
 
 def that_cannot_fail(scenario: Scenario) -> list[str]:
-    """Names of the lines that hold in both runs, but for what the scenario ignores."""
+    """The names of expectations that pass against both synthetic results."""
     asked = replace(scenario, expect=replace(scenario.expect, halt_alone_never=()))
     planned = plan(scenario)
     rows = zip(
@@ -119,35 +119,34 @@ def that_cannot_fail(scenario: Scenario) -> list[str]:
 
 
 @pytest.mark.parametrize("name", shipped())
-def test_each_line_of_a_shipped_scenario_can_fail(name: str) -> None:
+def test_each_expectation_of_a_shipped_scenario_can_fail(name: str) -> None:
     assert that_cannot_fail(loaded(name)) == []
 
 
 @pytest.mark.parametrize("name", shipped())
-def test_a_shipped_scenario_says_what_must_have_happened(name: str) -> None:
-    """Beside what its faults do at a set time anyway: that happens in every run."""
+def test_shipped_scenario_expects_a_nontrivial_event(name: str) -> None:
     scenario = loaded(name)
     timed = {str(fault.__struct_config__.tag) for fault in scenario.faults if fault.when is None}
     if {"crash", "power-loss", "restart", "late-start", "rotate-key"} & timed:
         timed |= {"crash", "restart"}
-    telling = set(scenario.expect.sometimes) - timed - CERTAIN
-    assert telling or name in BASES
+    nontrivial = set(scenario.expect.sometimes) - timed - CERTAIN
+    assert nontrivial or name in BASES
     assert scenario.title
     assert len(scenario.description) > len(scenario.title)
 
 
 @pytest.mark.parametrize("name", [name for name in shipped() if name not in (*BASES, *BY_CHANCE)])
-def test_a_scenario_with_a_liar_says_who_is_proven_to_have_lied(name: str) -> None:
-    """Nobody, where all that it says is true, or signed by nobody."""
+def test_shipped_byzantine_scenario_declares_its_expected_culprits(name: str) -> None:
+    """The list is empty if the behaviour leaves no signed evidence."""
     scenario = loaded(name)
-    liars = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
-    hostile = {name for fault in liars for name in fault.selectors()}
+    faults = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
+    byzantine = {name for fault in faults for name in fault.selectors()}
     culprits = scenario.expect.culprits
-    assert culprits is not None or not liars
-    assert set(culprits or ()) <= hostile
+    assert culprits is not None or not faults
+    assert set(culprits or ()) <= byzantine
 
 
-def test_what_is_promised_is_shipped() -> None:
+def test_all_released_scenario_names_are_still_shipped() -> None:
     assert set(PROMISED.split()) <= set(shipped())
 
 
@@ -190,5 +189,5 @@ def metric(name: str, op: str, value: int | str) -> Expect:
         (Expect(receipts=(ExpectReceipts(tx="TRANSFER", min=1),)), []),
     ],
 )
-def test_lines_that_can_never_fail_are_found(expect: Expect, vacuous: list[str]) -> None:
+def test_vacuous_expectations_are_detected(expect: Expect, vacuous: list[str]) -> None:
     assert that_cannot_fail(replace(load_text(BASE), expect=expect)) == vacuous

@@ -1,4 +1,4 @@
-"""Small runs whose figures a reader could take for something else."""
+"""Edge cases in the figures and messages of small runs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def run(*settings: str) -> RunResult:
     return build(load_text(SMALL, "small", settings)).run()
 
 
-def test_an_outage_that_is_not_over_keeps_no_upper_bound() -> None:
+def test_unfinished_outage_fails_an_upper_bound_on_recovery() -> None:
     result = run(
         'faults=[{kind="pause",nodes=["v0","v1"],at="2s",for="20s"}]',
         'expect.metric=[{name="longest_recovery",op="<=",value="10s"}]',
@@ -34,7 +34,7 @@ def test_a_network_that_never_answered_was_never_available() -> None:
     assert run('faults=[{kind="crash",nodes=["v0","v1"],at="0s"}]').market["availability_ppm"] == 0
 
 
-def test_a_step_with_another_code_says_what_to_do() -> None:
+def test_step_refused_for_a_missing_calendar_shows_the_remedy() -> None:
     step = '{at="1s",from="sbp",tx="DAY_OPEN",expect_code="OK",body={date=2022-03-22}}'
     script = f'workload=[{{kind="script",steps=[{step}]}}]'
     result = run("genesis.include=market", "calendar.start=2022-03-22", script)
@@ -51,7 +51,7 @@ def test_cities_of_a_matrix_match_in_any_letter_case() -> None:
         assert client_cities(scenario)["dealer-a"].lower() == "karachi"
 
 
-def test_two_wrong_ids_are_not_called_equal() -> None:
+def test_two_invalid_ids_are_not_reported_as_duplicates() -> None:
     with pytest.raises(ScenarioErrors) as wrong:
         run('genesis.accounts=[{id="A"},{id="B"}]')
     assert "already" not in str(wrong.value)

@@ -1,4 +1,4 @@
-"""What ``chainsim show`` draws over time: windows of faults, density of load, scale."""
+"""The timeline of ``chainsim show``: fault windows, load density and scale."""
 
 from __future__ import annotations
 
@@ -41,7 +41,9 @@ def fault(text: str) -> list[Window]:
         ),
     ],
 )
-def test_when_a_fault_acts(text: str, expected: list[tuple[int, int | None]]) -> None:
+def test_fault_windows_follow_at_for_until_and_every(
+    text: str, expected: list[tuple[int, int | None]]
+) -> None:
     found = [(w.from_us // S, None if w.until_us is None else w.until_us // S) for w in fault(text)]
     assert found == expected
 
@@ -70,7 +72,7 @@ def test_a_restart_is_drawn_for_its_downtime() -> None:
         ),
     ],
 )
-def test_what_sets_a_fault_off_is_told_and_has_no_place_in_time(text: str, words: str) -> None:
+def test_event_triggered_fault_shows_its_trigger_and_no_window(text: str, words: str) -> None:
     (line,) = planned(load_text(BASE + "[[faults]]\n" + text))
     assert line.trigger == words
     assert line.windows == ()
@@ -99,12 +101,12 @@ def test_what_sets_a_fault_off_is_told_and_has_no_place_in_time(text: str, words
         ('kind = "crash"\nnode = "v0"\nmode = "amnesia"\nat = "1s"', "v0, mode amnesia"),
     ],
 )  # fmt: skip
-def test_a_note_says_whom_and_how_but_no_defaults(text: str, note: str) -> None:
+def test_fault_note_lists_targets_and_nondefault_options(text: str, note: str) -> None:
     (line,) = planned(load_text(BASE + "[[faults]]\n" + text))
     assert line.note == note
 
 
-def test_the_scale_ends_soon_after_the_last_thing_and_ticks_are_round() -> None:
+def test_timeline_ends_soon_after_the_last_event_with_round_ticks() -> None:
     lines = tuple(planned(load_text(BASE + '[[faults]]\nkind = "crash"\nnode = "v0"\nat = "8s"')))
     assert horizon_us((), lines, 60 * S) == 9 * S
     assert horizon_us((), lines, 8 * S) == 8 * S
@@ -122,7 +124,7 @@ def chart(text: str) -> dict[str, str]:
     return {words[0]: words[1] for line in drawn.splitlines() if len(words := line.split()) > 1}
 
 
-def test_bars_stand_where_their_time_is() -> None:
+def test_timeline_bars_are_positioned_by_time() -> None:
     cells = chart(
         '[genesis]\ninclude = "cash"\n'
         '[[workload]]\nkind = "transfers"\nrate = "50/s"\nstart = "10s"\nstop = "20s"\n'
@@ -146,7 +148,7 @@ def test_bars_stand_where_their_time_is() -> None:
     assert cells["rotate-key"].count("◆") == 1
 
 
-def test_load_is_drawn_as_dense_as_it_is() -> None:
+def test_load_bar_height_follows_submission_density() -> None:
     cells = chart(
         '[genesis]\ninclude = "cash"\n'
         '[[workload]]\nkind = "script"\n'

@@ -32,13 +32,13 @@ def test_a_setting_reaches_the_protocol_in_its_unit() -> None:
         (["consensus.tuning.gather=1s"], "this protocol has none of its own"),
     ],
 )
-def test_wrong_settings_are_refused(settings: list[str], error: str) -> None:
+def test_invalid_tuning_settings_are_refused(settings: list[str], error: str) -> None:
     with pytest.raises(ScenarioErrors, match=error) as caught:
         load("quick", settings)
     assert [error.path.rpartition(".")[0] for error in caught.value.errors] == ["consensus.tuning"]
 
 
-def test_the_schema_tells_what_shipped_protocols_declare(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_schema_includes_the_tuning_of_shipped_protocols(monkeypatch: pytest.MonkeyPatch) -> None:
     path = f"{OneLeader.__module__}:{OneLeader.__name__}"
     monkeypatch.setitem(protocol.PROTOCOLS, "one", protocol.Shipped(path))
     table: dict[str, Any] = json_schema()["$defs"]["Consensus"]["properties"]["tuning"]

@@ -1,4 +1,4 @@
-"""Quantities: exact, and refused in words."""
+"""Exact parsing and formatting of quantities."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ ANYTHING: st.SearchStrategy[Any] = st.one_of(
     [("120s", 120_000_000), ("100ms", 100_000), ("60us", 60), ("2m", 120_000_000),
      ("1h", 3_600_000_000), ("1.5ms", 1500), ("0s", 0), (" 2 s ", 2_000_000)],
 )  # fmt: skip
-def test_durations(text: str, microseconds: int) -> None:
+def test_duration_parses_to_microseconds(text: str, microseconds: int) -> None:
     assert parse_duration(text) == microseconds
 
 
@@ -51,17 +51,17 @@ def test_durations(text: str, microseconds: int) -> None:
     "value",
     ["2", "2 sec", "s", "", "1e3s", "0.5us", "-1s", "1s2ms", "2S", 2, None, "٣s", "9" * 25 + "s"],
 )
-def test_not_durations(value: object) -> None:
+def test_malformed_duration_raises_unit_error(value: object) -> None:
     with pytest.raises(UnitError):
         parse_duration(value)
 
 
-def test_signed_durations() -> None:
+def test_negative_signed_duration_parses_and_formats() -> None:
     assert parse_signed_duration("-1.5s") == -1_500_000
     assert UNITS["signed-duration"].show(-1_500_000) == "-1500ms"
 
 
-def test_rates_are_whole_events_an_hour() -> None:
+def test_rate_parses_to_whole_events_per_hour() -> None:
     assert parse_rate("50/s") == 180_000
     assert parse_rate("10/m") == 600
     assert parse_rate("0.5/m") == 30
@@ -70,7 +70,7 @@ def test_rates_are_whole_events_an_hour() -> None:
             parse_rate(wrong)
 
 
-def test_bandwidths() -> None:
+def test_bandwidth_parses_to_positive_bits_per_second() -> None:
     assert parse_bandwidth("100Mbit") == 100_000_000
     assert parse_bandwidth("0.5kbit") == 500
     for wrong in ("100MB", "0bit", "100"):
@@ -90,7 +90,7 @@ def test_probabilities_and_factors_are_exact() -> None:
         parse_factor(long)
 
 
-def test_money_knows_its_minor_unit() -> None:
+def test_amount_parses_to_exact_minor_units() -> None:
     assert parse_amount("1000000.00 PKR") == Amount(100_000_000, "PKR")
     assert parse_amount("1 PKR") == Amount(100, "PKR")
     assert parse_amount("5 PIB-3Y-20AUG2023") == Amount(5, "PIB-3Y-20AUG2023")
@@ -101,7 +101,7 @@ def test_money_knows_its_minor_unit() -> None:
 
 
 @given(st.integers(min_value=0, max_value=10**17))
-def test_what_is_shown_reads_back(number: int) -> None:
+def test_formatted_quantities_parse_back_unchanged(number: int) -> None:
     assert parse_duration(show_duration(number)) == number
     assert parse_factor(show_ppm(number)) == number
     assert parse_amount(show_amount(Amount(number, "PKR"))) == Amount(number, "PKR")
@@ -110,7 +110,7 @@ def test_what_is_shown_reads_back(number: int) -> None:
 
 
 @given(ANYTHING, st.sampled_from(sorted(UNITS)))
-def test_anything_is_a_quantity_or_a_unit_error(value: Any, unit: str) -> None:
+def test_any_input_parses_or_raises_unit_error(value: Any, unit: str) -> None:
     try:
         kept = UNITS[unit].parse(value)
     except UnitError:

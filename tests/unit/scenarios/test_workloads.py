@@ -74,16 +74,16 @@ def transfers(**changes: str) -> Scenario:
 
 
 class TestTransfers:
-    def test_rate_start_and_stop(self) -> None:
+    def test_transfers_are_evenly_spaced_from_start_to_stop(self) -> None:
         scenario = transfers(rate='"3/s"', start='"2s"', stop='"5s"')
         times = [submission.at_us for submission in plan(scenario)]
         assert times == [2_000_000 + k * 1_000_000 // 3 for k in range(9)]
 
-    def test_a_rate_that_no_interval_divides_stays_exact(self) -> None:
+    def test_fractional_transfer_interval_accumulates_no_rounding_error(self) -> None:
         scenario = transfers(rate='"7/m"', start='"0s"', stop='"30s"')
         assert [s.at_us for s in plan(scenario)] == [0, 8_571_428, 17_142_857, 25_714_285]
 
-    def test_amounts_and_accounts_keep_to_their_bounds(self) -> None:
+    def test_transfers_use_only_the_configured_amounts_and_accounts(self) -> None:
         scenario = transfers(
             rate='"50/s"',
             stop='"9s"',
@@ -102,13 +102,12 @@ class TestTransfers:
         accounts = ("dealer-a/cash", "dealer-c/cash")
         assert pairs == {accounts, accounts[::-1]}
 
-    def test_the_seed_decides(self) -> None:
+    def test_another_seed_gives_other_transfers(self) -> None:
         scenario = transfers(rate='"5/s"', stop='"9s"')
         other = msgspec.structs.replace(scenario, seed=2)
         assert plan(scenario) != plan(other)
 
-    def test_a_workload_before_it_shifts_no_draw(self) -> None:
-        """Streams are named by place: what a second one draws hangs on itself alone."""
+    def test_appending_a_workload_does_not_change_earlier_workloads(self) -> None:
         one = transfers(rate='"5/s"', stop='"9s"')
         twice = msgspec.structs.replace(one, workload=(*one.workload, *one.workload))
         alone = {s.operation for s in plan(one)}
@@ -119,14 +118,14 @@ class TestTransfers:
 
 
 class TestAuction:
-    def test_the_log_is_the_published_one(self) -> None:
+    def test_shipped_bid_log_has_the_published_totals(self) -> None:
         bids = bid_log("pib-51-3y")
         assert len(bids) == 14
         assert sum(bid.amount for bid in bids) == 1_160_100_000_000
         assert bids[0].amount == 100_000_000
         assert bids[13].price_e4 == 949_435
 
-    def test_all_fits_the_real_target(self) -> None:
+    def test_auction_workload_fills_all_bids_at_the_published_target(self) -> None:
         (close,) = bodies(load("sovereign-day"), "AUCTION_CLOSE")
         assert isinstance(close, AuctionClose)
         assert (close.cutoff_e4, close.amount) == (949_435, 1_160_100_000_000)
@@ -134,7 +133,7 @@ class TestAuction:
         assert isinstance(allot, AuctionAllot)
         assert [a.amount for a in allot.allotments] == [b.amount for b in bid_log("pib-51-3y")]
 
-    def test_a_smaller_target_ties_the_last_two(self) -> None:
+    def test_smaller_target_allots_the_tied_bids_pro_rata(self) -> None:
         scenario = load("sovereign-day", ["workload[1].target=10130000000.00 PKR"])
         (allot,) = bodies(scenario, "AUCTION_ALLOT")
         assert isinstance(allot, AuctionAllot)
@@ -142,7 +141,7 @@ class TestAuction:
         assert (millions[13], millions[14]) == (800, 200)
         assert sum(millions.values()) == 10_130 - 29
 
-    def test_the_desk_may_decide_otherwise(self) -> None:
+    def test_cut_off_and_accept_override_the_computed_auction_result(self) -> None:
         scenario = load("sovereign-day", ["workload[1].cut_off=94.9853"])
         auction = scenario.workload[1]
         assert isinstance(auction, Auction)
@@ -185,7 +184,7 @@ pkr_per_usd = 157.1
         times = [s.at_us for s in plan(scenario) if s.type == "DAY_OPEN"]
         assert times == [500_000 + k * 20_000_000 for k in range(5)]
 
-    def test_count_stops_them(self) -> None:
+    def test_count_limits_the_number_of_opened_days(self) -> None:
         scenario = load_text(self.TEXT, overrides=["workload[0].count=2"])
         assert len(bodies(scenario, "DAY_OPEN")) == 2
 
@@ -213,7 +212,7 @@ class TestBodies:
         assert dvp.deadline_us == 30_000_000
         assert dvp.delivery.amount == Money("PIB", 5)
 
-    def test_everything_wrong_is_said(self) -> None:
+    def test_all_errors_in_a_transaction_body_are_reported(self) -> None:
         assert self.read("CASH_MINT", acount="a", amount="1.505 PKR") == [
             "body.acount",
             "body.amount",
@@ -228,12 +227,11 @@ class TestBodies:
         legs = [f"body.payment.{name}" for name in ("source", "target", "amount")]
         assert wrong == ["body.id", *legs]
 
-    def test_a_new_partys_key_is_its_own(self) -> None:
+    def test_omitted_public_key_defaults_to_the_partys_derived_key(self) -> None:
         body = self.read("PARTY_REGISTER", id="investor-1", role="investor")
         assert body.public_key == self.KEYS.party("investor-1").public_key  # type: ignore[attr-defined]
 
 
-def test_shipped_bids_are_the_bytes_of_the_source() -> None:
-    """The published log is input that nobody edits."""
+def test_shipped_bid_log_keeps_the_published_row_format() -> None:
     text = (DATA / "pib-51-3y-bids.csv").read_text(encoding="utf-8")
     assert text.splitlines()[13].startswith("13,2000.000,94.9435,11101.000,1898.870")

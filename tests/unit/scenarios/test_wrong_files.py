@@ -18,12 +18,14 @@ def errors_of(file: Path) -> list[str]:
     return [str(error) for error in caught.value.errors]
 
 
-def test_there_are_files() -> None:
+def test_invalid_scenario_samples_are_present() -> None:
     assert len(FILES) >= 15
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
-def test_all_errors_at_once(file: Path, request: pytest.FixtureRequest) -> None:
+def test_invalid_scenario_reports_exactly_the_expected_errors(
+    file: Path, request: pytest.FixtureRequest
+) -> None:
     expected = file.with_suffix(".expected")
     found = errors_of(file)
     if request.config.getoption("--golden-update"):
@@ -32,7 +34,7 @@ def test_all_errors_at_once(file: Path, request: pytest.FixtureRequest) -> None:
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
-def test_lines_are_where_the_fault_is(file: Path) -> None:
+def test_error_line_numbers_point_to_the_offending_field(file: Path) -> None:
     """The line that an error names holds the last name of its path, or opens its table."""
     lines = file.read_bytes().decode("utf-8", "replace").splitlines()
     with pytest.raises(ScenarioErrors) as caught:
@@ -45,7 +47,7 @@ def test_lines_are_where_the_fault_is(file: Path) -> None:
         assert any(name in text for name in names), (str(error), text)
 
 
-def test_no_file_at_all(tmp_path: Path) -> None:
+def test_unreadable_scenario_path_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ScenarioErrors, match="can't read the file: No such file"):
         load(str(tmp_path / "nothing.toml"))
     with pytest.raises(ScenarioErrors, match="can't read the file: Is a directory"):
@@ -54,14 +56,14 @@ def test_no_file_at_all(tmp_path: Path) -> None:
         load("a\0b.toml")
 
 
-def test_wrong_shipped_name() -> None:
+def test_unknown_shipped_name_is_reported_with_a_suggestion() -> None:
     with pytest.raises(ScenarioErrors, match='called "quik"; did you mean "quick"'):
         load("quik")
     with pytest.raises(ScenarioErrors, match="no shipped scenario"):
         load("")
 
 
-def test_a_file_that_is_far_too_large(tmp_path: Path) -> None:
+def test_oversized_scenario_file_is_refused(tmp_path: Path) -> None:
     file = tmp_path / "large.toml"
     file.write_bytes(b"#" * (MAX_BYTES + 1))
     with pytest.raises(ScenarioErrors, match="too large for a scenario"):
@@ -83,7 +85,7 @@ def test_a_file_that_is_far_too_large(tmp_path: Path) -> None:
         'x = "\\ud800"',
     ],
 )
-def test_toml_that_is_only_just_toml_or_not_even(tmp_path: Path, text: str) -> None:
+def test_pathological_toml_gives_a_scenario_error(tmp_path: Path, text: str) -> None:
     file = tmp_path / "odd.toml"
     file.write_text(text, encoding="utf-8", newline="")
     assert errors_of(file)

@@ -1,4 +1,4 @@
-"""The desk that hands in evidence: once for each charge, later than the report, never too large."""
+"""The ``evidence`` workload: delay, deduplication and size limit."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.unit.ledger.support import Desk
 FOUND = two_commits(Desk())
 
 
-def test_what_it_hands_in_is_what_was_found() -> None:
+def test_reported_misbehaviour_is_submitted_after_the_delay() -> None:
     prosecutor = Prosecutor(EvidenceDesk(from_="secp", propose_removal=True), "secp.desk")
     charge = prosecutor(5_000, FOUND)
     assert charge is not None
@@ -27,7 +27,7 @@ def test_what_it_hands_in_is_what_was_found() -> None:
     assert transaction.body == Evidence(misbehaviour=encode(FOUND), propose_removal=True)
 
 
-def test_each_kind_of_each_culprit_once() -> None:
+def test_evidence_is_submitted_once_per_culprit_and_kind() -> None:
     prosecutor = Prosecutor(EvidenceDesk(from_="secp"), "secp.desk")
     assert prosecutor(0, FOUND) is not None
     assert prosecutor(1, two_commits(Desk(), second=b"c" * 32)) is None
@@ -35,14 +35,14 @@ def test_each_kind_of_each_culprit_once() -> None:
     assert prosecutor(3, replace(FOUND, kind="conflicting-prepare")) is not None
 
 
-def test_a_proof_larger_than_a_transaction_waits_for_a_smaller_one() -> None:
+def test_oversized_proof_is_skipped_and_a_later_small_one_submitted() -> None:
     prosecutor = Prosecutor(EvidenceDesk(from_="secp"), "secp.desk")
     second = replace(FOUND.second, signature=bytes(MAX_OPERATION_BYTES))
     assert prosecutor(0, replace(FOUND, second=second)) is None
     assert prosecutor(1, FOUND) is not None
 
 
-def test_without_a_culprit_nothing_is_handed_in() -> None:
+def test_evidence_workload_submits_nothing_without_misbehaviour() -> None:
     scenario = load("evidence-on-record", ["consensus.signatures=fast"])
     faults = tuple(f for f in scenario.faults if not f.makes_hostile())
     result = build(replace(scenario, faults=faults), memoise=True).run()

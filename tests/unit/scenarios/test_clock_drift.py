@@ -1,4 +1,4 @@
-"""The drift bound is between clocks: who is alone with its time is hostile, whoever is right."""
+"""The drift bound is relative: a clock far from the majority's counts as Byzantine."""
 
 from __future__ import annotations
 
@@ -42,13 +42,15 @@ def skew(nodes: str, by: str, more: str = "") -> str:
         ('[[faults]]\nkind = "drift"\nnodes = ["v0", "v1", "v2", "v3"]\nrate = 1.5\n', ()),
     ],
 )
-def test_whose_clock_is_apart(faults: str, apart: tuple[str, ...]) -> None:
+def test_clock_beyond_the_drift_bound_from_the_majority_counts_as_byzantine(
+    faults: str, apart: tuple[str, ...]
+) -> None:
     scenario = load_text(BASE + faults)
     assert clocks_apart(scenario) == apart
     assert build(scenario).context.honest == {"v0", "v1", "v2", "v3"} - set(apart)
 
 
-def test_the_budget_counts_them_and_names_the_fault() -> None:
+def test_fault_budget_error_names_the_clock_fault_that_exceeds_it() -> None:
     text = BASE.replace('safety = "ignore"', 'safety = "holds"') + skew('"v0"', "1ms")
     load_text(text + skew('"v0", "v1", "v2", "v3"', "-9s"))
     with pytest.raises(ScenarioErrors, match=r"faults\[1\]: 2 validators may be hostile"):

@@ -1,4 +1,4 @@
-"""Parties, keys, accounts, licences, days, rates: who has which standing, and when."""
+"""Parties, keys, accounts, licences, business days and exchange rates."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from nodes.ledger.compliance.parties import valid_lei
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, Desk, key, money, with_party
 
 REAL_LEI = "506700GE1G29325QX363"
-"""GLEIF's own."""
+"""The LEI of the Global LEI Foundation."""
 
 
-def test_lei_check_digits() -> None:
+def test_lei_with_one_changed_character_is_invalid() -> None:
     lei = REAL_LEI
     assert valid_lei(lei)
     for index, digit in enumerate(lei):
@@ -46,7 +46,9 @@ def register(**changes: Any) -> dict[str, Any]:
         ("sbp", {"public_key": key("mof")}, "E_DUP"),
     ],
 )
-def test_register(sender: str, changes: dict[str, Any], code: str) -> None:
+def test_party_registration_checks_role_lei_and_duplicates(
+    sender: str, changes: dict[str, Any], code: str
+) -> None:
     desk = Desk()
     assert desk.do(sender, "PARTY_REGISTER", **register(**changes)).code == code
     if code == "OK":
@@ -56,7 +58,7 @@ def test_register(sender: str, changes: dict[str, Any], code: str) -> None:
         assert desk.do("new", "FX_FIX", date=AUCTION_DAY, rate_e4=1).code == "E_ROLE"
 
 
-def test_an_lei_names_one_party() -> None:
+def test_registering_a_duplicate_lei_is_refused() -> None:
     desk = Desk()
     desk.ok("sbp", "PARTY_REGISTER", **register(lei=REAL_LEI))
     again = register(id="other", public_key=key("other"), lei=REAL_LEI)
@@ -78,7 +80,7 @@ def rotate(desk: Desk, sender: str, old: str, new: str, signed_by: str | None = 
     return desk.block(request).receipts[0].code
 
 
-def test_key_rotation() -> None:
+def test_key_rotation_needs_an_unused_cosigning_key_and_retires_the_old_one() -> None:
     desk = Desk()
     assert rotate(desk, "vault", "vault", "v2", signed_by="v3") == "E_SIG"
     assert rotate(desk, "vault", "vault", "mof") == "E_KEY", "in use by another"
@@ -98,7 +100,9 @@ def test_key_rotation() -> None:
         ("exchange-a", "nobody", "E_UNVERIFIED"),
     ],
 )
-def test_open_account(sender: str, owner: str, code: str) -> None:
+def test_account_opens_only_for_the_sender_or_its_client(
+    sender: str, owner: str, code: str
+) -> None:
     desk = Desk()
     assert desk.do(sender, "ACCOUNT_OPEN", id="new/one", owner=owner).code == code
     if code == "OK":
@@ -112,8 +116,7 @@ def test_unverified_owners_get_no_account() -> None:
     assert desk.do("exchange-a", "ACCOUNT_OPEN", id="x", owner="ali").code == "E_UNVERIFIED"
 
 
-def test_onboarding_from_noc_to_licence() -> None:
-    """The whole way, with each step refused as long as one before it is missing."""
+def test_each_licensing_step_requires_the_previous_ones() -> None:
     desk = Desk()
 
     def move(state: str) -> str:
@@ -139,7 +142,7 @@ def test_onboarding_from_noc_to_licence() -> None:
     assert desk.do("exchange-n", "TRANSFER", **pay).code == "E_LICENCE"
 
 
-def test_only_the_edges_of_the_machine() -> None:
+def test_licence_follows_only_documented_transitions() -> None:
     """All pairs of states, against the drawing in docs/reference/ledger.md."""
     drawn = {
         ("NONE", "NOC_GRANTED"),
@@ -158,13 +161,13 @@ def test_only_the_edges_of_the_machine() -> None:
             assert code == ("OK" if (source, target) in drawn else "E_EDGE"), (source, target)
 
 
-def test_licences_are_for_vasps() -> None:
+def test_licence_for_a_party_that_is_not_a_vasp_is_refused() -> None:
     for party in ("dealer-1", "ali", "nobody"):
         receipt = Desk().do("pvara", "LICENCE_SET", party=party, state="NOC_GRANTED")
         assert receipt.code == "E_EDGE"
 
 
-def test_days_follow_the_calendar() -> None:
+def test_day_open_accepts_only_the_next_business_day() -> None:
     desk = Desk(replace(GENESIS, holidays=(date(2021, 3, 8),)))
 
     def open_day(day: int) -> str:
