@@ -19,9 +19,10 @@ from chainsim.checks.context import (
     NodeStatus,
     RunEnd,
 )
-from chainsim.checks.liveness.check import Liveness
-from chainsim.checks.liveness.needless_views import NeedlessViewChanges
+from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.participation import Participation
+from chainsim.checks.liveness.progress import Liveness
+from chainsim.checks.liveness.view_changes import NeedlessViewChanges
 from chainsim.checks.money.authority import Authority
 from chainsim.checks.money.conservation import Conservation
 from chainsim.checks.money.coupons import Coupons
@@ -112,7 +113,8 @@ class CheckSuite:
 
     def __init__(self, context: CheckContext, names: Iterable[str] = tuple(CHECKS)) -> None:
         known = CHECKS | ON_REQUEST
-        self.checks: Final = tuple(known[name](context) for name in names)
+        self.cluster: Final = ClusterState(context)
+        self.checks: Final = tuple(self._create(known[name], context) for name in names)
         followers = [check for check in self.checks if isinstance(check, ChainProperty)]
         self._chain: Final = Chain(context.honest, followers)
         forgetful = [
@@ -120,9 +122,14 @@ class CheckSuite:
         ]
         self._behind: Final = LeftBehind(context.honest, context.parameters, forgetful)
 
+    def _create(self, factory: Callable[..., Check], context: CheckContext) -> Check:
+        shares = isinstance(factory, type) and issubclass(factory, ClusterCheck)
+        return factory(context, self.cluster) if shares else factory(context)
+
     def listen(self, recorder: Recorder) -> None:
         """Has ``recorder`` feed each check what it asked for; again after ``Recorder.seal``, but
         for what an expectation is held against, which closes then."""
+        self.cluster.listen(recorder)
         for check in self.checks:
             if recorder.sealed and check.kind == "coverage":
                 continue

@@ -56,6 +56,8 @@ class CheckResult(msgspec.Struct, frozen=True):
     judged: bool = True
     """False: the run gave nothing to judge, as ``detail`` says; then ``ok`` is True and means
     nothing."""
+    notes: tuple[str, ...] = ()
+    """Facts for the closing line of the run, such as a long outage."""
 
 
 class Check:
@@ -134,7 +136,7 @@ class Check:
         self._breaches += 1
         if len(self.findings) < FINDINGS_KEPT:
             words = self.context.protocol.say(what)
-            self.findings.append(Finding(at_us, node, height, words, category))
+            self.findings.append(Finding(at_us, node, height, words, str(category)))
 
     def fail_at(self, record: AtHeight, what: str, category: str = "") -> None:
         """Records a breach at the time, node and height of ``record``."""

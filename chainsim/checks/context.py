@@ -44,8 +44,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     within_us: int | None = None
     """``expect.within``: how long after the last heal all must be final."""
     lossless: bool = True
-    """No message is lost outside faults, or later than is known of lines and machines: only then
-    may view changes be demanded to stop."""
+    """Whether the trace records every loss and delay. It doesn't for real processes."""
     sometimes: tuple[str, ...] = ()
     """``expect.sometimes``: what must have happened."""
     watchers: frozenset[NodeId] = frozenset()
@@ -53,7 +52,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     delay_us: int = 0
     """How long the slowest line takes, one way; one message in a thousand takes longer."""
     loss_ppm: int = 0
-    """The share of messages that lines lose without any fault."""
+    """The share of messages that links lose without a ``Lost`` record."""
     fsync_us: int = 0
     """What an fsync takes at most without any fault."""
     protocol: Declaration = msgspec.field(default_factory=lambda: declaration_of(DEFAULT))
@@ -112,3 +111,5 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     """Of the honest validators that are up."""
     clients: Mapping[NodeId, str] = msgspec.field(default_factory=dict)
     """What each client that runs waits for, in words."""
+    concluded: bool = False
+    """Whether the scenario was played to its end, so that active faults are permanent."""

@@ -110,6 +110,9 @@ def _liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if expect.liveness == "recovers" and not judged:
         return  # the network owed nobody anything
     got = "stalls" if stalled(facts) else "recovers"
+    progress = next((check for check in facts.checks if check.name == "liveness"), None)
+    if expect.liveness == got == "recovers" and progress is not None and not progress.judged:
+        return  # the other liveness checks don't show that requests are served
     within = ""
     if expect.within is not None and expect.liveness == "recovers":
         within = f" within {show_duration(expect.within)}"

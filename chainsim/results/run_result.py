@@ -13,6 +13,7 @@ from chainsim.checks.results import all_receipts
 from chainsim.exit_codes import ExitCode
 from chainsim.results.measures import Measures
 from chainsim.results.summary import Baseline, Ending, ExpectationLine, WatcherLine
+from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.standing import MessageCounts, WorldKind
 from consensus.types import Committee
 from consensus.types import Sequence as Height
@@ -51,6 +52,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True):
     settling_us: int = 0
     """How long the run went on after its time was up, to settle what was open."""
     world: WorldKind = "simulated"
+    resources: tuple[ResourceUse, ...] = ()
+    """The load on CPUs, links and disks, settling time included; empty for real processes."""
 
     @property
     def ok(self) -> bool:

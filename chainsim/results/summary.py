@@ -11,6 +11,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.results.run_folder import FORMAT
+from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.standing import WorldKind
 from chainsim.text.quantities import seconds
 from consensus.protocol import DEFAULT
@@ -355,6 +356,10 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     protocol: str = DEFAULT
     """``consensus.protocol`` of the scenario."""
     world: WorldKind = "simulated"
+    resources: tuple[ResourceUse, ...] = ()
+    """The load on CPUs, links and disks, settling time included; empty for real processes."""
+    notes: tuple[str, ...] = ()
+    """Facts that the checks add to the closing line, such as a long outage."""
 
     @property
     def effective_faults(self) -> list[FaultLine]:

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.results.summary import CheckLine, RunSummary
+from chainsim.simulation.meter import ResourceUse
+from chainsim.text.quantities import long_duration, plural
 
 VERDICTS: Final[dict[int, str]] = {
     0: "everything holds",
@@ -19,6 +22,9 @@ VERDICTS: Final[dict[int, str]] = {
 
 FAILURES: Final = {"violated": "safety is violated", "stalls": "the network stalls"}
 """Of what can come of ``expect.safety`` and ``expect.liveness``, what is bad, in words."""
+
+RESOURCES: Final = {"cpu": "CPU", "link": "link", "disk": "disk"}
+"""Display names of the resources."""
 
 STEP: Final = re.compile(r"workload\[\d+\]\.steps\[\d+\] ")
 """How the name of a script step's expectation begins."""
@@ -44,7 +50,18 @@ def verdict(summary: RunSummary) -> str:
         counts += "; expectations are not judged"
     elif asked:
         counts += f", {met} of {len(asked)} expectations are met"
-    return f"{words}: {counts}"
+    return "; ".join((f"{words}: {counts}", *summary.notes, *saturation(summary.resources)))
+
+
+def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
+    """Names, for each kind of resource, the node at which it was saturated for longest."""
+    for resource, label in RESOURCES.items():
+        uses = [use for use in resources if use.resource == resource and use.saturated_us]
+        if uses:
+            worst = max(uses, key=lambda use: use.saturated_us)
+            others = f" (also at {plural(len(uses) - 1, 'other node')})" if uses[1:] else ""
+            length = long_duration(worst.saturated_us)
+            yield f"the {label} of {worst.node} was saturated for {length}{others}"
 
 
 def _as_expected(summary: RunSummary) -> str:

@@ -12,6 +12,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.checks import CHECKS, CheckContext, CheckResult, CheckSuite
 from chainsim.checks.context import RunEnd
 from chainsim.checks.epochs import Epochs
@@ -45,6 +47,10 @@ from scenarios.workload import Submission
 
 LAST_US: Final = 1 << 62
 """Later than anything that a run decides."""
+SETTLING_MESSAGES: Final = 500_000
+SETTLING_ROUNDS: Final = 200
+"""After its duration and its faults, a run is given up as not judged once it has sent
+``SETTLING_MESSAGES``, and this many all-to-all rounds, without a request becoming final."""
 REAL_FSYNC_US: Final = 100_000
 """What checks take a real fsync to last on a busy machine, whatever the scenario says of disks."""
 
@@ -99,6 +105,8 @@ class Simulation(Setup):
         self._progress: Callable[[Progress], None] | None = None
         self._closing: Reading | None = None
         """When the time was up. None: the run didn't have to go on after its time."""
+        self._finals, self._give_up_at = -1, 0
+        """While settling: the requests final so far, and the message count that ends the run."""
         self.suite.listen(recorder)
         self.measures.listen(recorder)
         Equivocations(self.measures.evidence, self._rules_of).listen(recorder)
@@ -136,9 +144,18 @@ class Simulation(Setup):
         return self.finish("settled" if settled else "duration")
 
     def _decided(self) -> bool:
-        if self.settled():
-            return not self._wants_more()
-        return not self.world.director.ahead and self.suite.is_decided(self.world.now_us)
+        world, cluster = self.world, self.suite.cluster
+        needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_have_quorum()
+        if world.director.ahead or (world.director.distant and needs_repair):
+            return False
+        sent = world.traffic()[0]
+        if self._finals != cluster.requests.finals:
+            rounds = SETTLING_ROUNDS * len(world.validators) ** 2
+            self._finals = cluster.requests.finals
+            self._give_up_at = sent + max(SETTLING_MESSAGES, rounds)
+        if sent > self._give_up_at:
+            return True
+        return not self._wants_more() if self.settled() else self.suite.is_decided(world.now_us)
 
     def _wants_more(self) -> bool:
         return self.suite.wants_more(self.world.now_us, final_state.standings(self.world))
@@ -174,7 +191,9 @@ class Simulation(Setup):
         of its own checks."""
         at_us, end, messages = closing
         given = {check.name: check for check in instead}
-        checks = tuple(given.get(check.name, check) for check in self.suite.finish(last.end))
+        concluded = self.world.closed and ended != "interrupted"
+        verdicts = self.suite.finish(replace(last.end, concluded=concluded))
+        checks = tuple(given.get(check.name, check) for check in verdicts)
         for violation in self.suite.violations():
             if violation.check not in given:
                 self.recorder.note(violation)
@@ -225,6 +244,7 @@ class Simulation(Setup):
             beside=baseline,
             settling_us=last.at_us - at_us,
             world=self.world.KIND,
+            resources=self.world.resources() if self.world.KIND == "simulated" else (),
         )
 
     def _numbered(self) -> list[tuple[Submission, int]]:
@@ -328,9 +348,9 @@ def _check_context(simulation: Simulation, hostile: frozenset[str]) -> CheckCont
         opening=opening,
         client_retry_us=simulation.parameters.request_timeout_us << MOST_DOUBLINGS,
         within_us=scenario.expect.within,
-        lossless=scenario.network.loss == 0 and is_simulated,
+        lossless=is_simulated,
         delay_us=simulation.world.network.longest_us(),
-        loss_ppm=scenario.network.loss,
+        loss_ppm=0 if is_simulated else scenario.network.loss,
         fsync_us=simulation.world.settings.disk.longest_us if is_simulated else REAL_FSYNC_US,
         cpu_us=scenario.cpu.sign + committee.n * scenario.cpu.verify + scenario.cpu.execute,
         sometimes=scenario.expect.sometimes,

@@ -243,6 +243,8 @@ def summarise(
         clients=measures.demand.clients(),
         finality_over=measures.demand.finality_over(),
         world=result.world,
+        resources=result.resources,
+        notes=tuple(note for check in result.checks for note in check.notes),
     )
 
 

@@ -76,6 +76,8 @@ def world_settings(scenario: Scenario) -> WorldSettings:
             execute_us=scenario.cpu.execute,
         ),
         disk=DiskSettings(fsync_us=scenario.disk.fsync),
+        timeout_us=min(scenario.consensus.request_timeout, scenario.consensus.view_change_timeout),
+        status_interval_us=scenario.consensus.status_interval,
     )
 
 

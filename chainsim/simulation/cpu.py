@@ -26,28 +26,30 @@ Item = tuple[Any, int, Any]
 class Ingress:
     """Events that wait for a busy CPU: by class, and within a class one sender after the other."""
 
-    __slots__ = ("_queues", "_turns", "waiting")
+    __slots__ = ("_queues", "_turns", "popped_class", "popped_us", "waiting")
 
     def __init__(self) -> None:
-        self._queues: tuple[dict[int, deque[Item]], ...] = ({}, {}, {})
+        self._queues: tuple[dict[int, deque[tuple[int, Item]]], ...] = ({}, {}, {})
         self._turns: tuple[deque[int], ...] = (deque(), deque(), deque())
         """For each class, the senders with waiting events, in the order of their turns."""
         self.waiting = 0
+        self.popped_class = self.popped_us = 0
+        """Class and arrival time of the item that ``pop`` returned last."""
 
     @property
     def owns(self) -> bool:
         """Whether an event of the node's own machine waits."""
         return bool(self._turns[OWN])
 
-    def push(self, class_: int, sender: int, item: Item) -> bool:
+    def push(self, class_: int, sender: int, item: Item, now_us: int = 0) -> bool:
         """Add an item; False if too many of that sender's already wait."""
         queues = self._queues[class_]
         queue = queues.get(sender)
         if queue is None:
-            queues[sender] = deque((item,))
+            queues[sender] = deque(((now_us, item),))
             self._turns[class_].append(sender)
         elif len(queue) < SENDER_LIMIT:
-            queue.append(item)
+            queue.append((now_us, item))
         else:
             return False
         self.waiting += 1
@@ -60,7 +62,8 @@ class Ingress:
                 sender = turns.popleft()
                 queues = self._queues[class_]
                 queue = queues[sender]
-                item = queue.popleft()
+                self.popped_class = class_
+                self.popped_us, item = queue.popleft()
                 if queue:
                     turns.append(sender)
                 else:
@@ -71,7 +74,7 @@ class Ingress:
 
     def clear(self) -> list[Item]:
         """Empty the queues, and return what was in them."""
-        lost = [item for queues in self._queues for queue in queues.values() for item in queue]
+        lost = [item for queues in self._queues for queue in queues.values() for _, item in queue]
         for queues, turns in zip(self._queues, self._turns, strict=True):
             queues.clear()
             turns.clear()

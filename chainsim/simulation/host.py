@@ -14,6 +14,7 @@ from chainsim.simulation.clock import Clock
 from chainsim.simulation.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, work_done
 from chainsim.simulation.disk import Survival
 from chainsim.simulation.inbox import NEVER_US, OF_CLIENTS, Inbox
+from chainsim.simulation.meter import Meter
 from chainsim.simulation.outbox import Outbox
 from chainsim.simulation.place import NodeSpec, Place
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEXT_EVENT, Entry
@@ -39,10 +40,37 @@ class Host(Place):
 
     # fmt: off
     __slots__ = (
-        "_cpu", "_left_us", "_world", "begun_us", "busy_until_us", "clock", "count",
-        "disk_watched", "factor_ppm", "factory", "fsync_factor_ppm", "fsyncs_slowed_by", "handler",
-        "inbox", "incarnation", "ingress", "kept", "node", "outbox", "paused", "released",
-        "slowed_by", "timers", "user", "verify_us", "wake_id", "work_watched",
+        "_cpu",
+        "_left_us",
+        "_world",
+        "begun_us",
+        "busy_until_us",
+        "clock",
+        "count",
+        "cpu_meter",
+        "disk_meter",
+        "disk_watched",
+        "factor_ppm",
+        "factory",
+        "fsync_factor_ppm",
+        "fsyncs_slowed_by",
+        "handler",
+        "inbox",
+        "incarnation",
+        "ingress",
+        "kept",
+        "link_meter",
+        "node",
+        "outbox",
+        "paused",
+        "released",
+        "resumed_us",
+        "slowed_by",
+        "timers",
+        "user",
+        "verify_us",
+        "wake_id",
+        "work_watched",
     )
     # fmt: on
 
@@ -94,6 +122,12 @@ class Host(Place):
         self.released: list[do.Effect] | None = None
         """The effects of the work that the CPU is busy with."""
         self.wake_id = 0
+        self.resumed_us = 0
+        """End of the last pause. Waiting during a pause is not queueing delay."""
+        timeout_us, emit = world.settings.timeout_us, world.recorder.detail
+        self.cpu_meter: Final = Meter(self.id, "cpu", timeout_us, emit)
+        self.link_meter: Final = Meter(self.id, "link", timeout_us, emit)
+        self.disk_meter: Final = Meter(self.id, "disk", timeout_us, emit)
         self.timers: Final = Timers(self)
         self.outbox: Final = Outbox(world, self)
 
@@ -176,6 +210,8 @@ class Host(Place):
         self.paused = False
         self.released = None
         self.wake_id = 0
+        self.cpu_meter.abort(now_us)
+        self.disk_meter.abort(now_us)
         self.outbox.died(now_us, self.disk.crash(survival))
         for action, event_id, payload in self.ingress.clear():
             if action is Receive:
@@ -198,6 +234,7 @@ class Host(Place):
         assert self.node is not None
         assert not self.paused
         self.paused = True
+        self.cpu_meter.abort(now_us)
         self._left_us = max(0, self.busy_until_us - now_us)
         self.busy_until_us = NEVER_US
         self.wake_id = 0
@@ -209,6 +246,8 @@ class Host(Place):
         assert self.paused
         self.paused = False
         self.busy_until_us = now_us + self._left_us
+        self.resumed_us = now_us
+        self.cpu_meter.work(now_us, now_us, self.busy_until_us)
         self._world.recorder.record(NodeChanged(now_us, self.id, "resumed"))
         self._wake_at(self.busy_until_us)
         self.outbox.release(now_us)
@@ -291,14 +330,14 @@ class Host(Place):
         if self.busy_until_us <= now_us:
             self._work(now_us, Submit(self.local(now_us), *event))
         elif self.node is not None:
-            self._queue_own((Submit, event_id, event))
+            self._queue_own(now_us, (Submit, event_id, event))
 
     def timer_expires(self, now_us: int, event_id: int, key: TimerKey) -> None:
         """As an action: the event of a timer."""
         if not self.timers.runs(key, event_id):
             return
         if self.busy_until_us > now_us:
-            self._queue_own((TimerFired, event_id, key))
+            self._queue_own(now_us, (TimerFired, event_id, key))
         else:
             self._fire(now_us, key)
 
@@ -315,13 +354,14 @@ class Host(Place):
             self.lose(now_us, event_id, message, "down")
             return
         class_ = CLIENTS if type(message) in OF_CLIENTS else CONSENSUS
-        if not self.ingress.push(class_, event_id >> INSTANCE_SHIFT, (Receive, event_id, message)):
+        item = Receive, event_id, message
+        if not self.ingress.push(class_, event_id >> INSTANCE_SHIFT, item, now_us):
             self.lose(now_us, event_id, message, "overflow")
         elif not self.wake_id and not self.paused:
             self._wake_at(self.busy_until_us)
 
-    def _queue_own(self, item: Item) -> None:
-        self.ingress.push(OWN, self.instance, item)
+    def _queue_own(self, now_us: int, item: Item) -> None:
+        self.ingress.push(OWN, self.instance, item, now_us)
         if not self.wake_id and not self.paused:
             self._wake_at(self.busy_until_us)
 
@@ -349,6 +389,7 @@ class Host(Place):
             self.outbox.apply(now_us, effects)
             return
         self.busy_until_us = now_us + cost_us
+        self.cpu_meter.work(now_us, now_us, self.busy_until_us)
         if self.work_watched:
             self._world.recorder.detail(work_done(now_us, self.id, cost_us, effects))
         if len(effects) > 1:
@@ -404,6 +445,7 @@ class Host(Place):
             if self.slowed_by:
                 cost_us = self.slowed(cost_us)
             self.busy_until_us = now_us + cost_us
+            self.cpu_meter.work(now_us, now_us, self.busy_until_us)
             if self.ingress.waiting:
                 self._wake_at(self.busy_until_us)
 
@@ -423,12 +465,21 @@ class Host(Place):
             self.inbox.advance(now_us)
             return
         while self.ingress.waiting and self.busy_until_us <= now_us:
-            action, event_id, payload = self.ingress.pop()
+            action, event_id, payload = self.dequeue(now_us)
             if action is Receive:
                 arrive = self.arrive_told if self._world.recorder.arriving else self.arrive
                 arrive(now_us, event_id, payload)
             else:
                 self.take_own(now_us, action, event_id, payload)
+
+    def dequeue(self, now_us: int) -> Item:
+        """Take the next event that waits for the CPU, and measure its wait."""
+        ingress = self.ingress
+        item = ingress.pop()
+        since_us = max(ingress.popped_us, self.resumed_us)
+        is_request = ingress.popped_class == CLIENTS
+        self.cpu_meter.wait(now_us, since_us, now_us, "requests" if is_request else "cpu")
+        return item
 
     def take_own(self, now_us: int, action: Any, event_id: int, payload: Any) -> None:
         """Handle an event of the own machine that has waited for the CPU."""

@@ -70,10 +70,10 @@ class Inbox:
         self.due_us = NEVER_US
         """When the CPU must look at its queue again; -1: it will do so anyway."""
         self._due_id = self._arrival = 0
-        self._again: list[tuple[int, int, Message]] = []
-        """A heap of (turn since which it is its sender's again, event id, what): messages that
+        self._again: list[tuple[int, int, Message, int]] = []
+        """A heap of (turn since which it is its sender's again, id, message, arrival): those that
         came while another one of their sender waited, one of each sender."""
-        self._waiting: dict[int, deque[tuple[int, Message]]] = {}
+        self._waiting: dict[int, deque[tuple[int, Message, int]]] = {}
         """Sender -> what came while one of its messages is in ``_again``."""
         self._taken: Final[dict[int, int]] = {}
         """Sender -> the turn in which its last message was taken from the queue."""
@@ -122,10 +122,10 @@ class Inbox:
     def lose(self, before_us: int) -> None:
         """Drop what arrived before ``before_us``, because the process died or was down."""
         lose = self._host.lose
-        for _, event_id, message in self._again:
+        for _, event_id, message, _ in self._again:
             lose(before_us, event_id, message, "down")
         for queue in self._waiting.values():
-            for event_id, message in queue:
+            for event_id, message, _ in queue:
                 lose(before_us, event_id, message, "down")
         self._again.clear()
         self._waiting.clear()
@@ -164,7 +164,7 @@ class Inbox:
         left that can be taken now."""
         host = self._host
         arrivals, again, waiting, taken = self.arrivals, self._again, self._waiting, self._taken
-        count, ingress, clock = host.count, host.ingress, host.clock
+        count, ingress, clock, meter = host.count, host.ingress, host.clock, host.cpu_meter
         verify_us, is_slow = host.verify_us, bool(host.slowed_by)
         known_us, limit_us = self._horizon(now_us, event_id)
         here_us = now_us + 1 if event_id else now_us
@@ -178,7 +178,7 @@ class Inbox:
                 turn_us, fresh, start_us = again[0][0] >> TURN_BITS, False, busy_us
                 if start_us > now_us and (turn_us >= known_us or start_us >= limit_us):
                     return False
-                number, message = self._take_again(start_us)
+                number, message, turn_us = self._take_again(start_us)
             elif arrivals:
                 turn_us, number, message = arrivals[0]
                 fresh = turn_us >= busy_us
@@ -194,18 +194,20 @@ class Inbox:
                         self._queue(turn_us, number, message)
                         continue
                 elif sender in waiting:
-                    waiting[sender].append((number, message))
+                    waiting[sender].append((number, message, turn_us))
                     continue
                 else:
                     before = taken.get(sender)
                     if before is not None and before >> TURN_BITS > turn_us:
                         waiting[sender] = deque()
-                        heappush(again, (before, number, message))
+                        heappush(again, (before, number, message, turn_us))
                         continue
                     self._turns = turn = self._turns + 1
                     taken[sender] = start_us << TURN_BITS | turn
             else:
                 return False
+            if not fresh:
+                meter.wait(start_us, max(turn_us, host.resumed_us), start_us, "cpu")
             local_us = start_us if clock is None else clock.read(start_us)
             checks = count(message, local_us)
             if checks < 0:
@@ -216,10 +218,11 @@ class Inbox:
             if checks:
                 cost_us = host.slowed(verify_us) if is_slow else verify_us
                 host.busy_until_us = start_us + cost_us
+                meter.work(start_us, start_us, start_us + cost_us)
 
-    def _take_again(self, start_us: int) -> tuple[int, Message]:
+    def _take_again(self, start_us: int) -> tuple[int, Message, int]:
         """The next message of a sender that has already had its turn."""
-        _, number, message = heappop(self._again)
+        _, number, message, arrived_us = heappop(self._again)
         self._turns += 1
         sender = number >> INSTANCE_SHIFT
         turn = self._taken[sender] = start_us << TURN_BITS | self._turns
@@ -228,7 +231,7 @@ class Inbox:
             heappush(self._again, (turn, *queue.popleft()))
         else:
             del self._waiting[sender]
-        return number, message
+        return number, message, arrived_us
 
     def _step_ingress(self, now_us: int, known_us: int, limit_us: int) -> bool | None:
         """What isn't consensus: one's own timers before it, clients after it. None: it is
@@ -238,7 +241,7 @@ class Inbox:
         if host.ingress.owns:  # they leave records, so each is taken in its own time
             if busy_us > now_us:
                 return False
-            host.take_own(now_us, *host.ingress.pop())
+            host.take_own(now_us, *host.dequeue(now_us))
             return True
         arrivals = self.arrivals
         while arrivals and type(arrivals[0][2]) in OF_CLIENTS:
@@ -249,13 +252,13 @@ class Inbox:
             return None
         if busy_us > now_us and (busy_us > known_us or busy_us >= limit_us):
             return False
-        _, number, message = host.ingress.pop()
+        _, number, message = host.dequeue(busy_us)
         self._handle(now_us, busy_us, number, Receive(host.local(busy_us), message), False)
         return True
 
     def _queue(self, at_us: int, number: int, message: Message) -> None:
         sender = number >> INSTANCE_SHIFT
-        if not self._host.ingress.push(CLIENTS, sender, (Receive, number, message)):
+        if not self._host.ingress.push(CLIENTS, sender, (Receive, number, message), at_us):
             self._host.lose(at_us, number, message, "overflow")
 
     def _handle(self, now_us: int, start_us: int, number: int, event: Receive, ahead: bool) -> None:
@@ -268,6 +271,7 @@ class Inbox:
         cost_us = host.cost_us(effects)
         if cost_us:
             host.busy_until_us = start_us + cost_us
+            host.cpu_meter.work(start_us, start_us, start_us + cost_us)
             if len(effects) > 1:
                 host.release_at(start_us, effects, 0)
         elif start_us == now_us and not ahead:

@@ -19,9 +19,10 @@ from chainsim.simulation.scheduler import MESSAGE, NEXT_EVENT, RECEIVER_SHIFT, S
 from chainsim.simulation.settings import NetworkSettings
 from chainsim.simulation.transmission import Transmission
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import MessageMoved
+from chainsim.trace.records import Lost, MessageMoved
 from consensus.messages import Message, Reply
 from consensus.types import NodeId
+from scenarios.rng import PPM
 
 if TYPE_CHECKING:
     from chainsim.simulation.host import Host
@@ -54,6 +55,7 @@ class Network:
             self._ns_per_kbyte = 8_000_000_000_000 // settings.bandwidth_bps
         self.sent: dict[type[Message], int] = defaultdict(int)
         self.dropped: dict[tuple[type[Message], str], int] = defaultdict(int)
+        self._lost = 0
         self._least_us: dict[str, int] = {}
         """By city of the receiver."""
 
@@ -83,7 +85,7 @@ class Network:
         heap = self._heap
         table = self._table
         per_message_ns = message.wire_size * self._ns_per_kbyte // 1000
-        free_ns = max(sender.card_free_ns, now_us * 1000)
+        free_ns = start_ns = max(sender.card_free_ns, now_us * 1000)
         ahead = plan.ahead
         for word, sink, packed, base_us, spread_us in plan.fast:
             free_ns += per_message_ns
@@ -96,6 +98,10 @@ class Network:
             else:
                 heappush(heap, (at_us, MESSAGE, event_id | packed, sink, message))
         sender.card_free_ns = free_ns
+        if per_message_ns and plan.fast:  # the last copy waits longest
+            last_us = (free_ns - per_message_ns) // 1000
+            sender.link_meter.work(now_us, start_ns // 1000, last_us)
+            sender.link_meter.work(now_us, last_us, free_ns // 1000)
 
     def unicast(self, now_us: int, sender: Host, to: NodeId, message: Message) -> None:
         """Hand ``message`` to the sender's card for one receiver. A REPLY to a party that is also a
@@ -176,6 +182,8 @@ class Network:
         """When the sender's card has sent one copy, after everything before it."""
         wire_ns = message.wire_size * self._ns_per_kbyte // 1000
         leaves_ns = sender.card_free_ns = max(sender.card_free_ns, now_us * 1000) + wire_ns
+        if wire_ns:
+            sender.link_meter.work(now_us, (leaves_ns - wire_ns) // 1000, leaves_ns // 1000)
         return leaves_ns
 
     def _key(self, kind: type[Message], message: Message) -> Key:
@@ -238,6 +246,9 @@ class Network:
     ) -> None:
         """Count a message as lost; ``event_id`` is that of its arrival."""
         self.dropped[type(message), cause] += 1
+        if cause in ("loss", "overflow"):
+            self._lost += 1
+            self._recorder.detail(Lost(now_us, "", -(-PPM * self._lost // sum(self.sent.values()))))
         if self._recorder.messages:
             self.moved(now_us, sender, "dropped", to, message, event_id, cause)
 

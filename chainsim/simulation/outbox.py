@@ -25,7 +25,7 @@ Action = Callable[[int, "Host", Any], None]
 class Outbox:
     """Carries out the effects of one host in order."""
 
-    __slots__ = ("_disk", "_host", "_queue", "_table", "_world", "synced_at_us")
+    __slots__ = ("_disk", "_host", "_queue", "_table", "_waiting_us", "_world", "synced_at_us")
 
     def __init__(self, world: World, host: Host) -> None:
         self._world: Final = world
@@ -34,6 +34,8 @@ class Outbox:
         self._queue: Final = nodes.host.Host(host.disk, host.timers)
         self.synced_at_us = 0
         """When the last fsync that was started ends."""
+        self._waiting_us: int | None = None
+        """Time of the oldest write that waits for the running fsync to end."""
         write = self._write if host.kind != "client" else self._store
         self._table: Final[dict[type[do.Effect], Action]] = {
             **world.witness.effects,
@@ -46,6 +48,7 @@ class Outbox:
     def died(self, now_us: int, outlives: int) -> None:
         """The process died. Records that depend only on writes up to ``outlives`` are still
         written; everything else that waits is dropped."""
+        self._waiting_us = None
         for what in self._queue.end(outlives):
             self._world.witness.tell(now_us, self._host, what)
 
@@ -121,10 +124,16 @@ class Outbox:
     def _sync(self, now_us: int) -> None:
         mark = self._queue.sync()
         if not mark:
+            if self._disk.appended > self._disk.started and self._waiting_us is None:
+                self._waiting_us = now_us
             return
         host = self._host
         done_us = now_us + self._world.fsync_us(host, mark)
         self.synced_at_us = done_us
+        host.disk_meter.work(now_us, now_us, done_us)
+        if self._waiting_us is not None:
+            host.disk_meter.wait(now_us, max(self._waiting_us, host.resumed_us), now_us, "disk")
+            self._waiting_us = None
         host.push(done_us, DISK, self._synced, mark)
         if host.begun_us > now_us:
             host.synced_later()

@@ -55,3 +55,7 @@ class WorldSettings(msgspec.Struct, frozen=True, kw_only=True):
     network: NetworkSettings = NetworkSettings()
     cpu: CpuPrices = CpuPrices()
     disk: DiskSettings = DiskSettings()
+    timeout_us: int = 2_000_000
+    """The protocol's shortest time-out: the scale against which delays are measured."""
+    status_interval_us: int = 1_000_000
+    """The period of idle traffic, which determines the cost of simulating a long fault."""

@@ -23,7 +23,7 @@ from chainsim.simulation.settings import NetworkSettings
 from consensus.messages import Message
 
 if TYPE_CHECKING:
-    from chainsim.simulation.place import Place
+    from chainsim.simulation.host import Host
 
 _JITTER_SHIFT: Final = 12
 _DUPLICATE_SHIFT: Final = 44
@@ -61,7 +61,7 @@ class Transmission:
     def carry(
         self,
         now_us: int,
-        sender: Place,
+        sender: Host,
         target: Target,
         message: Message,
         word: int,
@@ -91,6 +91,7 @@ class Transmission:
             if flight.bandwidth_bps is not None:
                 ends = (sender.instance, target.instance)
                 leaves_ns = self._line_leaves_ns(ends, flight.bandwidth_bps, message, leaves_ns)
+                sender.link_meter.wait(now_us, now_us, leaves_ns // 1000, "link")
         if word >> LOSS_SHIFT & CHANCE_MASK < self._loss:
             self._drop(now_us, sender.id, target.host.id, message, "loss", event_id)
             return

@@ -21,6 +21,7 @@ from chainsim.simulation.draws import Draws
 from chainsim.simulation.faults.scheduler import Director
 from chainsim.simulation.host import Host
 from chainsim.simulation.inbox import Inbox
+from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.network import Network
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import FAULT, INSTANCES, KERNEL, Scheduler
@@ -104,6 +105,7 @@ class World:
         self.closed = False
         """Nothing is submitted any more, and no fault begins; see ``close``."""
         self._stop: Callable[[], bool] | None = None
+        self._closed_us = 0
         self._checking = False
         self._started = False
 
@@ -231,7 +233,9 @@ class World:
 
     def _check_later(self, now_us: int) -> None:
         self._checking = True
-        at_us = (now_us // STOP_CHECK_US + 1) * STOP_CHECK_US
+        # Settling may take days of virtual time, and its exact end affects no digest.
+        slack_us = (now_us - self._closed_us) // 200 if self.closed else 0
+        at_us = ((now_us + slack_us) // STOP_CHECK_US + 1) * STOP_CHECK_US
         self.scheduler.push_own(at_us, KERNEL, self._check)
 
     def _check(self, now_us: int, event_id: int, payload: None) -> None:
@@ -280,6 +284,15 @@ class World:
         """What became of all messages so far."""
         return standing.messages(self)
 
+    def resources(self) -> tuple[ResourceUse, ...]:
+        """The use of all validators' resources so far, and of other nodes' if saturated."""
+        return tuple(
+            use
+            for host in self.hosts[1:]
+            for meter in (host.cpu_meter, host.link_meter, host.disk_meter)
+            if (use := meter.read(self.now_us)).saturated_us or host.kind == "validator"
+        )
+
     def traffic(self) -> tuple[int, dict[str, int]]:
         """(messages sent, messages dropped by cause); cheaper than ``messages``."""
         causes: dict[str, int] = {}
@@ -291,7 +304,7 @@ class World:
         """The scenario's time is up: nothing more is submitted, and no fault begins. Active faults
         end as planned. The trace is completed with everything durable. The run may continue, to
         settle open requests."""
-        self.closed = True
+        self.closed, self._closed_us = True, self.now_us
         self.submissions_ahead = 0
         self.director.close()
         for host in self.validators:

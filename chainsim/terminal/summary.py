@@ -25,7 +25,7 @@ from chainsim.results.summary import (
     RunSummary,
     WatcherLine,
 )
-from chainsim.results.verdict import STEP, counted, fails_unasked, judges, verdict
+from chainsim.results.verdict import RESOURCES, STEP, counted, fails_unasked, judges, verdict
 from chainsim.terminal.auction import AuctionView
 from chainsim.terminal.baseline import baseline_table
 from chainsim.terminal.layout import grid, section
@@ -182,6 +182,12 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
         stages = [f"{name} {seconds(us)}" for name, us in summary.finality_stages_us.items()]
         table.add_row("of which", Columns(stages, padding=(0, 3)))
     table.add_row(protocol.say("view changes"), str(summary.view_changes))
+    for resource, label in RESOURCES.items():
+        uses = [use for use in summary.resources if use.resource == resource and use.busy_ppm]
+        if uses:
+            use = max(uses, key=lambda use: use.busy_ppm)
+            busy = f"{use.node}{gap}busy {ppm_percent(use.busy_ppm)}"
+            table.add_row(f"busiest {label}", f"{busy}{gap}longest wait {seconds(use.max_wait_us)}")
     market = summary.settlement.market
     if "availability_ppm" in market:
         table.add_row("market", gap.join(_market(market)))

@@ -22,6 +22,18 @@ def _tenths(us: int, unit: int, places: int = 1) -> str:
     return f"{whole}.{part:0{places}d}".rstrip("0").rstrip(".")
 
 
+def long_duration(us: int) -> str:
+    """Like ``seconds``, but from five minutes on ``68 min``, ``4 h 2 min`` or ``3 d 5 h``."""
+    minutes = (us + 30_000_000) // 60_000_000
+    if us < 300_000_000:
+        return seconds(us)
+    if minutes < 120:
+        return f"{minutes} min"
+    if minutes < 48 * 60:
+        return "{} h {} min".format(*divmod(minutes, 60)).removesuffix(" 0 min")
+    return "{} d {} h".format(*divmod((minutes + 30) // 60, 24)).removesuffix(" 0 h")
+
+
 def per_second(per_hour: int) -> str:
     """Formats an hourly rate as ``19.8/s``, or as ``12/m`` or ``7/h`` if it is low."""
     if per_hour < 60:

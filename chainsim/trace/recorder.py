@@ -16,14 +16,10 @@ from chainsim.trace.records import (
     Accused,
     AnyRecord,
     Arrived,
-    CertificatesShown,
     Executed,
-    FaultTouched,
-    Hindered,
     Installed,
     MessageMoved,
     Offered,
-    Proposed,
     Reached,
     Record,
     Refused,
@@ -172,9 +168,7 @@ class Recorder:
         for subscriber in self._subscribers.get(MessageMoved, ()):
             subscriber(record)
 
-    def detail(
-        self, record: CertificatesShown | FaultTouched | Hindered | Proposed | Withheld | Worked
-    ) -> None:
+    def detail(self, record: Record) -> None:
         """Takes what the milestones around it don't say: for subscribers alone."""
         for subscriber in self._subscribers.get(type(record), ()):
             subscriber(record)

@@ -7,7 +7,7 @@ nothing else, so watching can't change a run (law 4). Records come in execution 
 
 from __future__ import annotations
 
-from typing import get_args
+from typing import Literal, get_args
 
 import msgspec
 
@@ -242,7 +242,30 @@ class Hindered(Record, frozen=True, tag="hindered"):
     loss_ppm: int
     """The most that faults make any other line lose."""
     cut: tuple[tuple[NodeId, NodeId], ...] = ()
-    """Those of ``lines`` that carry nothing at all."""
+    """Links that carry nothing at all, even if no message has tried them yet."""
+
+
+Queue = Literal["cpu", "requests", "link", "disk"]
+"""``requests`` is the CPU's low-priority queue for messages from clients."""
+DELAY_RESOLUTION = 128
+"""Delays below the shortest configured time-out divided by this are not recorded."""
+
+
+class Delayed(Record, frozen=True, tag="delayed"):
+    """Work in a queue of the node between the two times waits or runs for up to ``delay_us``.
+    Sent to subscribers only."""
+
+    queue: Queue
+    since_us: int
+    until_us: int
+    delay_us: int
+
+
+class Lost(Record, frozen=True, tag="lost"):
+    """A message was dropped by ``network.loss`` or a full queue. Sent to subscribers only."""
+
+    share_ppm: int
+    """The share of all messages so far that was lost in this way."""
 
 
 class Violation(Record, frozen=True, tag="violation"):

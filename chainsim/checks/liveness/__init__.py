@@ -1,5 +1,14 @@
-"""Liveness properties."""
+"""Liveness properties, in three concerns that share one model of the cluster.
+
+- The model (``cluster``) only follows the trace: live quorums (``connectivity``), open
+  ``requests``, measured delays (``bounds``) and the ``timeouts`` that the protocol's rules allow.
+- Progress: requests become final and validators catch up (``progress``) and vote
+  (``participation``) within bounds that derive from the model.
+- Conformance: timers follow the rules (``timer_rules``), and every view change has a valid cause
+  (``view_changes``).
+- Diagnosis (``diagnosis``) explains a stall or an outage, and never decides a verdict.
+"""
 
 from consensus.module_aliases import forward_attributes
 
-__getattr__ = forward_attributes(__name__, "check")
+__getattr__ = forward_attributes(__name__, "progress")

@@ -1,46 +1,249 @@
-"""How far each honest validator is, and who lags behind since when."""
+"""A live quorum serves every client that can reach it within the progress bound.
+
+Validators that lag behind catch up within the same bound. The run ends with a quorum and without
+open requests, and timers follow the protocol's rules. ``expect.within`` additionally demands that
+everything is final that long after the last fault.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
-from typing import Final
+from typing import NamedTuple
 
-from chainsim.trace.records import Executed, Installed
+from msgspec.structs import replace
+
+from chainsim.checks.base import CheckResult, seconds
+from chainsim.checks.context import CheckContext, RunEnd
+from chainsim.checks.liveness.bounds import STEPS
+from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
+from chainsim.checks.liveness.connectivity import Quorum
+from chainsim.checks.liveness.diagnosis import Diagnosis, Failure, names
+from chainsim.checks.liveness.timer_rules import TimerRules
+from chainsim.text.quantities import plural
+from chainsim.trace.records import Executed, Final, Installed, Record, Refused, Signed
+from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 
 
-class Progress:
-    """Follows the heights of honest validators."""
+class _Deadline(NamedTuple):
+    since_us: int
+    due_us: int
+    quorum: Quorum
 
-    def __init__(self, honest: Collection[NodeId]) -> None:
-        self.heights: Final[dict[NodeId, Sequence]] = dict.fromkeys(sorted(honest), 0)
-        self.top: Sequence = 0
-        """The highest of them."""
-        self.moved_us = 0
-        """When any of them last got on."""
-        self._stepped_us: dict[NodeId, int] = {}
-        self._first_us: dict[Sequence, int] = {}
-        """When a height was executed for the first time."""
+    def __str__(self) -> str:
+        return (
+            f"it has waited since {seconds(self.since_us)}, longer than the bound of "
+            f"{seconds(self.due_us - self.since_us)}, and no fault touched "
+            f"{names(sorted(self.quorum.members))}"
+        )
 
-    def step(self, record: Executed | Installed) -> int:
-        """A validator gets on; how long after the first one it comes to this height."""
-        height = record.sequence
-        self.heights[record.node] = height
-        self._stepped_us[record.node] = self.moved_us = record.at_us
-        if height > self.top and type(record) is Executed:
-            self.top = height
-            self._first_us[height] = record.at_us
-        return record.at_us - self._first_us.get(height, record.at_us)
+
+class Liveness(ClusterCheck):
+    """Checks that requests become final and that lagging validators catch up."""
+
+    name = "liveness"
+    needs_honest = False
+    subscribes = (Signed, Executed, Installed)
+    names = (Request.TYPE,)
+
+    def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
+        super().__init__(context, cluster)
+        self._diagnosis = Diagnosis(self.cluster)
+        self._timers = TimerRules(self.cluster)
+        self._next_due_us = 0
+        """No deadline can pass before this time."""
+        self._overdue: dict[tuple[NodeId, int], int] = {}
+        """(client, request) or (validator, height) -> index of its finding."""
+        self._slow: dict[tuple[NodeId, int], tuple[int, int, str]] = {}
+        """Waits longer than ``within``: (start, end, description). Validators have the number 0."""
+        self._timeout_us = 0
+        self.cluster.before_change.append(self._check_deadlines)
+        self.cluster.before_result.append(self._on_result)
+
+    def on_record(self, record: Record) -> None:
+        if isinstance(record, Signed):
+            self._timers.request_sent(record)
+        elif isinstance(record, Executed | Installed) and record.node in self.context.honest:
+            since_us = self.cluster.block_us.get(record.sequence, record.at_us)
+            if self._exceeds_within(record.at_us - since_us):
+                what = f"reached height {record.sequence}"
+                self._slow[record.node, 0] = since_us, record.at_us, what
 
     def forget(self, last: Sequence) -> None:
-        """Nobody will come to heights up to ``last`` any more."""
-        for height in [known for known in self._first_us if known <= last]:
-            del self._first_us[height]
+        self.cluster.forget(last)
 
-    def laggards(self) -> Iterator[tuple[NodeId, Sequence, int]]:
-        """(validator, its height, since when it could take the next step) of who isn't at the
-        top."""
-        for node, height in self.heights.items():
-            if height < self.top:
-                could_us = self._first_us.get(height + 1, 0)
-                yield node, height, max(could_us, self._stepped_us.get(node, 0))
+    def _on_result(self, record: Final | Refused) -> None:
+        since_us = self.cluster.requests.sent.get(record.node, {}).get(record.number, record.at_us)
+        if self._exceeds_within(record.at_us - since_us):
+            what = f"had the result of request {record.number}"
+            self._slow[record.node, record.number] = since_us, record.at_us, what
+
+    def _exceeds_within(self, took_us: int) -> bool:
+        return self.context.within_us is not None and took_us > self.context.within_us
+
+    # Deadlines under a live quorum
+
+    def _check_deadlines(self, now_us: int) -> None:
+        if now_us <= self._next_due_us:
+            return
+        cluster = self.cluster
+        self._next_due_us = now_us + cluster.bounds.shortest_us
+        for client, number, since_us in cluster.requests.oldest():
+            if missed := self._missed_deadline(now_us, client, number, since_us):
+                category, why = self._diagnosis.overdue(client, number, missed.since_us)
+                what = f"request {number} is overdue: {why}; {missed}"
+                self.fail(missed.due_us, client, cluster.top, what, category)
+        for node, height, since_us in cluster.laggards():
+            if missed := self._missed_deadline(now_us, node, height, since_us):
+                what = f"lags behind height {cluster.top} and makes no step: {missed}"
+                self.fail(missed.due_us, node, height, what, Failure.LAGGARD)
+
+    def _missed_deadline(
+        self, now_us: int, node: NodeId, number: int, since_us: int
+    ) -> _Deadline | None:
+        """Return the deadline that this wait has missed, the first time that it has missed one."""
+        cluster = self.cluster
+        for quorum in () if (node, number) in self._overdue else cluster.connectivity.quorums():
+            connected_us = cluster.connectivity.connected_since(node, quorum)
+            if connected_us is None:
+                continue
+            start_us = max(since_us, connected_us)
+            due_us = start_us + cluster.bounds.shortest_us
+            if due_us < now_us:
+                due_us = start_us + cluster.progress_bound_us(quorum, start_us, node)
+            if due_us < now_us:
+                self._overdue[node, number] = len(self.findings)
+                return _Deadline(start_us, due_us, quorum)
+            self._next_due_us = min(self._next_due_us, due_us)
+        return None
+
+    # The end of the run
+
+    def is_waiting(self) -> bool:
+        return self.cluster.requests.count > 0
+
+    def is_decided(self, now_us: int) -> bool:
+        self._check_deadlines(now_us)
+        return bool(self._overdue) or self._is_stuck(now_us)
+
+    def _is_stuck(self, now_us: int) -> bool:
+        """Whether nothing has progressed for a whole bound, with or without a live quorum."""
+        cluster, bounds = self.cluster, self.cluster.bounds
+        since_us = max(
+            cluster.requests.final_us, cluster.last_fault_us, cluster.requests.ordered_us
+        )
+        if now_us - since_us <= bounds.repair_us:
+            return False
+        laggards = [it for it, _, _ in cluster.laggards() if cluster.connectivity.is_reachable(it)]
+        since_us = max((since_us, *(cluster.validators[node].height_us for node in laggards)))
+        waiting = [*cluster.requests.sent, *laggards]
+        quorum = cluster.connectivity.best_effort()
+        if cluster.connectivity.may_have_quorum():
+            bound_us = cluster.progress_bound_us(quorum, since_us, *waiting)
+        else:  # only messages that are under way can still change anything
+            conditions = bounds.conditions(quorum.members.union(waiting), since_us, since_us)
+            bound_us = bounds.repair_us + STEPS * conditions.step_us
+        return now_us - since_us > bound_us
+
+    def at_end(self, end: RunEnd) -> None:
+        cluster = self.cluster
+        self._check_deadlines(end.at_us)
+        honest = (status for node, status in end.nodes.items() if node in self.context.honest)
+        self._timeout_us = max((status.request_timeout_us for status in honest), default=0)
+        self._explain_overdue(end)
+        is_stuck = self._is_stuck(end.at_us)
+        is_dead = end.concluded and not cluster.connectivity.may_have_quorum()
+        if is_dead:
+            what = f"the run ends without a quorum ({self._diagnosis.quorum_size()})"
+            self.fail(cluster.last_fault_us, "", cluster.top, what, Failure.NO_QUORUM)
+        elif is_stuck:
+            self._report_stuck_validators(end)
+        if is_stuck or is_dead or self._overdue:
+            self._report_open_requests(end)
+        self._check_within(end)
+        for it in self._timers.at_end(end):
+            self.fail(it.at_us, it.node, it.height, it.what, it.category)
+        self.findings.sort(key=lambda finding: finding.at_us)
+
+    def _explain_overdue(self, end: RunEnd) -> None:
+        """Prefix each finding about a wait that is still open with what the validators lack."""
+        for (node, number), index in self._overdue.items():
+            if index >= len(self.findings):
+                return  # more than are kept
+            status = end.nodes.get(node)
+            if number in self.cluster.requests.sent.get(node, ()):
+                cause = f"{self._diagnosis.request(end, node, number)}. So"
+            elif status and status.waits_for and self.cluster.validators[node].height == number:
+                cause = f"waits for {status.waits_for}. So it"
+            else:
+                continue
+            finding = self.findings[index]
+            self.findings[index] = replace(finding, what=f"{cause} {finding.what}")
+
+    def _check_within(self, end: RunEnd) -> None:
+        """``within`` counts from the last fault, or from the start of the wait if that is later."""
+        waits = [(node, *wait) for (node, _), wait in self._slow.items()]
+        if end.concluded and not self.findings:
+            for client, number, _ in self.cluster.requests.oldest():
+                since_us = self.cluster.requests.sent[client][number]
+                waits.append((client, since_us, end.at_us, f"had no result of request {number}"))
+        last_fault_us = self.cluster.last_fault_us
+        for node, start_us, done_us, what in waits:
+            since_us = max(start_us, last_fault_us)
+            if self._exceeds_within(done_us - since_us):
+                text = f"{what} {seconds(done_us - since_us)} after {seconds(since_us)}"
+                text += f"; the scenario wants {seconds(self.context.within_us or 0)}"
+                self.fail(done_us, node, 0, text, Failure.LATE)
+
+    def _report_stuck_validators(self, end: RunEnd) -> None:
+        cluster, connectivity = self.cluster, self.cluster.connectivity
+        for node, height, _ in cluster.laggards():
+            if (node, height) not in self._overdue and connectivity.is_reachable(node):
+                what = f"lags behind height {cluster.top} at the end, under a permanent fault"
+                self.fail(end.at_us, node, height, what, Failure.LAGGARD)
+        # Rule 19: if f+1 validators leave a view, all follow, and the view change completes.
+        for quorum in connectivity.quorums()[-1:]:
+            nodes = sorted(node for node in quorum.members if not end.nodes[node].active)
+            if len(nodes) > connectivity.committee.f:
+                what = f"{self._diagnosis.waits(end)}. So {names(nodes)} stay between views"
+                self.fail(end.at_us, nodes[0], end.nodes[nodes[0]].executed, what, Failure.DEADLOCK)
+
+    def _report_open_requests(self, end: RunEnd) -> None:
+        rest = [each for each in self.cluster.requests.all() if each not in self._overdue]
+        if rest:
+            client, number = rest[0]
+            category, why = self._diagnosis.unserved(client, number)
+            what = f"request {number}" if number else "a request that it couldn't send"
+            what += " isn't final at the end"
+            what += f", like {plural(len(rest) - 1, 'other')}" if rest[1:] else ""
+            what += f": {why}; {self._diagnosis.request(end, client, number)}"
+            self.fail(end.at_us, client, self.cluster.top, what, category)
+
+    def result(self) -> CheckResult:
+        result = super().result()
+        notes = []
+        if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
+            notes.append("the run ends without a quorum")
+        elif not result.judged and self.is_waiting():
+            notes.append(f"liveness is not judged: {result.detail}")
+        if result.ok and self._diagnosis.outage:
+            notes.append(self.context.protocol.say(self._diagnosis.outage))
+        return replace(result, notes=tuple(notes))
+
+    def empty(self) -> str:
+        count = self.cluster.requests.count
+        if count:
+            requests = "1 request is" if count == 1 else f"{count} requests are"
+            return f"{requests} open and not overdue yet"
+        return "" if self.cluster.requests.finals else "no honest client submitted anything"
+
+    def held(self) -> str:
+        detail = f"{self.cluster.requests.finals} requests final"
+        if self.cluster.last_fault_us:
+            detail += f"; the last fault began or ended at {seconds(self.cluster.last_fault_us)}"
+        factor = self._timeout_us // self.context.parameters.request_timeout_us
+        if factor > 1:
+            detail += (
+                f"; time-outs are still up to {factor} times as long: the next leader that fails "
+                f"costs up to {seconds(self._timeout_us)}"
+            )
+        return detail

@@ -40,11 +40,13 @@ def hindered(
         for primitive in window.planned.primitives:
             if isinstance(primitive, Slow | SlowDisk) and primitive.factor_ppm > PPM:
                 machines.update((host.id, None) for host in window.hit(primitive.nodes))
-        for source, target, rule in window.lines or () if window.touched.counts else ():
+        for source, target, rule in window.lines or ():
             line = (source, target)
-            if rule.cut or rule.clog or rule.loss >= CERTAIN:
+            if rule.cut or rule.clog or max(rule.loss, rule.corrupt) >= CERTAIN:
                 cut[line] = None
-            if _holds(rule):
+            if not window.touched.counts:
+                continue
+            if line in cut or _holds(rule):
                 held[line] = None
                 continue
             latency_us = max(latency_us, _latency_us(rule))
@@ -53,7 +55,6 @@ def hindered(
                 arrives = CERTAIN - lost.get(line, 0)
                 lost[line] = CERTAIN - arrives * (CERTAIN - chance) // CERTAIN
     held.update((line, None) for line, chance in lost.items() if chance > MOST_LOST)
-    held |= cut
     names = ["", *(host.id for host in world.hosts[1:])]
     return Hindered(
         now_us,

@@ -29,9 +29,12 @@ _INDEX_SHIFT: Final = 20
 """A fault's events are numbered by what they are, not by when they were scheduled; at one
 moment ends come before beginnings."""
 
-LONGEST_REST_US: Final = 600_000_000
-"""A fault that would go on for so long after the time was up, and for longer than the run took, has
-no end in this run: nobody waits for that."""
+NEAR_INTERVALS: Final = 600
+"""After its duration, a run waits for faults that end within this many status intervals, or within
+as much time again."""
+DISTANT_INTERVALS: Final = 10_000
+"""Faults that end up to this many status intervals later are awaited only if the service needs it.
+Any later end is treated as never."""
 
 
 class Director:
@@ -56,6 +59,8 @@ class Director:
         a fault slowed them down."""
         self._beginnings = 0
         """Of these the beginnings."""
+        self.distant: Final[list[Window]] = []
+        """Faults whose end is scheduled, but too far away to count in ``ahead``."""
 
     def add(self, fault: Fault) -> None:
         """Plans the next fault of the file. Raises ``SimulationError`` for an unknown node."""
@@ -104,11 +109,15 @@ class Director:
         self.ahead -= self._beginnings
         self._beginnings = 0
         now_us = self._world.now_us
-        last_us = now_us + max(now_us, LONGEST_REST_US)
+        interval_us = self._world.settings.status_interval_us
         for window in self.active:
-            if window.ends_us is not None and window.ends_us > last_us:
-                window.ends_us = None
+            left_us = 0 if window.ends_us is None else window.ends_us - now_us
+            if left_us > max(now_us, NEAR_INTERVALS * interval_us) and window not in self.distant:
                 self.ahead -= 1
+                if left_us > DISTANT_INTERVALS * interval_us:
+                    window.ends_us = None
+                else:
+                    self.distant.append(window)
 
     def _schedule(self, planned: Planned, at_us: int) -> None:
         self.ahead += 1
@@ -167,7 +176,10 @@ class Director:
 
     def _on_end(self, now_us: int, _event_id: int, window: Window) -> None:
         if window.ends_us is not None:
-            self.ahead -= 1
+            if window in self.distant:
+                self.distant.remove(window)
+            else:
+                self.ahead -= 1
             self._end(now_us, window)
 
     def _end(self, now_us: int, window: Window) -> None:

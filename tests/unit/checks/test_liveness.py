@@ -9,8 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, NodeStatus
-from chainsim.checks.liveness.stall import Stall
-from chainsim.checks.liveness.steadiness import Steadiness
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.diagnosis import Diagnosis
 from chainsim.trace.records import (
     FaultChanged,
     FaultTouched,
@@ -266,7 +266,7 @@ def test_of_a_large_committee_the_waits_are_counted() -> None:
     nodes |= {f"x{i}": status(0, waits=f"vote {i}") for i in range(8)}
     end = replace(told(None).end(60 * SECOND), nodes=nodes)
     context = told(None).context(honest=frozenset(nodes))
-    waits = Stall(context, Steadiness(context.committee, context.honest)).waits(end)
+    waits = Diagnosis(ClusterState(context)).waits(end)
     assert waits.startswith("w00, w01, w02, w03, w04, w05, w06 and 13 more wait for the same;")
     assert waits.endswith("; and 5 more")
 

@@ -1,0 +1,139 @@
+"""Time bounds for a correct protocol, computed from the delays and losses that occurred."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from chainsim.checks.context import CheckContext
+from chainsim.trace.records import DELAY_RESOLUTION, Delayed, Hindered, Lost, Queue
+from consensus.types import NodeId
+from scenarios.rng import PPM
+
+STEPS: Final = 4
+"""Messages in a row that order a request: forwarding, the proposal and two rounds of votes."""
+CATCH_UP_INTERVALS: Final = 4
+"""Status intervals to fetch something missing: peers resend what two successive STATUS lack."""
+REJOIN_INTERVALS: Final = 3 * CATCH_UP_INTERVALS
+"""Status intervals for a returning validator to catch up with epoch, view and blocks."""
+MAX_LOSS_PPM: Final = 750_000
+"""Higher loss counts as this much, which keeps the bounds finite."""
+FOREVER_US: Final = 1 << 62
+
+
+class Conditions(NamedTuple):
+    """The worst conditions that a set of validators met during some period."""
+
+    step_us: int
+    """Time to send a message, process it and sync the result."""
+    delivery_ppm: int
+    """The share of messages that arrived."""
+
+    def with_loss(self, time_us: int) -> int:
+        """Stretch a bound by the expected attempts until ``STEPS`` messages in a row arrive."""
+        return time_us * PPM**STEPS // self.delivery_ppm**STEPS
+
+
+class Bounds:
+    """Collects delays and losses, and derives from them how long protocol steps may take."""
+
+    def __init__(self, context: CheckContext) -> None:
+        self._context: Final = context
+        self._parameters: Final = context.parameters
+        timeouts = self._parameters.request_timeout_us, self._parameters.view_change_timeout_us
+        self._min_timeout_us: Final = min(timeouts)
+        self.timeout_us: Final = max(timeouts)
+        """The longer of the two configured time-outs."""
+        self.repair_us: Final = (
+            CATCH_UP_INTERVALS * self._parameters.status_interval_us + 2 * context.client_retry_us
+        )
+        """Time for retransmissions to bring all validators and clients up to date."""
+        self.shortest_us: Final = 4 * self.timeout_us + self.repair_us
+        """The progress bound under ideal conditions."""
+        self._delays: dict[tuple[NodeId, Queue], list[tuple[int, int, int]]] = {}
+        """(until, since, delay) for each queue, sorted by ``until``."""
+        self._link_faults = [(-1, 0, 0)]
+        """(from when, latency, loss) that faults impose on the worst usable link."""
+        self._lost = Lost(-1, "", 0)
+
+    def delayed(self, record: Delayed) -> None:
+        known = self._delays.setdefault((record.node, record.queue), [])
+        until_us = max(record.until_us, known[-1][0] if known else 0)
+        known.append((until_us, record.since_us, record.delay_us))
+
+    def lost(self, record: Lost) -> None:
+        self._lost = record
+
+    def impairments_changed(self, record: Hindered) -> None:
+        self._link_faults.append((record.at_us, record.latency_us, record.loss_ppm))
+
+    def queue_us(self, node: NodeId, queue: Queue, since_us: int, by_us: int = FOREVER_US) -> int:
+        """The longest delay of work that was queued by ``by_us`` and unfinished at ``since_us``."""
+        known = self._delays.get((node, queue))
+        if not known:
+            return 0
+        recent = known[bisect_left(known, (since_us,)) :]
+        return max((delay_us for _, queued_us, delay_us in recent if queued_us <= by_us), default=0)
+
+    def processing_us(self, node: NodeId, since_us: int, by_us: int = FOREVER_US) -> int:
+        """The longest time from an event at the node to its durable effect. At both CPU and disk,
+        the event waits once and is served once."""
+        cpu_us = max(self._context.cpu_us, 2 * self.queue_us(node, "cpu", since_us, by_us))
+        return cpu_us + 2 * max(
+            self._context.fsync_us, self.queue_us(node, "disk", since_us, by_us)
+        )
+
+    def record_lag_us(self, node: NodeId, since_us: int) -> int:
+        """The longest time from a step of the node to its trace record."""
+        return self.processing_us(node, since_us) + 4 * self._min_timeout_us // DELAY_RESOLUTION
+
+    def conditions(
+        self, nodes: Iterable[NodeId], since_us: int, by_us: int = FOREVER_US
+    ) -> Conditions:
+        """The worst conditions for these validators since then, of work queued by ``by_us``."""
+        context = self._context
+        first = bisect_right(self._link_faults, (max(0, since_us), FOREVER_US)) - 1
+        _, latencies, losses = zip(*self._link_faults[first:], strict=True)
+        loss_ppm = (
+            self._lost.share_ppm if self._lost.at_us >= max(0, since_us) else context.loss_ppm
+        )
+        local_us = max(
+            self.processing_us(node, since_us, by_us) + self.queue_us(node, "link", since_us, by_us)
+            for node in ("", *nodes)  # an unknown node has the configured costs
+        )
+        delivery_ppm = max((PPM - loss_ppm) * (PPM - max(losses)) // PPM, PPM - MAX_LOSS_PPM)
+        return Conditions(max(context.delay_us, *latencies) + local_us, delivery_ppm)
+
+    def request_queue_us(
+        self, nodes: Iterable[NodeId], since_us: int, by_us: int = FOREVER_US
+    ) -> int:
+        """The longest wait of a request for the CPU of one of these validators."""
+        return max((self.queue_us(node, "requests", since_us, by_us) for node in nodes), default=0)
+
+    def needed_timeout_us(self, conditions: Conditions, blocks: int = 1) -> int:
+        """The time-out within which an honest leader serves a request that is in the last of so
+        many blocks. A full window or a new view can double the steps, and a lost message is resent
+        only after two STATUS."""
+        parameters, steps_us = self._parameters, STEPS * conditions.step_us
+        needed_us = max(parameters.block_interval_us, steps_us) + blocks * steps_us
+        if conditions.delivery_ppm < PPM:
+            needed_us += 2 * parameters.status_interval_us
+        return needed_us
+
+    def is_timely(self, nodes: Iterable[NodeId], since_us: int, blocks: int = 1) -> bool:
+        """Whether an honest leader could meet the configured time-outs at all times since then."""
+        nodes = tuple(nodes)
+        conditions = self.conditions(nodes, since_us)
+        needed_us = self.needed_timeout_us(conditions, blocks)
+        needed_us += self.request_queue_us(nodes, since_us)
+        return conditions.delivery_ppm == PPM and needed_us <= self._min_timeout_us
+
+    def progress_us(self, conditions: Conditions, timeout_us: int, failed_leaders: int) -> int:
+        """B = (2^(r+2) T + 4 status intervals + 2 client retries) / (1-p)^4."""
+        return conditions.with_loss((timeout_us << failed_leaders + 2) + self.repair_us)
+
+    def rejoin_us(self, conditions: Conditions) -> int:
+        """The time within which a returning validator must vote again."""
+        interval_us = self._parameters.status_interval_us + conditions.step_us
+        return conditions.with_loss(REJOIN_INTERVALS * interval_us)

@@ -1,0 +1,288 @@
+"""The model of the cluster's state that all liveness checks share. It makes no verdicts."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Final
+
+from chainsim.checks.base import Check
+from chainsim.checks.context import CheckContext
+from chainsim.checks.epochs import Epochs
+from chainsim.checks.liveness.bounds import Bounds
+from chainsim.checks.liveness.connectivity import Connectivity, Quorum
+from chainsim.checks.liveness.requests import OpenRequests
+from chainsim.checks.liveness.timeouts import BlockTime, RoundTimeoutRange, TimeoutRange
+from chainsim.trace import records
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Installed, Reached, Refused
+from consensus.types import NodeId, Sequence, View
+
+CLOCK_FAULTS: Final = ("skew", "drift", "jump")
+VIEW_EVENTS: Final = ("view-change-started", "new-view-entered", "epoch-entered")
+
+
+class ValidatorState:
+    """One validator's position and time-outs, according to the trace."""
+
+    def __init__(self, context: CheckContext) -> None:
+        self.height = self.height_us = 0
+        self.epoch = self.view = self.view_us = 0
+        """The view that it is in or changing to, and when that change began."""
+        self.entered_us: int | None = 0
+        """When it entered that view; None during the view change."""
+        self.left_us = -1
+        """When it last started a view change."""
+        rules = RoundTimeoutRange if context.protocol.rounds else TimeoutRange
+        self.timeouts: Final = rules(context.parameters)
+        self.accepted: dict[Sequence, int] = {}
+        self.committed: dict[Sequence, int] = {}
+        """For unexecuted proposals in either phase: the time of their acceptance."""
+
+
+class ClusterState:
+    """Follows the trace of one run. It sees each record before the checks do, so a check that
+    needs the previous state registers a callback in one of the ``before_*`` lists."""
+
+    def __init__(self, context: CheckContext) -> None:
+        self.context: Final = context
+        self.epochs: Final = Epochs(context.committee)
+        self.connectivity: Final = Connectivity(context.committee, context.honest)
+        self.bounds: Final = Bounds(context)
+        self.requests: Final = OpenRequests(context.clients)
+        self.validators: Final[dict[NodeId, ValidatorState]] = defaultdict(
+            partial(ValidatorState, context)
+        )
+        self.top: Sequence = 0
+        """The highest block that an honest validator has executed."""
+        self.block_us: dict[Sequence, int] = {0: 0}
+        """When each height was first executed."""
+        self.executed_us = self.active_us = 0
+        """When an honest validator last executed a block, and last took any protocol step."""
+        self.wrong_clocks: Final[set[NodeId]] = set()
+        """Nodes that ever had a clock fault: the length of their timers is unknown."""
+        self.active_faults: Final[dict[int, int]] = {}
+        """Index of the fault -> when it began."""
+        self._fault_changes: dict[tuple[int, int], int] = {}
+        self.before_change: Final[list[Callable[[int], None]]] = []
+        """Called with the time before a wait ends or the live quorums change."""
+        self.before_result: Final[list[Callable[[records.Final | Refused], None]]] = []
+        self.before_view_change: Final[list[Callable[[Reached], None]]] = []
+        self.before_block: Final[list[Callable[[Executed], None]]] = []
+        """Called for the first execution of each height."""
+
+    def listen(self, recorder: Recorder) -> None:
+        subscribe = recorder.subscribe
+        subscribe(records.Offered, self.requests.offered)
+        subscribe(records.Submitted, self.requests.submitted)
+        subscribe(records.Delayed, self.bounds.delayed)
+        subscribe(records.Lost, self.bounds.lost)
+        subscribe(records.Final, self._on_result)
+        subscribe(Refused, self._on_result)
+        subscribe(Executed, self._on_height)
+        subscribe(Installed, self._on_height)
+        subscribe(Reached, self._on_view, VIEW_EVENTS)
+        subscribe(Reached, self._on_proposal, ("pre-prepare-accepted", "committed"))
+        subscribe(records.NodeChanged, self._on_process)
+        subscribe(records.Hindered, self._on_impairments)
+        subscribe(records.FaultChanged, self._on_fault)
+        subscribe(records.FaultTouched, self._on_fault_effects)
+
+    def forget(self, last: Sequence) -> None:
+        """Drop what is known about heights up to ``last``."""
+        self.block_us = _above(self.block_us, last)
+        for state in self.validators.values():
+            state.accepted = _above(state.accepted, last)
+            state.committed = _above(state.committed, last)
+
+    # Queries
+
+    @property
+    def last_fault_us(self) -> int:
+        """When a fault that had any effect last began or ended; 0 if none did."""
+        return max((self.connectivity.changed_us, *self._fault_changes.values()))
+
+    @property
+    def blocks_per_turn(self) -> int:
+        """The number of blocks that it takes to serve one request of every client."""
+        return max(1, -(-len(self.context.clients) // self.context.parameters.block_max_txs))
+
+    def leader(self, epoch: int, view: View) -> NodeId:
+        """The leader of a view, for protocols in which it doesn't depend on the last block."""
+        return self.context.protocol.leader(self.epochs.of(epoch), view, "")
+
+    def shared_quorum(self, node: NodeId, epoch: int, view: View) -> Quorum | None:
+        """The oldest live quorum that contains both the node and the leader of the view."""
+        both = {node, self.leader(epoch, view)}
+        return next((it for it in self.connectivity.quorums() if both <= it.members), None)
+
+    def serving_quorum(self, node: NodeId) -> Quorum | None:
+        """The oldest live quorum that can decide blocks in the node's view: it contains the node
+        and the leader, and neither the leader nor too many others have left that view."""
+        states = self.validators
+        place = states[node].epoch, states[node].view
+        both = {node, self.leader(*place)}
+        for quorum in self.connectivity.quorums():
+            present = {it for it in quorum.members if (states[it].epoch, states[it].view) <= place}
+            if both <= present and len(present) >= self.connectivity.committee.quorum:
+                return quorum
+        return None
+
+    def laggards(self) -> Iterator[tuple[NodeId, Sequence, int]]:
+        """Yield (honest validator, its height, since when its next block has been available)."""
+        for node in sorted(self.context.honest):
+            state = self.validators[node]
+            if state.height < self.top:
+                available_us = self.block_us.get(state.height + 1, 0)
+                yield node, state.height, max(available_us, state.height_us)
+
+    def timeout_us(self, quorum: Quorum, at_us: int) -> int:
+        """The longest time-out that the rules allowed a member of the quorum at that time."""
+        allowed = (self.validators[node].timeouts.longest_at(at_us) for node in quorum.members)
+        return max((self.bounds.timeout_us, *allowed))
+
+    def progress_bound_us(self, quorum: Quorum, since_us: int, *waiting: NodeId) -> int:
+        """The time within which the quorum must serve these nodes, which have waited since then.
+
+        Retransmissions can fill queues for ever in a stalled cluster. So that this can't hide the
+        stall, work counts only if it was queued within one time-out and one round of
+        retransmissions after the last protocol step.
+        """
+        bounds, clients = self.bounds, self.context.clients
+        timeout_us = self.timeout_us(quorum, since_us)
+        grace_us = timeout_us + bounds.repair_us
+        validators = quorum.members.union(node for node in waiting if node not in clients)
+        conditions = bounds.conditions(
+            validators, since_us, max(since_us, self.active_us) + grace_us
+        )
+        timeout_us = max(timeout_us, bounds.needed_timeout_us(conditions, self.blocks_per_turn))
+        bound_us = bounds.progress_us(conditions, timeout_us, quorum.failed_leaders)
+        by_us = max(since_us, self.executed_us) + grace_us
+        access_us = bounds.request_queue_us(validators, since_us, by_us)
+        access_us += bounds.conditions(waiting, since_us, by_us).step_us
+        # Both the request and the reply may need a second attempt.
+        return max(bound_us + conditions.with_loss(4 * access_us), self.context.within_us or 0)
+
+    # Records
+
+    def _announce(self, at_us: int) -> None:
+        for callback in self.before_change:
+            callback(at_us)
+
+    def _on_result(self, record: records.Final | Refused) -> None:
+        self._announce(record.at_us)
+        for callback in self.before_result:
+            callback(record)
+        self.requests.closed(record)
+
+    def _on_height(self, record: Executed | Installed) -> None:
+        state, now_us = self.validators[record.node], record.at_us
+        block = record.block if isinstance(record, Executed) else None
+        if record.node in self.context.honest:
+            if isinstance(record, Executed) and record.sequence > self.top:
+                self._on_block(record)
+            self.executed_us = self.active_us = now_us
+        state.height, state.height_us = record.sequence, now_us
+        state.accepted.pop(record.sequence, None)
+        accepted_us = state.committed.pop(record.sequence, None)
+        if record.replayed:
+            return
+        time = None
+        if accepted_us is not None:
+            time = BlockTime(
+                now_us - accepted_us, self.bounds.record_lag_us(record.node, accepted_us)
+            )
+        waiting_us = self.requests.unordered_since()
+        served = block is not None and state.entered_us is not None and state.height == self.top
+        served = served and (waiting_us is None or waiting_us > state.left_us)
+        state.timeouts.executed(now_us, block.certificate.view if block else 0, time, served=served)
+
+    def _on_block(self, record: Executed) -> None:
+        self._announce(record.at_us)
+        for callback in self.before_block:
+            callback(record)
+        self.top, self.block_us[record.sequence] = record.sequence, record.at_us
+        if record.block is not None:
+            self.requests.ordered(record.at_us, record.block.batch)
+            self.epochs.learn(record.block)
+            committee = self.epochs.at(record.sequence + 1)
+            if committee.epoch != self.connectivity.committee.epoch:
+                self.connectivity.committee_changed(record.at_us, committee)
+
+    def _on_proposal(self, record: Reached) -> None:
+        state = self.validators[record.node]
+        if record.event != "committed":
+            state.accepted[record.sequence] = record.at_us
+            state.committed.pop(record.sequence, None)
+        elif record.sequence in state.accepted:
+            state.committed[record.sequence] = state.accepted.pop(record.sequence)
+        if record.node in self.context.honest:
+            self.active_us = record.at_us
+
+    def _on_view(self, record: Reached) -> None:
+        state, now_us = self.validators[record.node], record.at_us
+        if record.event == "view-change-started":
+            if record.node in self.context.honest:
+                for callback in self.before_view_change:
+                    callback(record)
+            state.timeouts.view_left(now_us, record.view, record.cause)
+            state.view_us, state.left_us, state.entered_us = now_us, now_us, None
+        else:
+            if state.view != record.view or state.entered_us is not None:
+                state.view_us = now_us
+            state.entered_us = now_us
+            state.timeouts.view_entered(now_us, record.view)
+            if record.event == "epoch-entered":
+                state.epoch = self.epochs.at(record.sequence + 1).epoch
+                state.timeouts.restarted()
+        state.view = record.view
+        if record.node in self.context.honest:
+            self.active_us = now_us
+
+    def _on_process(self, record: records.NodeChanged) -> None:
+        self._announce(record.at_us)
+        self.connectivity.node_changed(record)
+        if record.node in self.validators:
+            self.validators[record.node].timeouts.restarted()
+
+    def _on_impairments(self, record: records.Hindered) -> None:
+        self._announce(record.at_us)
+        self.connectivity.impairments_changed(record)
+        self.bounds.impairments_changed(record)
+
+    def _on_fault(self, record: records.FaultChanged) -> None:
+        if record.kind in CLOCK_FAULTS:
+            self.wrong_clocks.update(record.nodes)
+        began_us = record.at_us
+        if record.active:
+            self.active_faults[record.index] = began_us
+        else:
+            began_us = self.active_faults.pop(record.index, began_us)
+        self._fault_changes[record.index, began_us] = record.at_us
+
+    def _on_fault_effects(self, record: records.FaultTouched) -> None:
+        if not record.touched and record.since_us is not None:
+            self._fault_changes.pop((record.index, record.since_us), None)
+            if self.active_faults.get(record.index) == record.since_us:
+                del self.active_faults[record.index]
+
+
+class ClusterCheck(Check):
+    """A liveness check. It reads the suite's ``ClusterState``, or its own if used alone."""
+
+    kind = "liveness"
+
+    def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
+        super().__init__(context)
+        self._is_alone: Final = cluster is None
+        self.cluster: Final = cluster or ClusterState(context)
+
+    def listen(self, recorder: Recorder) -> None:
+        if self._is_alone:
+            self.cluster.listen(recorder)
+        super().listen(recorder)
+
+
+def _above(times: dict[Sequence, int], last: Sequence) -> dict[Sequence, int]:
+    return {height: at_us for height, at_us in times.items() if height > last}

@@ -1,0 +1,159 @@
+"""Tracks which validators form a live quorum, and since when.
+
+A quorum is live while its members are honest and running, and no fault impairs their machines or
+the links between them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable
+from typing import Final, NamedTuple
+
+from chainsim.trace.records import Hindered, NodeChanged
+from consensus.types import Committee, NodeId
+
+_Link = tuple[NodeId, NodeId]
+
+
+class Quorum(NamedTuple):
+    """A set of validators that has been able to work together since ``since_us``."""
+
+    since_us: int
+    members: frozenset[NodeId]
+    failed_leaders: int
+    """The largest number of consecutive leaders that are not members."""
+
+
+class Connectivity:
+    """The state of processes and links, and the quorums that follow from it."""
+
+    def __init__(self, committee: Committee, honest: Collection[NodeId]) -> None:
+        self.committee = committee
+        self.running: Final[set[NodeId]] = set()
+        self._honest: Final = honest
+        self._slow: frozenset[NodeId] = frozenset()
+        self._impaired: frozenset[_Link] = frozenset()
+        self._cut: frozenset[_Link] = frozenset()
+        """(sender, receiver). All other links here are undirected, the smaller name first."""
+        self._node_since: dict[NodeId, int] = {}
+        self._link_since: dict[_Link, int] = {}
+        self._quorums: tuple[Quorum, ...] | None = None
+        self.changed_us = 0
+        """Time of the last change to any process or impairment."""
+
+    def node_changed(self, record: NodeChanged) -> None:
+        if record.state in ("up", "resumed"):
+            self.running.add(record.node)
+        else:
+            self.running.discard(record.node)
+        self._node_since[record.node] = self.changed_us = record.at_us
+        self._quorums = None
+
+    def impairments_changed(self, record: Hindered) -> None:
+        slow = frozenset(record.machines)
+        impaired = frozenset(_link(*link) for link in record.lines)
+        for node in slow ^ self._slow:
+            self._node_since[node] = self.changed_us = record.at_us
+        for link in impaired ^ self._impaired:
+            self._link_since[link] = self.changed_us = record.at_us
+        self._slow, self._impaired, self._cut = slow, impaired, frozenset(record.cut)
+        self._quorums = None
+
+    def committee_changed(self, at_us: int, committee: Committee) -> None:
+        for node in committee.ids:
+            if node not in self.committee:
+                self._node_since[node] = max(at_us, self.since_us(node))
+        self.committee = committee
+        self._quorums = None
+
+    def is_healthy(self, node: NodeId) -> bool:
+        """Whether the node is running and no fault slows its machine."""
+        return node in self.running and node not in self._slow
+
+    def since_us(self, node: NodeId) -> int:
+        """When the node's health last changed, or it joined the validator set."""
+        return self._node_since.get(node, 0)
+
+    def is_reachable(self, node: NodeId) -> bool:
+        """Whether the node is running and has uncut links to f+1 running members."""
+        peers = sum(
+            peer != node and self._cut.isdisjoint(((node, peer), (peer, node)))
+            for peer in self._running_members()
+        )
+        needed = min(self.committee.weak_quorum, self.committee.n - 1)
+        return node in self.running and peers >= needed
+
+    def may_have_quorum(self) -> bool:
+        """False if no block can be decided: that takes Q running members that each hear from Q."""
+        running, quorum = self._running_members(), self.committee.quorum
+        unheard = Counter(to for sender, to in self._cut if sender in running)
+        return sum(len(running) - unheard[node] >= quorum for node in running) >= quorum
+
+    def largest_group(self) -> frozenset[NodeId]:
+        """The running members, honest or not, with no cut link between any two."""
+        return _clique(self._running_members(), {_link(*link) for link in self._cut})
+
+    def quorums(self) -> tuple[Quorum, ...]:
+        """The live quorums: the oldest first, then larger and younger ones."""
+        if self._quorums is None:
+            self._quorums = tuple(self._find_quorums())
+        return self._quorums
+
+    def best_effort(self) -> Quorum:
+        """All running members, impaired or not, for bounds that can't rely on a live quorum."""
+        failed = self._failed_leaders(_clique(self._healthy_members(), self._impaired))
+        spare = self.committee.n - self.committee.quorum
+        return Quorum(self.changed_us, frozenset(self._running_members()), min(failed, spare))
+
+    def connected_since(self, node: NodeId, quorum: Quorum) -> int | None:
+        """Since when the node has been healthy and linked to f+1 members of the live quorum."""
+        links = [_link(node, member) for member in quorum.members if member != node]
+        times = sorted(self._link_since.get(it, 0) for it in links if it not in self._impaired)
+        needed = min(self.committee.weak_quorum, len(links))
+        if not self.is_healthy(node) or len(times) < needed:
+            return None
+        return max(quorum.since_us, self.since_us(node), *times[:needed])
+
+    def _running_members(self) -> set[NodeId]:
+        return self.running.intersection(self.committee.ids)
+
+    def _healthy_members(self) -> set[NodeId]:
+        return self._running_members().intersection(self._honest) - self._slow
+
+    def _find_quorums(self) -> Iterable[Quorum]:
+        healthy = self._healthy_members()
+        links = {it: at_us for it, at_us in self._link_since.items() if healthy.issuperset(it)}
+        size = self.committee.quorum - 1
+        for at_us in sorted({*map(self.since_us, healthy), *links.values()}):
+            nodes = [node for node in healthy if self.since_us(node) <= at_us]
+            if len(nodes) <= size:
+                continue
+            bad = [it for it, last_us in links.items() if last_us > at_us or it in self._impaired]
+            members = _clique(nodes, bad)
+            if len(members) > size:
+                size = len(members)
+                yield Quorum(at_us, members, self._failed_leaders(members))
+
+    def _failed_leaders(self, members: Collection[NodeId]) -> int:
+        longest = run = 0
+        for node in self.committee.ids * 2:
+            run = 0 if node in members else run + 1
+            longest = max(longest, run)
+        return min(longest, self.committee.n)
+
+
+def _link(one: NodeId, other: NodeId) -> _Link:
+    return (one, other) if one < other else (other, one)
+
+
+def _clique(nodes: Collection[NodeId], bad: Collection[_Link]) -> frozenset[NodeId]:
+    """Greedily drop nodes until no bad link joins two. Exact for partitions and isolation."""
+    kept = set(nodes)
+    links = [link for link in bad if kept.issuperset(link)]
+    while links:
+        counts = Counter(node for link in links for node in link)
+        worst = max(sorted(counts), key=counts.__getitem__)
+        kept.discard(worst)
+        links = [link for link in links if worst not in link]
+    return frozenset(kept)

@@ -1,0 +1,85 @@
+"""Tracks the work for which a validator may legitimately time out its primary."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.trace.records import Executed, Reached, Signed
+from consensus.messages import NULL_DIGEST
+from consensus.types import Digest, NodeId, Sequence
+from nodes.block import Block
+from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
+from nodes.ledger.transactions import KeyRecover, Transaction, decode
+from scenarios.schema import client_id
+
+CHANGES: Final = ("VALIDATOR_UPDATE", VALIDATOR_REMOVAL)
+"""Transactions after which the primary must fill the slots up to the end of the epoch."""
+
+
+class PendingWork:
+    """Follows accepted proposals, reconfigurations and the requests of Byzantine clients."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        context = cluster.context
+        self._cluster: Final = cluster
+        self._byzantine: dict[Digest, Signed | None] = {}
+        """The first sending of each Byzantine request, valid or not; None once it is executed."""
+        parties = () if context.genesis is None else context.genesis.parties
+        self._keys: Final = {party.id: party.public_key for party in parties}
+        """The only key that a party's Byzantine client has."""
+        self._validators: Final = context.committee.ids
+        self._locked_out: dict[NodeId, bool] = {}
+        """By client: whether others have replaced that key."""
+        self._accepted: dict[NodeId, Sequence] = {}
+        """The highest slot for which a validator accepted requests in its view."""
+        self._changing = False
+
+    def request_sent(self, record: Signed) -> None:
+        if record.node not in self._cluster.context.clients:
+            self._byzantine.setdefault(record.digest, record)
+
+    def reached(self, record: Reached) -> None:
+        """Note an accepted proposal. A new view proposes everything again that it inherits."""
+        if record.event != "pre-prepare-accepted":
+            self._accepted.pop(record.node, None)
+        elif record.digest != NULL_DIGEST:
+            self._accepted[record.node] = max(record.sequence, self._accepted.get(record.node, 0))
+
+    def executed(self, record: Executed) -> None:
+        block: Block | None = record.block
+        if block is None:
+            return
+        for request in block.batch.requests:
+            if request.digest in self._byzantine:
+                self._byzantine[request.digest] = None
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.type == "KEY_RECOVER" and receipt.code == "OK":
+                match decode(request.operation):
+                    case Transaction(body=KeyRecover(party=party, public_key=new)):
+                        client = client_id(party, self._validators)
+                        self._locked_out[client] = self._keys.get(party, new) != new
+        if any(receipt.type == EPOCH_END for receipt in block.system_receipts):
+            self._changing = False
+        for receipt in (*block.receipts, *block.system_receipts):
+            if receipt.type in CHANGES and receipt.code == "OK":
+                self._changing = True
+
+    def waits(self, node: NodeId, until_us: int, *, served: bool) -> bool:
+        """Whether work that arrived by ``until_us`` still waits for the node's primary.
+        ``served``: the primary works, so any Byzantine request that is left is invalid."""
+        height = self._cluster.validators[node].height
+        oldest_us = self._cluster.requests.unordered_since()
+        return (
+            self._changing
+            or height < self._cluster.top
+            or self._accepted.get(node, 0) > height
+            or (oldest_us is not None and oldest_us <= until_us)
+            or (not served and self._byzantine_waits(until_us))
+        )
+
+    def _byzantine_waits(self, until_us: int) -> bool:
+        return any(
+            sent is not None and sent.at_us <= until_us and not self._locked_out.get(sent.node)
+            for sent in self._byzantine.values()
+        )

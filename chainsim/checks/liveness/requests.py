@@ -1,0 +1,86 @@
+"""Tracks the requests of honest clients from submission to their result."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from chainsim.trace.records import Final as Finality
+from chainsim.trace.records import Offered, Refused, Submitted
+from consensus.messages import Batch
+from consensus.types import NodeId
+
+
+class OpenRequests:
+    """The requests that have no result yet, and those that no block contains yet."""
+
+    def __init__(self, parties: Mapping[NodeId, str]) -> None:
+        self._parties: Final = parties
+        self.sent: Final[dict[NodeId, dict[int, int]]] = {}
+        """For each waiting client: request number -> time of submission, the oldest first."""
+        self._unsent: Counter[NodeId] = Counter()
+        self._oldest_since: dict[NodeId, int] = {}
+        self._unordered: dict[tuple[str, int], Submitted] = {}
+        self.ordered_us = 0
+        """When a block last contained a request of an honest client."""
+        self.finals = self.final_us = 0
+        """The number of final requests, and the time of the last one."""
+
+    def offered(self, record: Offered) -> None:
+        if record.node in self._parties:
+            self._unsent[record.node] += 1
+
+    def submitted(self, record: Submitted) -> None:
+        client = record.node
+        if client in self._parties:
+            self._unsent[client] = max(0, self._unsent[client] - 1)
+            if client not in self.sent:
+                self._oldest_since[client] = record.at_us
+            self.sent.setdefault(client, {})[record.number] = record.at_us
+            self._unordered[self._parties[client], record.number] = record
+
+    def ordered(self, at_us: int, batch: Batch) -> None:
+        for request in batch.requests:
+            known = self._unordered.get((request.sender, request.number))
+            if known is not None and known.digest == request.digest:  # not a forgery
+                del self._unordered[request.sender, request.number]
+                self.ordered_us = at_us
+
+    def closed(self, record: Finality | Refused) -> None:
+        client, requests = record.node, self.sent.get(record.node, {})
+        if not record.number:
+            self._unsent[client] = max(0, self._unsent[client] - 1)
+        if record.number not in requests:
+            return
+        if next(iter(requests)) == record.number:
+            self._oldest_since[client] = record.at_us
+        del requests[record.number]
+        if not requests:
+            del self.sent[client]
+        if isinstance(record, Finality):
+            self.finals, self.final_us = self.finals + 1, record.at_us
+        elif record.reason == "window-passed":  # it can never be executed
+            self._unordered.pop((self._parties[client], record.number), None)
+
+    @property
+    def count(self) -> int:
+        return self._unsent.total() + sum(map(len, self.sent.values()))
+
+    def unordered_since(self) -> int | None:
+        """The submission time of the oldest request that no block contains."""
+        return next((record.at_us for record in self._unordered.values()), None)
+
+    def is_ordered(self, client: NodeId, number: int) -> bool:
+        return (self._parties[client], number) not in self._unordered
+
+    def oldest(self) -> Iterator[tuple[NodeId, int, int]]:
+        """Yield (client, its oldest open request, since when that has been the oldest)."""
+        for client, requests in self.sent.items():
+            yield client, next(iter(requests)), self._oldest_since[client]
+
+    def all(self) -> Iterator[tuple[NodeId, int]]:
+        """Yield (client, request number) of every open request; the number is 0 if unsent."""
+        for client, requests in self.sent.items():
+            yield from ((client, number) for number in requests)
+        yield from ((client, 0) for client in self._unsent.elements())

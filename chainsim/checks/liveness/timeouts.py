@@ -1,0 +1,109 @@
+"""The range of time-outs that the protocol's rules allow each validator (PBFT 20, QBFT 10).
+
+Progress bounds use the upper end, so waiting on a correct timer is never a violation, however long
+it has grown. ``timer_rules`` compares the validators' real time-outs with both ends.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from typing import Final, NamedTuple
+
+from chainsim.checks.liveness.bounds import STEPS
+from consensus.causes import cause_of
+from consensus.common.timeouts import MAX_DOUBLINGS
+from consensus.protocol import Parameters
+from consensus.types import View
+
+
+class BlockTime(NamedTuple):
+    """The time from accepting a proposal to executing it, according to the trace."""
+
+    took_us: int
+    error_us: int
+    """The validator's own measurement differs by at most this."""
+
+
+class TimeoutRange:
+    """PBFT: an expiry may double the time-outs, and they fall back to a floor that follows from
+    the last block once the delayed requests are served."""
+
+    def __init__(self, parameters: Parameters) -> None:
+        self._parameters: Final = parameters
+        self.low = self.high = 0
+        """Bounds on the number of doublings."""
+        self.block = BlockTime(0, 0)
+        """The last block that the validator timed."""
+        self._low_floor = self._high_floor = 0
+        self._history = [(-1, self._longest_us())]
+
+    def longest_at(self, at_us: int) -> int:
+        """The longest time-out that the validator was allowed at that time."""
+        return self._history[bisect_right(self._history, at_us, key=lambda it: it[0]) - 1][1]
+
+    def view_left(self, at_us: int, view: View, cause: str) -> None:
+        """An expiry must double time-outs that are below the floor. Joining others doubles none."""
+        known = cause_of(cause)
+        if known is None or known.is_timeout:
+            self.high = min(self.high + 1, MAX_DOUBLINGS)
+        if known is not None and known.is_timeout:
+            self.low = min(self.low + 1, self._low_floor)
+        self._note(at_us)
+
+    def view_entered(self, at_us: int, view: View) -> None:
+        """Entering a view leaves the range as it is."""
+
+    def executed(self, at_us: int, view: View, time: BlockTime | None, *, served: bool) -> None:
+        """Account for a block decided in ``view``. ``time`` is None if it was fetched; ``served``
+        means that no request is left that waited at the last view change."""
+        if time is not None:
+            self.block = time
+            self._low_floor = self._floor(max(0, time.took_us - time.error_us))
+            self._high_floor = self._floor(time.took_us + time.error_us)
+            self.low = min(self.low, self._low_floor)
+        if served and self.high > self._high_floor:
+            self.high = self._high_floor
+            self._note(at_us)
+
+    def restarted(self) -> None:
+        """After a boot or in a new epoch, the validator may use the configured time-outs again."""
+        self.low = self._low_floor = 0
+
+    def _floor(self, took_us: int) -> int:
+        parameters = self._parameters
+        shortest_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
+        return ((parameters.block_interval_us + STEPS * took_us) // shortest_us).bit_length()
+
+    def _longest_us(self) -> int:
+        parameters = self._parameters
+        return max(parameters.request_timeout_us, parameters.view_change_timeout_us) << self.high
+
+    def _note(self, at_us: int) -> None:
+        if self._longest_us() != self._history[-1][1]:
+            self._history.append((at_us, self._longest_us()))
+
+
+class RoundTimeoutRange(TimeoutRange):
+    """QBFT: round r lasts 2^r time-outs, and round 0 adapts to the previous height."""
+
+    _first_us = 0
+
+    def view_left(self, at_us: int, view: View, cause: str) -> None:
+        self.view_entered(at_us, view)
+
+    def view_entered(self, at_us: int, view: View) -> None:
+        self.high = max(self.high, min(view, MAX_DOUBLINGS))
+        self._note(at_us)
+
+    def executed(self, at_us: int, view: View, time: BlockTime | None, *, served: bool) -> None:
+        parameters = self._parameters
+        if view < self.high:  # it left the deciding round too early, and keeps its time-out
+            self._first_us = max(self._first_us, parameters.request_timeout_us << self.high)
+        elif time is not None and time.took_us:
+            needed_us = parameters.block_interval_us + STEPS * (time.took_us + time.error_us)
+            self._first_us = min(needed_us, 2 * max(self._first_us, parameters.request_timeout_us))
+        self.high = 0
+        self._note(at_us)
+
+    def _longest_us(self) -> int:
+        return max(self._first_us, self._parameters.request_timeout_us << self.high)

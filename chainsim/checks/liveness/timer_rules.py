@@ -1,0 +1,119 @@
+"""Conformance of timers: time-outs grow and fall back, views settle, and clients retransmit."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.checks.base import Finding, seconds
+from chainsim.checks.context import NodeStatus, RunEnd
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.trace.records import Final as Finality
+from chainsim.trace.records import Reached, Refused, Signed
+from consensus.types import NodeId, Sequence
+
+
+class TimerRules:
+    """Finds timers that break PBFT rules 20 and 21. The ``liveness`` check reports them."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self._sent_us: dict[tuple[NodeId, int], int] = {}
+        self._silent_clients: dict[NodeId, Finding] = {}
+        self._abandoned: dict[NodeId, tuple[Reached, Sequence]] = {}
+        """Each validator's last departure from a view that could have worked, with its height."""
+        cluster.before_result.append(self._on_result)
+        cluster.before_view_change.append(self._on_view_change)
+
+    def request_sent(self, record: Signed) -> None:
+        # A request that waited for the client's disk may leave after its result has arrived.
+        if record.sequence in self._cluster.requests.sent.get(record.node, ()):
+            if (record.node, record.sequence) in self._sent_us:
+                self._check_retransmission(record.node, record.sequence, record.at_us)
+            self._sent_us[record.node, record.sequence] = record.at_us
+
+    def at_end(self, end: RunEnd) -> Iterator[Finding]:
+        for client, number in self._sent_us:
+            self._check_retransmission(client, number, end.at_us)
+        yield from self._silent_clients.values()
+        yield from self._late_view_changes(end)
+        for node, status in end.nodes.items():
+            if node in self._context.honest and not self._context.protocol.rounds:
+                yield from self._wrong_timeouts(end.at_us, node, status)
+
+    def _on_result(self, record: Finality | Refused) -> None:
+        self._sent_us.pop((record.node, record.number), None)
+
+    def _check_retransmission(self, client: NodeId, number: int, now_us: int) -> None:
+        """A client is silent if it has skipped a whole retransmission."""
+        cluster, retry_us = self._cluster, self._context.client_retry_us
+        sent_us = self._sent_us[client, number]
+        silent_us = now_us - max(sent_us, cluster.connectivity.since_us(client))
+        excess_us = silent_us - 2 * retry_us
+        if excess_us <= 0 or not self._has_reliable_timers(client):
+            return
+        if excess_us > 2 * cluster.bounds.processing_us(client, sent_us):
+            what = (
+                f"sent request {number} at {seconds(sent_us)} and not again for "
+                f"{seconds(silent_us)}; without a result it must resend to all validators after "
+                f"{seconds(retry_us)} (rule 21)"
+            )
+            finding = Finding(now_us, client, 0, what, Failure.SILENT_CLIENT)
+            self._silent_clients.setdefault(client, finding)
+
+    def _has_reliable_timers(self, node: NodeId) -> bool:
+        cluster = self._cluster
+        return cluster.connectivity.is_healthy(node) and node not in cluster.wrong_clocks
+
+    def _on_view_change(self, record: Reached) -> None:
+        cluster = self._cluster
+        if self._context.protocol.rounds or cluster.serving_quorum(record.node):
+            self._abandoned[record.node] = record, cluster.validators[record.node].height
+
+    def _late_view_changes(self, end: RunEnd) -> Iterator[Finding]:
+        """On a timely network, views stop changing within the bound after the last fault."""
+        cluster, quorums = self._cluster, self._cluster.connectivity.quorums()
+        if (
+            not self._abandoned
+            or cluster.active_faults
+            or not quorums
+            or not self._context.lossless
+        ):
+            return
+        healed_us = cluster.last_fault_us
+        bound_us = cluster.progress_bound_us(quorums[-1], healed_us)
+        for node, (record, height) in self._abandoned.items():
+            if self._context.protocol.rounds and (
+                end.nodes[node].executed > height or cluster.requests.count
+            ):
+                continue  # a round that is needed for a block is a matter of progress
+            since_us = record.at_us - bound_us
+            if since_us > healed_us and cluster.bounds.is_timely(
+                quorums[-1].members, since_us, cluster.blocks_per_turn
+            ):
+                what = (
+                    f"still changing views (to {record.view}: {record.cause or 'no cause given'})"
+                )
+                what += f" {seconds(record.at_us - healed_us)} after the last fault"
+                yield Finding(record.at_us, node, height, what, Failure.LIVELOCK)
+
+    def _wrong_timeouts(self, now_us: int, node: NodeId, status: NodeStatus) -> Iterator[Finding]:
+        state = self._cluster.validators[node]
+        allowed, actual_us = state.timeouts, status.request_timeout_us
+        is_current = (status.executed, status.view) == (state.height, state.view)
+        if not actual_us or not is_current or not self._has_reliable_timers(node):
+            return
+        base_us = self._context.parameters.request_timeout_us
+        what = f"its request time-out is {seconds(actual_us)} "
+        what += f"and its last block took {seconds(allowed.block.took_us)}"
+        if actual_us < base_us << allowed.low:
+            what += "; its time-outs expired often enough to double to "
+            what += f"{seconds(base_us << allowed.low)} (rule 20)"
+            yield Finding(now_us, node, state.height, what, Failure.LIVELOCK)
+        elif actual_us > base_us << allowed.high and status.active and status.requests == {}:
+            what += (
+                f"; with nothing waiting it must fall back to {seconds(base_us << allowed.high)}"
+            )
+            yield Finding(now_us, node, state.height, f"{what} (rule 20)", Failure.LONG_TIMEOUTS)

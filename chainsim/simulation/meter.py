@@ -1,0 +1,146 @@
+"""Measures the busy time and the queueing delay of a node's CPU, outgoing link or disk."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+import msgspec
+
+from chainsim.trace.records import DELAY_RESOLUTION, Delayed, Queue
+from consensus.types import NodeId
+from scenarios.rng import PPM
+
+MAX_WINDOWS: Final = 32
+"""Length of a time series. When a run outgrows it, neighbouring windows are merged."""
+SATURATION_SHARE: Final = 4
+"""A request crosses four nodes, so a delay of a quarter of its time-out at each uses it up."""
+
+
+class ResourceUse(msgspec.Struct, frozen=True, kw_only=True):
+    """The load on one resource of one node during a run."""
+
+    node: NodeId
+    resource: str
+    """``cpu``, ``link`` or ``disk``."""
+    busy_ppm: int
+    max_wait_us: int
+    """The longest time that a piece of work spent in the queue."""
+    saturated_us: int
+    """Total length of the periods in which the resource was busy without a break for at least one
+    time-out, and delayed work by at least a quarter of one."""
+    window_us: int
+    busy_series_ppm: tuple[int, ...]
+    """The busy share in each window of ``window_us``, from time 0."""
+    wait_series_us: tuple[int, ...]
+    """The longest wait in each window."""
+
+
+class Meter:
+    """Accounts for one resource in constant memory, and emits ``Delayed`` for notable delays."""
+
+    # fmt: off
+    __slots__ = (
+        "_busy", "_emit", "_free_us", "_node", "_notable_us", "_period_delay_us", "_period_us",
+        "_reported", "_resource", "_saturated_us", "_timeout_us", "_total_us", "_waits",
+        "_window_end_us", "_window_us",
+    )
+    # fmt: on
+
+    def __init__(
+        self, node: NodeId, resource: Queue, timeout_us: int, emit: Callable[[Delayed], None]
+    ) -> None:
+        self._node: Final = node
+        self._resource: Final = resource
+        self._timeout_us: Final = timeout_us
+        self._notable_us: Final = timeout_us // DELAY_RESOLUTION
+        self._emit: Final = emit
+        self._reported: Final[dict[Queue, Delayed]] = {}
+        self._total_us = self._free_us = self._saturated_us = 0
+        self._period_us = self._period_delay_us = 0
+        """Start of the current busy period, and the longest notable delay in it."""
+        self._window_us = self._window_end_us = timeout_us
+        self._busy = [0]
+        """Cumulative busy time at the start of each window."""
+        self._waits = [0]
+
+    def work(self, now_us: int, start_us: int, end_us: int) -> None:
+        """Account for work that is queued now and occupies the resource from start to end."""
+        if now_us >= self._window_end_us:
+            self._advance(now_us)
+        if start_us > self._free_us:
+            if self._period_delay_us:
+                self._saturated_us += self._saturation_us(now_us)
+                self._period_delay_us = 0
+            self._period_us = start_us
+        elif start_us - now_us > self._waits[-1]:
+            self._waits[-1] = start_us - now_us
+        self._total_us += end_us - start_us
+        self._free_us = end_us
+        if end_us - now_us > self._notable_us:
+            self._report(now_us, now_us, end_us, self._resource)
+
+    def wait(self, now_us: int, since_us: int, until_us: int, queue: Queue) -> None:
+        """Account for time in a queue that ``work`` doesn't cover."""
+        if now_us >= self._window_end_us:
+            self._advance(now_us)
+        wait_us = until_us - since_us
+        if wait_us > self._waits[-1]:
+            self._waits[-1] = wait_us
+        if wait_us > self._notable_us:
+            self._report(now_us, since_us, until_us, queue)
+
+    def abort(self, now_us: int) -> None:
+        """Cancel the rest of the work in progress, after a crash or at a pause."""
+        self._advance(now_us)
+        self._total_us = self._busy_before(now_us)
+        self._free_us = min(self._free_us, now_us)
+
+    def read(self, now_us: int) -> ResourceUse:
+        """Return the use from time 0 until now."""
+        self._advance(now_us - 1)
+        totals, width_us = [*self._busy, self._busy_before(now_us)], self._window_us
+        shares = (
+            PPM * (totals[i + 1] - totals[i]) // max(1, min(width_us, now_us - i * width_us))
+            for i in range(len(self._busy))
+        )
+        return ResourceUse(
+            node=self._node,
+            resource=self._resource,
+            busy_ppm=PPM * totals[-1] // max(1, now_us),
+            max_wait_us=max(self._waits),
+            saturated_us=self._saturated_us + self._saturation_us(now_us),
+            window_us=width_us,
+            busy_series_ppm=tuple(shares),
+            wait_series_us=tuple(self._waits),
+        )
+
+    def _busy_before(self, at_us: int) -> int:
+        return self._total_us - max(0, self._free_us - at_us)
+
+    def _saturation_us(self, now_us: int) -> int:
+        length_us = min(self._free_us, now_us) - self._period_us
+        is_saturated = min(length_us, SATURATION_SHARE * self._period_delay_us) >= self._timeout_us
+        return length_us if is_saturated else 0
+
+    def _advance(self, now_us: int) -> None:
+        while now_us >= self._window_end_us:
+            if len(self._busy) == MAX_WINDOWS:
+                self._busy = self._busy[::2]
+                self._waits = list(map(max, self._waits[::2], self._waits[1::2]))
+                self._window_us *= 2
+            self._busy.append(self._busy_before(self._window_end_us))
+            self._waits.append(0)
+            self._window_end_us += self._window_us
+
+    def _report(self, now_us: int, since_us: int, until_us: int, queue: Queue) -> None:
+        delay_us = until_us - since_us
+        self._period_delay_us = max(self._period_delay_us, delay_us)
+        last = self._reported.get(queue)
+        if last is None or delay_us > last.delay_us or until_us > last.until_us:
+            # Rounded up in both directions, so that one record covers the work that follows.
+            delay_us += delay_us // 8
+            until_us += self._timeout_us // 2
+            record = Delayed(now_us, self._node, queue, since_us, until_us, delay_us)
+            self._reported[queue] = record
+            self._emit(record)
