@@ -82,7 +82,7 @@ LIVE_BEHAVIOURS: Final[tuple[LiveFault, ...]] = tuple(
 )
 
 
-LINK_FAULTS: Final = (Clog, Flapping, Isolate, Link, Partition)
+CUTTING: Final = (Clog, Flapping, Isolate, Link, Partition)
 """Link faults that are ended by reconnecting a validator."""
 
 
@@ -144,7 +144,7 @@ class FaultSwitch:
         healed = False
         for row in run.model.faults:
             fault = faults[row.index]
-            cuts = row.until_us is None and isinstance(fault, LINK_FAULTS) and fault.every is None
+            cuts = row.until_us is None and isinstance(fault, CUTTING) and fault.every is None
             if cuts and (row.index in hitting or isinstance(fault, Partition)):
                 faults[row.index] = msgspec.structs.replace(fault, for_=None, until=at_us)
                 healed = True
