@@ -94,14 +94,14 @@ class Session:
     """Runs a page's commands in an empty folder, with ``chainsim`` on the PATH."""
 
     def __init__(self, folder: Path) -> None:
-        self._folder = folder
+        self.folder = folder
         bin_ = folder / ".bin"
         bin_.mkdir()
         shim = bin_ / "chainsim"
         program = "import sys; sys.argv[0] = 'chainsim'; from chainsim.cli import main; main()"
         shim.write_text(f'#!/bin/sh\nexec "{sys.executable}" -c "{program}" "$@"\n')
         shim.chmod(0o755)
-        self._environment = {
+        self.environment = {
             "PATH": f"{bin_}{os.pathsep}{os.environ['PATH']}",
             "PYTHONPATH": str(ROOT),
             "HOME": str(folder),
@@ -115,7 +115,7 @@ class Session:
         for block in blocks(page):
             if block.language == "toml" and block.text.startswith("schema"):
                 name = tomllib.loads(block.text)["name"]
-                (self._folder / f"{name}.toml").write_text(block.text, encoding="utf-8")
+                (self.folder / f"{name}.toml").write_text(block.text, encoding="utf-8")
 
     def run(self, command: str) -> str:
         """Runs a command or make target and returns its output as a page shows it."""
@@ -132,8 +132,8 @@ class Session:
         """Runs a shell command and returns stdout and stderr without progress lines."""
         done = subprocess.run(
             ["sh", "-c", command],
-            cwd=self._folder,
-            env=self._environment,
+            cwd=self.folder,
+            env=self.environment,
             input=stdin.encode(),
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
