@@ -1,4 +1,4 @@
-"""Which committee decides which height, derived from the blocks (PBFT rule 27)."""
+"""The committee of each height, derived from the blocks (PBFT rule 27)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class Epochs:
         self._begins: Final[list[tuple[Sequence, Committee]]] = [(1, first)]
 
     def learn(self, block: Block) -> None:
-        """A block whose contents were checked: does an epoch end with it?"""
+        """Record the next committee if the verified ``block`` ends an epoch."""
         for receipt in block.system_receipts:
             if receipt.type == EPOCH_END and block.header.height >= self._begins[-1][0]:
                 (_, epoch), *members = receipt.data
@@ -31,14 +31,14 @@ class Epochs:
         return self._begins[0][1]
 
     def of(self, epoch: int) -> Committee:
-        """The committee of an epoch; of one that isn't known yet, the newest."""
+        """The committee of ``epoch``, or the newest one if that epoch is unknown."""
         known = (committee for _, committee in self._begins if committee.epoch == epoch)
         return next(known, self._begins[-1][1])
 
     def all(self) -> tuple[Committee, ...]:
-        """The committees of all epochs so far, the first one first."""
+        """The committees of all epochs so far, oldest first."""
         return tuple(committee for _, committee in self._begins)
 
     def begun(self) -> tuple[tuple[Sequence, Committee], ...]:
-        """The same, each with the first height that it decides."""
+        """(first height, committee) of all epochs so far, oldest first."""
         return tuple(self._begins)

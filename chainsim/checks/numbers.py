@@ -4,13 +4,13 @@ from __future__ import annotations
 
 
 class Numbers:
-    """A set of numbers that only grows."""
+    """An add-only set of integers that stores the contiguous range from 1 in constant memory."""
 
     __slots__ = ("_beyond_gap", "_next")
 
     def __init__(self) -> None:
         self._next = 1
-        """All numbers from 1 to the one before it are in."""
+        """The smallest positive number that is not in the set."""
         self._beyond_gap: set[int] = set()
 
     def __contains__(self, number: int) -> bool:
@@ -20,7 +20,7 @@ class Numbers:
         return self._next - 1 + len(self._beyond_gap)
 
     def add(self, number: int) -> bool:
-        """Whether it is new."""
+        """Add ``number``; return whether it was new."""
         if number in self:
             return False
         if number != self._next:

@@ -1,8 +1,4 @@
-"""Up to which height every honest validator has finished, so that no record names it again.
-
-Checks drop what they kept of these heights for comparison; otherwise the memory of a long run would
-grow without limit.
-"""
+"""Bounds the memory of checks by pruning heights that every honest validator has passed."""
 
 from __future__ import annotations
 
@@ -15,12 +11,12 @@ from consensus.types import NodeId, Sequence
 from nodes.validator import BLOCKS_KEPT
 
 EVERY: Final = 500
-"""Heights between two looks: what is forgotten is gone through whole."""
+"""Heights between two prunings, each of which scans all tables."""
 
 
 class LeftBehind:
-    """Follows how far each honest validator is, and has others forget what lies far enough below
-    the last of them. One that is down, or still to come, holds it up."""
+    """Calls ``forget`` with a height safely below that of the slowest honest validator, including
+    validators that are down or have not started."""
 
     def __init__(
         self,
@@ -30,14 +26,13 @@ class LeftBehind:
         every: int = EVERY,
     ) -> None:
         self._at: Final = dict.fromkeys(honest, 0)
-        # Who starts again, even with a new disk, has others' blocks from there on at the lowest.
+        # A restarted validator, even with an empty disk, fetches no block below this margin.
         self._margin: Final = 2 * max(BLOCKS_KEPT, 2 * parameters.window)
         self._forget: Final = tuple(forget)
         self._every: Final = every
         self._due = every
 
     def on_record(self, record: Executed | Installed) -> None:
-        """Takes one record, in trace order."""
         if record.node not in self._at:
             return
         self._at[record.node] = record.sequence

@@ -1,4 +1,4 @@
-"""What the checks need to know of replies, receipts and the executed chain."""
+"""Helpers for checks that read replies, receipts and the executed chain."""
 
 from __future__ import annotations
 
@@ -41,20 +41,17 @@ def outcome_of(result: bytes) -> Outcome | None:
 
 
 class ChainProperty(Check):
-    """Base of checks that follow one chain: ``Chain`` tells them of its blocks."""
+    """Base class of checks that receive each block of the honest chain once."""
 
     subscribes: tuple[type[Record], ...] = ()
 
     def on_block(self, record: Executed, block: Block) -> None:
-        """The chain grew by ``block``."""
+        """Check a block at its first execution by an honest validator."""
         raise NotImplementedError
 
 
 class Chain:
-    """Follows one chain, the first honest execution of each height, for all who ask about it.
-
-    That all honest validators execute the same one is agreement's business.
-    """
+    """Passes the first honest execution of each height to every ``ChainProperty``."""
 
     def __init__(self, honest: Container[NodeId], properties: Iterable[ChainProperty]) -> None:
         self._honest: Final = honest
@@ -62,7 +59,6 @@ class Chain:
         self._seen: Final = Numbers()
 
     def on_executed(self, record: Executed) -> None:
-        """Takes one record, in trace order."""
         if record.node not in self._honest or not self._seen.add(record.sequence):
             return
         if record.block is not None:
@@ -71,7 +67,7 @@ class Chain:
 
 
 def all_receipts(block: Block) -> tuple[Receipt, ...]:
-    """In the order in which they took effect: the ledger's own acts open the block."""
+    """A block's system receipts, followed by the receipts of its requests."""
     return block.system_receipts + block.receipts
 
 
@@ -83,7 +79,7 @@ def successes(block: Block) -> Iterator[tuple[Request, Receipt, Body | None]]:
 
 
 def body_in(request: Request) -> Body | None:
-    """What a request asks of the ledger; None if it is malformed."""
+    """The transaction body of a request, or None if it is malformed."""
     transaction = decode(request.operation)
     return None if transaction is None else transaction.body
 

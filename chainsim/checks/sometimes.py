@@ -1,4 +1,4 @@
-"""What the scenario lists in ``sometimes`` has happened; otherwise the run shows nothing."""
+"""Checks that every event listed in ``expect.sometimes`` occurred."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ NEVER_SAW: Final = "never saw"
 _MILESTONES: Final = {"checkpoint-stable": "checkpoint", "state-transferred": "state-transfer"}
 
 COVERAGE: Final = SOMETIMES
-"""Events that ``expect.sometimes`` can name; besides them any milestone's or fault's own name. A
-fault that touched nothing hasn't happened."""
+"""Events that ``expect.sometimes`` can name, besides milestones and fault kinds. A fault counts
+only if it had an effect."""
 
 
 class Events:
@@ -37,7 +37,7 @@ class Events:
         self._requests: set[tuple[NodeId, int]] = set()
 
     def name_of(self, record: Record) -> str:
-        """Takes one record, in trace order; returns the event that it is, or ""."""
+        """The coverage event that ``record`` represents, or "". Call in trace order."""
         if type(record) is Reached:
             changed = record.event == "new-view-entered" and record.view > 0
             return "view-change" if changed else _MILESTONES.get(record.event, "")
@@ -80,7 +80,7 @@ class Sometimes(Check):
         self._missing = {name for name in names if name in COVERAGE}
         self._missing_names = {name for name in names if name not in COVERAGE}
         self._idle: dict[str, str] = {}
-        """Of faults that began: why they did nothing."""
+        """Fault kind -> the reason why the fault had no effect."""
         self._seen: list[str] = []
         if not names:
             self.subscribes = ()
@@ -116,7 +116,7 @@ class Sometimes(Check):
 
 
 def unseen(names: Iterable[str], result: CheckResult) -> list[str]:
-    """Those of ``names`` that never happened, by this check's result."""
+    """The events among ``names`` that the ``sometimes`` result reports as missing."""
     findings = [finding.what for finding in result.findings]
     return [
         name

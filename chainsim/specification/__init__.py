@@ -1,26 +1,23 @@
-"""An independent, executable specification of PBFT: functions over sets, written from the rules.
+"""An independent, executable specification of PBFT, written from its rules.
 
-It reads what honest validators did, sent and received in a run. It accepts each step, or names the
-first one that no rule allows. It shares no code with ``consensus/`` (import-linter enforces that),
-so a mistake there isn't repeated here.
+The specification reads the steps and messages of honest validators, and names the first step that
+no rule allows. It shares no code with ``consensus/``, so a mistake there isn't repeated here.
 
-- ``facts``: the sets, and questions about them;
-- ``votes``, ``views``, ``chain``: when a step is allowed, by rule; they change nothing;
-- ``steps``: judges a step, then makes it a fact;
-- ``signatures``: what a vote's signature is over;
-- ``bounds``: how much may be kept for others.
+- ``facts``: the known state of a run, with queries;
+- ``votes``, ``views``, ``chain``: safety rules, as functions without side effects;
+- ``steps``: validates a step, then adds it to the facts;
+- ``signatures``: the bytes that a vote's signature covers;
+- ``duties``: liveness rules.
 
-Two ideas keep it small:
+Two assumptions keep the safety rules small:
 
-- *Nobody can forge.* A vote of an honest validator counts only if its own earlier steps entitle it
-  to that vote; votes of hostile validators always count. So signatures are verified only in
-  certificates, because others pass those on.
-- *Received messages may be used at any time.* A validator that has received a quorum may act on it
-  at once, later, or again after a crash. So queues, disks and time-outs need no model, and no
-  step that the rules allow is refused.
+- *Signatures cannot be forged.* An honest validator's vote counts only if its earlier steps justify
+  the vote; Byzantine votes always count. Signatures are verified only in certificates, which other
+  nodes relay.
+- *Received messages may be used at any time.* A validator may act on a quorum at once, later, or
+  again after a crash, so queues, disks and time-outs need no model.
 
-``duties`` has the few steps that a validator must take. Other missing steps are found by the
-liveness check. ``chainsim/checks/conformance/specification.py`` feeds it the trace of a run.
+``chainsim.checks.conformance`` feeds the specification with the trace of a run.
 """
 
 from __future__ import annotations

@@ -10,29 +10,29 @@ from typing import Final
 
 from chainsim.specification.facts import Facts
 
-KINDS: Final = 3
-"""A sender has one proposal, one PREPARE and one COMMIT for a sequence number (rule 32)."""
+MESSAGES_PER_SLOT: Final = 3
+"""Messages per sender and sequence number: a proposal, a PREPARE and a COMMIT (rule 32)."""
 
-_ROOM: Final[dict[str, tuple[str, Callable[[int], int]]]] = {
+_BUFFERS: Final[dict[str, tuple[str, Callable[[int], int]]]] = {
     "slots": ("sequence numbers in its log, above h", lambda window: window),
     "future": (
         "votes and proposals of one sender for later",
-        # Of the window that a later view has, and of the one that follows.
-        lambda window: KINDS * 2 * window,
+        # One window of a later view, and the window after it.
+        lambda window: MESSAGES_PER_SLOT * 2 * window,
     ),
     "early": (
         "votes and proposals of one sender for the next epoch",
-        lambda window: KINDS * window,
+        lambda window: MESSAGES_PER_SLOT * window,
     ),
 }
-"""Table -> what is in it, and how many at most, by L."""
+"""Buffer name -> (description, capacity as a function of the window L)."""
 
 
-def may_keep(facts: Facts, table: str, most: int) -> str:
-    """Rules 3 and 10: the log is (h, h + L]; rule 32: what is of use later is kept for each
-    sender apart, and within a cap, so that no flood of one takes the others' room."""
-    what, room = _ROOM[table]
-    limit = room(facts.window)
-    if most <= limit:
+def may_keep(facts: Facts, table: str, peak: int) -> str:
+    """Rules 3, 10 and 32: a buffer's peak size must not exceed its capacity. The log covers (h, h +
+    L]; early messages are capped per sender, so that a flood cannot displace others."""
+    what, capacity = _BUFFERS[table]
+    limit = capacity(facts.window)
+    if peak <= limit:
         return ""
-    return f"rule 32: kept {most} {what}; {limit} are allowed"
+    return f"rule 32: kept {peak} {what}; {limit} are allowed"

@@ -1,7 +1,6 @@
-"""Rules for executing, checkpoints, state transfer and replies (rules 3, 6, 7, 9, 10, 22, 27 to
-31).
+"""Rules for execution, checkpoints, state transfer and replies (3, 6, 7, 9, 10, 22, 27 to 31).
 
-Each function says why a step is not allowed, or nothing if it is.
+Each rule returns the reason why a step is forbidden, or "" if it is allowed.
 """
 
 from __future__ import annotations
@@ -12,11 +11,11 @@ from typing import NamedTuple
 from chainsim.specification.facts import CHECKPOINT, COMMIT, Facts, Validator, Vote
 
 UNUSED = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
-"""Codes of requests that were ordered and didn't use up their number (docs/reference/ledger.md)."""
+"""Receipt codes of ordered requests that did not consume their request number."""
 
 
 class Request(NamedTuple):
-    """An ordered request, and what became of it."""
+    """An ordered request with its receipt code."""
 
     client: str
     number: int
@@ -31,23 +30,22 @@ class Block(NamedTuple):
     sequence: int
     parent: bytes
     batch: bytes
-    """Digest of what was ordered."""
+    """Digest of the ordered batch."""
     header: bytes
     state: bytes
     replies: bytes
     votes: tuple[Vote, ...]
-    """Its commit certificate."""
+    """The block's commit certificate."""
     view: int
     requests: tuple[Request, ...] = ()
     schedules: bool = False
-    """A change of the committee took effect in it."""
+    """Whether the block schedules a reconfiguration."""
     successors: tuple[str, ...] = ()
-    """The members of the epoch that begins after it, if one does."""
+    """Members of the next epoch, if this block ends an epoch."""
 
 
 def may_execute(facts: Facts, node: Validator, block: Block) -> str:
-    """Rules 5 and 6: the next one, decided by Q COMMITs; rule 7: with the result that everybody
-    has who executes this batch after that block."""
+    """Rules 5 to 7: a block must be next in order, have Q COMMITs, and execute deterministically."""
     if node.executed is not None and block.sequence != node.executed + 1:
         return f"rule 6: executed {block.sequence} after {node.executed}"
     era = facts.era_at(block.sequence)
@@ -89,7 +87,7 @@ def _requests_fault(facts: Facts, block: Block) -> str:
 def may_take_over(
     facts: Facts, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
 ) -> str:
-    """Rule 22: a state that was fetched is the one that others reached by executing."""
+    """Rule 22: a fetched state must equal one that an honest validator reached by execution."""
     if node.executed is not None and sequence < node.executed:
         return f"rule 22: went back from {node.executed} to {sequence}"
     known = facts.states.get(header)
@@ -101,7 +99,7 @@ def may_take_over(
 
 
 def may_stabilise(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
-    """Rule 10: Q matching CHECKPOINTs of distinct members, for what it has executed."""
+    """Rule 10: a stable checkpoint needs Q matching CHECKPOINTs, at an executed height."""
     if sequence % facts.interval:
         return f"rule 9: stable at {sequence}, which {facts.interval} doesn't divide"
     if sequence > node.executed_most:
@@ -132,19 +130,20 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
 
 
 def boundary(facts: Facts, ordered: int) -> int:
-    """B of a change ordered at ``ordered``: the least multiple of K >= c + L - 1 (rule 27)."""
+    """The epoch's last sequence B after a reconfiguration ordered at c = ``ordered``: the least
+    multiple of K >= c + L - 1 (rule 27)."""
     return -(-(ordered + facts.window - 1) // facts.interval) * facts.interval
 
 
 def may_end_epoch(facts: Facts, sequence: int) -> str:
-    """Rule 27: the committee changes after B, and nowhere else."""
+    """Rule 27: an epoch may end only at its scheduled boundary B."""
     if facts.scheduled != sequence:
         return f"rule 27: an epoch ended at {sequence}, not at {facts.scheduled}"
     return ""
 
 
 def may_believe(facts: Facts, answered: Iterable[str], number: int) -> str:
-    """Rule 31: W matching replies of distinct validators."""
+    """Rule 31: a client may accept a result only after W matching replies of distinct validators."""
     distinct = set(answered)
     members = [len(distinct.intersection(era.members)) for era in facts.eras]
     if not any(n >= era.weak_quorum for n, era in zip(members, facts.eras, strict=True)):

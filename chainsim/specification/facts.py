@@ -1,8 +1,6 @@
-"""The known facts of a run, as sets, with queries over them.
+"""The known facts of a run (numbers, names and digests), with queries over them.
 
-Numbers, names and digests only. Everything here is written from the rules of PBFT alone; nothing
-of ``consensus/`` is imported, not even its arithmetic of quorums: what is wrong there must not be
-wrong here too.
+Even the quorum arithmetic is independent of ``consensus/``, so that the two share no bug.
 """
 
 from __future__ import annotations
@@ -12,13 +10,13 @@ from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
 Statement = tuple[str, int, int, int, bytes]
-"""(kind, epoch, view, sequence, digest): what a vote or a proposal says."""
+"""The content of a vote or proposal: (kind, epoch, view, sequence, digest)."""
 
 Vote = tuple[str, Statement, bytes]
-"""(signer, what it says, its signature)."""
+"""(signer, statement, signature)."""
 
 Signed = Callable[[str, Statement, bytes], bool]
-"""Whether this is the signer's signature under what it says."""
+"""Verifies a (signer, statement, signature) triple."""
 
 PROPOSAL: Final = "pre-prepare"
 PREPARE: Final = "prepare"
@@ -40,7 +38,7 @@ def weak_quorum(n: int) -> int:
 
 
 class Certificate(NamedTuple):
-    """An entry of P: a proposal, and who is said to have prepared it (rule 13)."""
+    """A prepared certificate in a VIEW-CHANGE's set P: a proposal and its PREPAREs (rule 13)."""
 
     view: int
     sequence: int
@@ -50,7 +48,7 @@ class Certificate(NamedTuple):
 
 
 class ViewChange(NamedTuple):
-    """What a VIEW-CHANGE says; ``name`` is its digest, by which a NEW-VIEW names it."""
+    """The content of a VIEW-CHANGE; ``name`` is the digest by which a NEW-VIEW refers to it."""
 
     sender: str
     name: bytes
@@ -58,21 +56,21 @@ class ViewChange(NamedTuple):
     view: int
     stable: int
     proof: tuple[tuple[str, int, bytes], ...]
-    """C: (signer, sequence, digest)."""
+    """The checkpoint proof C: (signer, sequence, digest)."""
     prepared: tuple[Certificate, ...]
 
 
 class NewView(NamedTuple):
-    """What a NEW-VIEW says."""
+    """The content of a NEW-VIEW."""
 
     sender: str
     name: bytes
     epoch: int
     view: int
     named: tuple[tuple[str, bytes], ...]
-    """V: (sender, name)."""
+    """The referenced VIEW-CHANGEs V: (sender, digest)."""
     proposals: tuple[tuple[str, int, int, bytes], ...]
-    """O: (proposer, view, sequence, digest)."""
+    """The re-proposals O: (proposer, view, sequence, digest)."""
 
 
 class Duty(NamedTuple):
@@ -105,15 +103,15 @@ class Era:
         self.weak_quorum: Final = weak_quorum(len(members))
 
     def primary(self, view: int) -> str:
-        """p(v) = v mod n."""
+        """The primary of ``view``: member number view mod n."""
         return self.members[view % len(self.members)]
 
 
 class Validator:
-    """One honest validator: what it did, what it said and what reached it.
+    """The history of one honest validator: its steps, and its sent and received messages.
 
-    What it remembers of itself may be lost in a crash; what others saw of it is not. So ``place``,
-    ``executed`` and ``stable`` are unknown (None) after a restart until it shows them again.
+    A crash may lose local state, so ``place``, ``executed`` and ``stable`` are None after a restart
+    until a step reveals them.
     """
 
     def __init__(self, name: str) -> None:
@@ -121,9 +119,9 @@ class Validator:
         self.place: tuple[int, int, bool] | None = (0, 0, True)
         """(epoch, view, active)."""
         self.entered: set[tuple[int, int]] = {(0, 0)}
-        """(epoch, view) that it was ever in."""
+        """Every (epoch, view) that the validator has entered."""
         self.left: tuple[int, int] = (0, 0)
-        """Highest (epoch, view) of a VIEW-CHANGE of its own that went out."""
+        """The highest (epoch, view) for which the validator has sent a VIEW-CHANGE."""
         self.stable: int | None = 0
         self.stable_most = 0
         self.executed: int | None = 0
@@ -131,37 +129,34 @@ class Validator:
         self.accepted: dict[tuple[int, int, int], bytes] = {}
         """(epoch, view, sequence) -> digest."""
         self.signed_digests: dict[tuple[str, int, int, int], bytes] = {}
-        """(kind, epoch, view, sequence) -> digest: what it may not contradict (rule 24)."""
+        """(kind, epoch, view, sequence) -> the only digest that may be signed there (rule 24)."""
         self.committed_out: dict[int, tuple[int, int, bytes]] = {}
         """Sequence -> (epoch, view, digest) of the highest COMMIT that went out."""
         self.heard: defaultdict[Statement, set[str]] = defaultdict(set)
-        """Who told it what; of honest ones only what they stood behind."""
+        """Received statement -> its signers, without forgeries."""
         self.view_changes: dict[tuple[str, bytes], ViewChange] = {}
         self.early: list[ViewChange] = []
-        """VIEW-CHANGEs of epochs that nobody honest had reached when they arrived."""
+        """VIEW-CHANGEs that arrived before any honest validator had reached their epoch."""
         self.wanted: dict[int, dict[str, int]] = {}
-        """Epoch -> signer -> the highest view that it heard this one wants."""
+        """Epoch -> peer -> the highest view of a valid VIEW-CHANGE received from that peer."""
         self.new_views: dict[tuple[int, int], dict[bytes, NewView]] = {}
         self.timer = False
-        """A timer of its own ran out since it last left a view."""
+        """Whether a request or new-view timer has expired since the validator last left a view."""
         self.vouched: set[int] = set()
-        """Sequences that it executed itself: its own CHECKPOINT there counts."""
+        """Sequences executed locally, for which the validator's own CHECKPOINT counts."""
         self.booted = False
         self.stopped = False
-        """It follows without acting, or takes over a state: nothing is owed."""
+        """Whether the validator is down, halted or fetching a state, and so has no duties."""
         self.owes: dict[Duty, tuple[int, Moment]] = {}
         """Open duties, each with its number of reminders and the moment of the last one."""
         self.resuming = False
-        """It started again, and has said nothing since but votes for what its disk holds, and for
-        states, which are of no view: it may still be on its way into the view whose NEW-VIEW lies
-        there too (rule 23)."""
+        """Whether the validator has restarted and sent only votes since. It may then re-enter the
+        view whose NEW-VIEW is on its disk (rule 23)."""
         self.prescribed: dict[tuple[int, int], list[dict[int, frozenset[bytes]]]] = {}
-        """(epoch, view) -> what O may say at which sequence, for each valid NEW-VIEW that reached
-        it: an honest primary makes one (rule 14)."""
+        """(epoch, view) -> the digests allowed at each sequence, per valid NEW-VIEW (rule 14)."""
 
     def restarted(self) -> None:
-        """Up again: what it still knows shows in what it does, and what it never said it may
-        have forgotten."""
+        """Record a process start; from the second start on, volatile state becomes unknown."""
         if not self.booted:
             self.booted = True
             return
@@ -175,7 +170,7 @@ class Validator:
 
 
 class Facts:
-    """All that is known of one run so far."""
+    """The specification's knowledge of one run so far."""
 
     def __init__(
         self,
@@ -187,9 +182,8 @@ class Facts:
         signed: Signed = lambda signer, statement, signature: True,
         status_us: int = 0,
     ) -> None:
-        """``interval`` is K, ``window`` L, ``null`` the digest of the null batch (rule 3);
-        ``signed`` is asked about votes of hostile signers that are passed on as theirs;
-        ``status_us`` is the status interval (rule 17)."""
+        """``interval`` is the checkpoint interval K, ``window`` the log window L, ``null`` the null
+        batch's digest, ``status_us`` the status interval; ``signed`` verifies Byzantine votes."""
         self.interval: Final = interval
         self.window: Final = window
         self.null: Final = null
@@ -197,13 +191,13 @@ class Facts:
         self.status_us: Final = status_us
         self.validators: Final = {name: Validator(name) for name in honest}
         self.meant: Final[dict[str, set[Statement]]] = {name: set() for name in self.validators}
-        """Honest signer -> what its own steps entitle it to say."""
+        """Honest signer -> the statements that its steps so far justify."""
         self.eras: Final = [Era(0, 1, tuple(members))]
-        hostile = sum(name not in self.validators for name in self.eras[0].members)
-        self.overrun: Final = hostile >= self.eras[0].weak_quorum
-        """More are hostile than the protocol stands: honest chains may part (rule 34)."""
+        byzantine = sum(name not in self.validators for name in self.eras[0].members)
+        self.overrun: Final = byzantine >= self.eras[0].weak_quorum
+        """Whether more than f validators are Byzantine, so that chains may fork (rule 34)."""
         self.scheduled: int | None = None
-        """B of the change that is ordered (rule 27)."""
+        """The current epoch's last sequence B, once a reconfiguration is ordered (rule 27)."""
         self.results: Final[dict[tuple[bytes, bytes], tuple[bytes, bytes, bytes]]] = {}
         """(parent hash, batch digest) -> (header hash, state root, reply root)."""
         self.states: Final[dict[bytes, tuple[bytes, bytes]]] = {}
@@ -213,15 +207,15 @@ class Facts:
         self.effective: Final[dict[tuple[str, int], tuple[int, int]]] = {}
         """(client, number) -> (sequence, index) where the request took effect."""
         self.sent: Final[defaultdict[tuple[str, Statement], set[bytes]]] = defaultdict(set)
-        """(honest signer, COMMIT) -> the signatures under which it went out."""
+        """(honest signer, COMMIT) -> the signatures with which the COMMIT was sent."""
         self.sound: Final[set[bytes]] = set()
-        """Names of VIEW-CHANGEs that were found valid: what is real stays so."""
+        """Digests of VIEW-CHANGEs already found valid."""
         self.submitted: Final[set[bytes]] = set()
         self.replies: Final[defaultdict[tuple[str, int, bytes], set[str]]] = defaultdict(set)
-        """(client node, number, result) -> who answered so."""
+        """(client node, request number, result) -> the validators that replied with that result."""
 
     def era_at(self, sequence: int) -> Era:
-        """Whose members decide ``sequence`` (rule 27)."""
+        """The epoch whose members decide ``sequence`` (rule 27)."""
         last = self.eras[-1]
         if sequence >= last.first:
             return last
@@ -231,21 +225,20 @@ class Facts:
         return self.eras[0]
 
     def era(self, epoch: int) -> Era | None:
-        """The epoch by its number, if anybody honest has reached its beginning."""
+        """The epoch with this number, or None if no honest validator has reached it."""
         return self.eras[epoch] if 0 <= epoch < len(self.eras) else None
 
     def real(self, signer: str, statement: Statement) -> bool:
-        """Whether ``signer`` may have said so: a hostile one whatever, an honest one what its own
-        steps led it to. Signatures can't be forged, so nothing else may be believed (rule 2)."""
+        """Whether ``signer`` can have signed ``statement``: always if it is Byzantine, otherwise
+        only if its steps justify the statement (rule 2)."""
         meant = self.meant.get(signer)
         return meant is None or statement in meant
 
     def certifiers(
         self, node: Validator, votes: Iterable[Vote], statement: Statement, era: Era
     ) -> set[str]:
-        """Distinct members of whom ``votes`` hold that very COMMIT: what an honest one is said to
-        have said it has sent so, to the letter, and a hostile one has signed it. (One's own may
-        not have gone out yet.)"""
+        """The members with a genuine vote for ``statement`` in ``votes``. A Byzantine vote must
+        verify; an honest one must have been sent, unless it is the vote of ``node`` itself."""
         certifiers = set()
         for signer, voted, signature in votes:
             if voted != statement or signer not in era.names:

@@ -1,8 +1,7 @@
-"""Rebuilds signed bytes, and checks the votes of hostile signers (rule 2).
+"""Verifies the votes of Byzantine signers with an independent encoding (rule 2).
 
-Nobody can forge, so of honest signers nothing needs to be checked here: what they said is known.
-A hostile one may say whatever it likes, but it has to sign it: a vote in its name whose signature
-is of something else is nobody's, whether it was damaged on the way or made up.
+Honest votes are known from the trace. A Byzantine vote may have any content, but counts only with a
+valid signature.
 """
 
 from __future__ import annotations
@@ -15,22 +14,22 @@ import msgspec
 from chainsim.specification.facts import CHECKPOINT, Statement
 
 Verify = Callable[[bytes, bytes, bytes], bool]
-"""(public key, what was signed, signature): the signature scheme's own answer."""
+"""The signature scheme's verification of (public key, signed bytes, signature)."""
 
 _DOMAIN: Final = "chainsim/1/"
 _encode: Final = msgspec.msgpack.Encoder().encode
 
 
 def signed(chain: bytes, signer: str, statement: Statement) -> bytes:
-    """What a vote's signature is over: MessagePack, which has types and lengths, of the tag with
-    the kind of vote in it, the genesis hash, the epoch, the signer and what it says."""
+    """The bytes that a vote's signature covers: the MessagePack encoding of domain tag, genesis
+    hash, epoch, signer and statement."""
     kind, epoch, view, sequence, digest = statement
     place = (sequence,) if kind == CHECKPOINT else (view, sequence)
     return _encode((_DOMAIN + kind, chain, epoch, signer, *place, digest))
 
 
 class Signatures:
-    """The keys of each epoch's members, and what verifies under them."""
+    """Verifies votes under the public keys of each epoch's members."""
 
     def __init__(self, chain: bytes, verify: Verify) -> None:
         """``chain`` is the genesis hash."""
@@ -38,14 +37,14 @@ class Signatures:
         self._verify: Final = verify
         self._keys: Final[dict[int, Mapping[str, bytes]]] = {}
         self._known: Final[dict[tuple[str, Statement, bytes], bool]] = {}
-        """What was verified: each validator shows the same votes again."""
+        """Cached verification results."""
 
     def begins(self, epoch: int, keys: Mapping[str, bytes]) -> None:
-        """The members' public keys from now on, in this epoch (rule 27)."""
+        """Register the members' public keys for ``epoch``, unless already known (rule 27)."""
         self._keys.setdefault(epoch, keys)
 
     def hold(self, signer: str, statement: Statement, signature: bytes) -> bool:
-        """Whether ``signer`` signed this, with its key of the epoch that it names."""
+        """Whether ``signature`` is valid under the signer's key in the statement's epoch."""
         key = self._keys.get(statement[1], {}).get(signer)
         if key is None:
             return False

@@ -1,8 +1,6 @@
-"""The specification as a state machine: it accepts each step of a run or says which rule forbids
-it.
+"""The specification as a state machine that accepts or rejects each step of an honest validator.
 
-A step is judged by the rules (``votes``, ``views``, ``chain``: functions that change nothing), and
-then becomes a fact. Hostile validators may do as they like: of them nothing is judged.
+A step is validated by the rules in ``votes``, ``views`` and ``chain``, then added to the facts.
 """
 
 from __future__ import annotations
@@ -46,26 +44,23 @@ from chainsim.specification.views import (
 from chainsim.specification.votes import guard_key, may_accept, may_commit, may_prepare, may_say
 
 GUARDED: Final = frozenset((PROPOSAL, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW))
-"""Kinds of which an honest signer says one thing under each key (rule 24)."""
+"""Message types of which an honest validator signs one digest per slot (rule 24)."""
 DEADLINES: Final = ("request", "new-view")
 """Timers that are a reason to leave a view (rules 18 and 20)."""
 
 
 class Specification:
-    """Each method takes one step and returns why no rule allows it; then nothing is changed by it.
-
-    Returning nothing, it has made the step a fact.
-    """
+    """Validates steps: each method returns the violated rule, or records its step and returns ""."""
 
     def __init__(self, facts: Facts) -> None:
         self.facts: Final = facts
-        self._judged: Final[set[bytes]] = set()
-        """Names of own VIEW-CHANGEs and NEW-VIEWs that were looked at."""
+        self._validated: Final[set[bytes]] = set()
+        """Digests of the sent VIEW-CHANGEs and NEW-VIEWs that are already validated."""
 
-    # -- what a validator reaches ---------------------------------------------------------
+    # State transitions
 
     def accepts(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
-        """A proposal is in the log."""
+        """Validate that ``node`` accepts a proposal into its log."""
         facts = self.facts
         fault = may_accept(facts, node, view, sequence, digest)
         if fault:
@@ -78,7 +73,7 @@ class Specification:
         return ""
 
     def prepares(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
-        """A prepared certificate is held."""
+        """Validate that ``node`` considers a batch prepared."""
         fault = may_prepare(self.facts, node, view, sequence, digest)
         if not fault:
             epoch = self.facts.era_at(sequence).epoch
@@ -86,11 +81,11 @@ class Specification:
         return fault
 
     def commits(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
-        """A commit certificate is held."""
+        """Validate that ``node`` considers a batch committed."""
         return may_commit(self.facts, node, view, sequence, digest)
 
     def leaves(self, node: Validator, view: int) -> str:
-        """A view change begins."""
+        """Validate that ``node`` starts a view change to ``view``."""
         fault = may_leave(self.facts, node, view)
         if fault:
             return fault
@@ -102,7 +97,7 @@ class Specification:
         return ""
 
     def enters(self, node: Validator, view: int) -> str:
-        """A new view begins."""
+        """Validate that ``node`` enters ``view``."""
         fault, ways = may_enter(self.facts, node, view)
         node.resuming = False
         for way in ways:
@@ -115,7 +110,7 @@ class Specification:
         return fault
 
     def stabilises(self, node: Validator, sequence: int, digest: bytes) -> str:
-        """The low watermark moves."""
+        """Validate that ``node`` considers a checkpoint stable."""
         facts = self.facts
         fault = may_stabilise(facts, node, sequence, digest)
         if fault:
@@ -128,7 +123,7 @@ class Specification:
         return ""
 
     def changes_epoch(self, node: Validator, sequence: int) -> str:
-        """A new committee takes over."""
+        """Validate that ``node`` enters the epoch that follows ``sequence``."""
         fault = may_change_epoch(self.facts, node, sequence)
         if fault:
             return fault
@@ -142,7 +137,7 @@ class Specification:
         return ""
 
     def executes(self, node: Validator, block: Block, replayed: bool) -> str:
-        """A block is executed; ``replayed`` from one's own disk."""
+        """Validate that ``node`` executes a block, or replays it from its own disk."""
         facts = self.facts
         fault = result_fault(facts, block) if replayed else may_execute(facts, node, block)
         if fault:
@@ -163,12 +158,12 @@ class Specification:
         return self._ends_epoch(block.sequence, block.successors) if block.successors else ""
 
     def _schedules(self, sequence: int) -> None:
-        """A change of the committee is ordered."""
+        """Record the epoch boundary of a reconfiguration ordered at ``sequence``."""
         if self.facts.scheduled is None and sequence >= self.facts.eras[-1].first:
             self.facts.scheduled = boundary(self.facts, sequence)
 
     def _ends_epoch(self, sequence: int, members: tuple[str, ...]) -> str:
-        """The block at ``sequence`` is the last of its epoch."""
+        """Validate that an epoch ends at ``sequence``, and record the next epoch's members."""
         facts = self.facts
         if sequence < facts.eras[-1].first:
             return ""  # known already: others have executed it
@@ -181,7 +176,7 @@ class Specification:
     def takes_over(
         self, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
     ) -> str:
-        """A fetched state is in the place of one's own."""
+        """Validate that ``node`` installs a fetched state."""
         fault = may_take_over(self.facts, node, sequence, header, roots)
         if not fault:
             node.executed = sequence
@@ -189,34 +184,34 @@ class Specification:
         return fault
 
     def timer(self, node: Validator, key: str) -> None:
-        """A timer ran out."""
+        """Record the expiry of a timer, which may justify a view change."""
         if key.startswith(DEADLINES):
             node.timer = True
 
     def accuses(self, culprit: str) -> str:
-        """Rule 33: only what is provable is reported, and nothing proves a lie of the honest."""
+        """Rule 33: an honest validator must never be accused of misbehaviour."""
         honest = culprit in self.facts.validators
         return f"rule 33: accused {culprit}, which is honest" if honest else ""
 
     def halts(self, node: Validator, cause: str) -> str:
-        """Rules 11 and 33: only what contradicts a validator's own history stops it, and with at
-        most f hostile nothing valid does. A disk that forgot is another matter (rule 25)."""
+        """Rules 11 and 33: a validator may halt only after losing its disk (rule 25), or if more
+        than f validators are Byzantine."""
         node.stopped = True
         if self.facts.overrun or "amnesia" in cause:
             return ""
         return f"rules 11 and 33: stopped, though nothing valid can contradict it: {cause}"
 
     def believes(self, client: str, number: int, result: bytes) -> str:
-        """A client takes a result for final."""
+        """Validate that a client accepts a result as final."""
         answered = self.facts.replies.get((client, number, result), ())
         return may_believe(self.facts, answered, number)
 
-    # -- what a validator says ------------------------------------------------------------
+    # Sent messages
 
     def says(
         self, node: Validator, kind: str, epoch: int, view: int, sequence: int, digest: bytes
     ) -> str:
-        """A signed message leaves."""
+        """Validate that ``node`` sends a signed message."""
         if kind not in GUARDED:
             return ""
         facts = self.facts
@@ -240,34 +235,34 @@ class Specification:
         return ""
 
     def sends_view_change(self, node: Validator, message: ViewChange) -> str:
-        """What a VIEW-CHANGE of one's own holds."""
-        if message.name in self._judged:
+        """Validate the content of a VIEW-CHANGE that ``node`` signed."""
+        if message.name in self._validated:
             return ""
         fault = may_send_view_change(self.facts, node, message)
         if not fault:
-            self._judged.add(message.name)
+            self._validated.add(message.name)
             self.facts.sound.add(message.name)
             node.view_changes[message.sender, message.name] = message
         return fault
 
     def sends_new_view(self, node: Validator, message: NewView) -> str:
-        """What a NEW-VIEW of one's own holds."""
-        if message.name in self._judged:
+        """Validate the content of a NEW-VIEW that ``node`` signed."""
+        if message.name in self._validated:
             return ""
         own = next((entry for entry in message.named if entry[0] == node.name), None)
         if own is None or own in node.view_changes:
             fault, order = new_view_fault(self.facts, message, node.view_changes)
-            fault = fault or self._acted_otherwise(node, message, order)
+            fault = fault or self._contradicted_order(node, message, order)
             if fault:
                 return fault
             node.prescribed.setdefault((message.epoch, message.view), []).append(order)
-        # else a crash kept the own VIEW-CHANGE from leaving: who gets it later judges both
-        self._judged.add(message.name)
+        # Otherwise a crash kept its VIEW-CHANGE from being sent; receivers validate both later.
+        self._validated.add(message.name)
         meant = self.facts.meant[node.name]
         meant.update((PROPOSAL, message.epoch, v, n, d) for _, v, n, d in message.proposals)
         return ""
 
-    def _acted_otherwise(
+    def _contradicted_order(
         self, node: Validator, message: NewView, order: dict[int, frozenset[bytes]]
     ) -> str:
         for sequence, digests in order.items():
@@ -276,16 +271,16 @@ class Specification:
                 return f"rule 14: accepted at {sequence} another digest than its NEW-VIEW holds"
         return ""
 
-    # -- what reaches it ------------------------------------------------------------------
+    # Received messages
 
     def hears(self, node: Validator, signer: str, statement: Statement) -> None:
-        """A vote or a proposal arrives, by itself or inside another message."""
+        """Record a received vote or proposal, possibly embedded in another message."""
         if signer != node.name and self.facts.real(signer, statement):
             node.heard[statement].add(signer)
 
     def hears_view_change(self, node: Validator, message: ViewChange) -> None:
-        """A VIEW-CHANGE arrives, from whomever."""
-        if message.sender == node.name or not self._stands_behind(message, VIEW_CHANGE):
+        """Record a received VIEW-CHANGE, unless it is forged."""
+        if message.sender == node.name or not self._is_authentic(message, VIEW_CHANGE):
             return
         node.view_changes[message.sender, message.name] = message
         epoch = self.facts.era_at(message.stable).epoch
@@ -301,15 +296,15 @@ class Specification:
         wanted[message.sender] = max(wanted.get(message.sender, 0), message.view)
 
     def hears_new_view(self, node: Validator, message: NewView) -> None:
-        """A NEW-VIEW arrives, from whomever."""
-        if message.sender == node.name or not self._stands_behind(message, NEW_VIEW):
+        """Record a received NEW-VIEW, unless it is forged."""
+        if message.sender == node.name or not self._is_authentic(message, NEW_VIEW):
             return
         here = (message.epoch, message.view)
         node.new_views.setdefault(here, {})[message.name] = message
         for proposer, view, sequence, digest in message.proposals:
             self.hears(node, proposer, (PROPOSAL, message.epoch, view, sequence, digest))
 
-    def _stands_behind(self, message: ViewChange | NewView, kind: str) -> bool:
+    def _is_authentic(self, message: ViewChange | NewView, kind: str) -> bool:
         signer = self.facts.validators.get(message.sender)
         return signer is None or (
             signer.signed_digests.get((kind, message.epoch, message.view, 0)) == message.name

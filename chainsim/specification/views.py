@@ -1,6 +1,6 @@
-"""When a view may be left and entered, and what VIEW-CHANGE and NEW-VIEW must say (rules 12 to 20).
+"""Rules for leaving and entering views, and for VIEW-CHANGE and NEW-VIEW (rules 12 to 20).
 
-Each function says why a step is not allowed, or nothing if it is.
+Each rule returns the reason why a step is forbidden, or "" if it is allowed.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ from chainsim.specification.facts import (
 
 
 def may_leave(facts: Facts, node: Validator, view: int) -> str:
-    """Rules 15 and 18 to 20: a view is left for the next one when a timer ran out or its
-    NEW-VIEW is a lie, and for a higher one when W others want at least that."""
+    """Rules 15 and 18 to 20: a validator may leave for the next view after a time-out or an invalid
+    NEW-VIEW, and for any higher view that W others request or exceed."""
     place = node.place
     if place is not None and view <= place[1]:
         return f"rule 12: a VIEW-CHANGE for {view} while in view {place[1]}"
@@ -36,8 +36,10 @@ def may_leave(facts: Facts, node: Validator, view: int) -> str:
         if sum(v >= view for v in others) >= era.weak_quorum:
             return ""
         pending = place is None or (not place[2] and view == place[1] + 1)
-        lied = era.primary(view - 1) not in facts.validators and (epoch, view - 1) in node.new_views
-        if pending and lied:
+        invalid = (
+            era.primary(view - 1) not in facts.validators and (epoch, view - 1) in node.new_views
+        )
+        if pending and invalid:
             return ""
     return (
         f"rules 18 to 20: left for view {view}, though no timer ran out, fewer than f+1 others "
@@ -46,7 +48,7 @@ def may_leave(facts: Facts, node: Validator, view: int) -> str:
 
 
 def certificate_fault(facts: Facts, era: Era, entry: Certificate) -> str:
-    """Rule 13: a proposal of that view's primary, and Q-1 PREPAREs of distinct backups for it."""
+    """Rule 13: a prepared certificate needs the primary's proposal and Q-1 backups' PREPAREs."""
     where = (era.epoch, entry.view, entry.sequence, entry.digest)
     primary = era.primary(entry.view)
     if entry.proposer != primary or not facts.real(primary, (PROPOSAL, *where)):
@@ -63,7 +65,7 @@ def certificate_fault(facts: Facts, era: Era, entry: Certificate) -> str:
 
 
 def view_change_fault(facts: Facts, message: ViewChange) -> str:
-    """Rule 13: what every receiver must find in a VIEW-CHANGE, whoever signed it."""
+    """Rule 13: a VIEW-CHANGE must come from a member, with valid certificates and checkpoint."""
     if message.name in facts.sound:
         return ""
     era = facts.era(message.epoch)
@@ -104,7 +106,8 @@ def _stable_fault(facts: Facts, message: ViewChange) -> str:
 
 
 def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> str:
-    """Rules 13 and 23: what it showed as prepared, by a COMMIT, is in P until it is stable."""
+    """Rules 13 and 23: a VIEW-CHANGE must hold a certificate for each COMMIT that its sender sent
+    above the stable checkpoint."""
     fault = view_change_fault(facts, message)
     if fault:
         return fault
@@ -121,14 +124,14 @@ def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> 
 
 
 def selected(facts: Facts, view_changes: Iterable[ViewChange]) -> dict[int, frozenset[bytes]]:
-    """Rule 14: O by sequence, from V: the certificate of the highest view, else null. More than
-    one digest only where certificates of one view contradict each other."""
+    """Rule 14: the digests that a NEW-VIEW may re-propose, by sequence: that of the highest view's
+    certificate (several if they conflict), else the null digest."""
     voters = tuple(view_changes)
-    least = max(message.stable for message in voters)
-    entries = [e for message in voters for e in message.prepared if e.sequence > least]
-    most = max((entry.sequence for entry in entries), default=least)
+    low = max(message.stable for message in voters)
+    entries = [e for message in voters for e in message.prepared if e.sequence > low]
+    high = max((entry.sequence for entry in entries), default=low)
     order = {}
-    for sequence in range(least + 1, most + 1):
+    for sequence in range(low + 1, high + 1):
         here = [entry for entry in entries if entry.sequence == sequence]
         highest = max((entry.view for entry in here), default=-1)
         digests = frozenset(entry.digest for entry in here if entry.view == highest)
@@ -139,8 +142,8 @@ def selected(facts: Facts, view_changes: Iterable[ViewChange]) -> dict[int, froz
 def new_view_fault(
     facts: Facts, message: NewView, known: Mapping[tuple[str, bytes], ViewChange]
 ) -> tuple[str, dict[int, frozenset[bytes]]]:
-    """Rule 15: of the primary, V a quorum of distinct valid VIEW-CHANGEs for that view, and O
-    what follows from it. Also what O prescribes. ``known`` are the VIEW-CHANGEs at hand."""
+    """Rule 15: a NEW-VIEW must come from the primary and follow from a quorum of valid VIEW-CHANGEs
+    in ``known``. Returns the violation, and the prescribed digests by sequence."""
     era = facts.era(message.epoch)
     if era is None or message.sender != era.primary(message.view):
         return f"rule 15: a NEW-VIEW for {message.view} of {message.sender}", {}
@@ -167,25 +170,25 @@ def new_view_fault(
     return "", {sequence: frozenset((digest,)) for sequence, digest in offered}
 
 
-class Way(NamedTuple):
-    """A view that may be entered, and what its NEW-VIEW prescribes there (rule 14)."""
+class ViewEntry(NamedTuple):
+    """A view that may be entered, with the digests that its NEW-VIEW prescribes (rule 14)."""
 
     epoch: int
     view: int
     order: dict[int, frozenset[bytes]] | None
-    """None: of the primary itself, whose NEW-VIEW is judged when it goes out: until then nobody
-    else can have acted on it."""
+    """Digests by sequence; None for the primary, whose NEW-VIEW is validated when it is sent."""
 
 
-def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[Way]]:
-    """Rule 15: a view is entered by a valid NEW-VIEW of its primary, never from a higher one nor
-    below a VIEW-CHANGE of one's own. Also the ways that are open: after a restart, when nobody
-    knows in which epoch it is, there may be several."""
+def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
+    """Rule 15: entering a view needs a valid NEW-VIEW, and no own VIEW-CHANGE for a higher view.
+
+    Returns the violation and the possible entries: several if the epoch is unknown after a restart.
+    """
     place = node.place
     entered = place is not None and view == place[1] and place[2] and not node.resuming
     if place is not None and (view < place[1] or entered):
         return f"rule 15: entered view {view} while in view {place[1]}", []
-    ways: list[Way] = []
+    entries: list[ViewEntry] = []
     why = f"rule 15: entered view {view} without a NEW-VIEW for it"
     for era in facts.eras if place is None else facts.eras[place[0] : place[0] + 1]:
         here = (era.epoch, view)
@@ -195,7 +198,7 @@ def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[Way]]
             wanted = node.wanted.get(era.epoch, {})
             others = {name for name, v in wanted.items() if v >= view and name in era.members}
             if len(others | {node.name}) >= era.quorum or here in node.entered:
-                ways.append(Way(*here, None))
+                entries.append(ViewEntry(*here, None))
             else:
                 why = f"rule 14: opened view {view} on {len(others | {node.name})} VIEW-CHANGEs"
         else:
@@ -203,5 +206,5 @@ def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[Way]]
                 fault, order = new_view_fault(facts, message, node.view_changes)
                 why = fault or why
                 if not fault:
-                    ways.append(Way(*here, order))
-    return ("" if ways else why), ways
+                    entries.append(ViewEntry(*here, order))
+    return ("" if entries else why), entries

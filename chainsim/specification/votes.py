@@ -1,6 +1,6 @@
-"""Rules for accepting, preparing and committing (rules 3 to 5, 12 and 24).
+"""Rules for accepting, preparing, committing and buffering (rules 3 to 5, 12, 24 and 32).
 
-Each function says why a step is not allowed, or nothing if it is.
+Each rule returns the reason why a step is forbidden, or "" if it is allowed.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ from chainsim.specification.facts import (
 
 
 def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
-    """Rule 3: a proposal is accepted in the active view, from its primary, inside the window,
-    and no second one at the same place; rule 14: what O prescribes, where it does."""
+    """Rules 3 and 14: an accepted proposal must come from the active view's primary, lie in the
+    window, be the only one for its slot, and agree with the NEW-VIEW."""
     era = facts.era_at(sequence)
     here = (era.epoch, view)
     if node.place is not None and node.place != (*here, True):
@@ -54,12 +54,12 @@ def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: 
 
 
 def _follows(order: Mapping[int, frozenset[bytes]], sequence: int, digest: bytes) -> bool:
-    """Whether O says this, or nothing any more: it ends before ``sequence``."""
+    """Whether a NEW-VIEW's re-proposals allow ``digest`` at ``sequence``, or end before it."""
     return sequence > max(order, default=0) or digest in order.get(sequence, ())
 
 
 def may_prepare(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
-    """Rule 4: the proposal and Q-1 matching PREPAREs of distinct backups."""
+    """Rule 4: preparing needs the accepted proposal and Q-1 PREPAREs of distinct backups."""
     era = facts.era_at(sequence)
     if node.accepted.get((era.epoch, view, sequence)) != digest:
         return f"rule 4: prepared at ({view}, {sequence}) what it didn't accept"
@@ -74,7 +74,7 @@ def may_prepare(facts: Facts, node: Validator, view: int, sequence: int, digest:
 
 
 def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
-    """Rule 5: prepared, and Q matching COMMITs of distinct members."""
+    """Rule 5: committing needs a prepared batch and Q COMMITs of distinct members."""
     era = facts.era_at(sequence)
     statement = (COMMIT, era.epoch, view, sequence, digest)
     if statement not in facts.meant[node.name]:
@@ -89,8 +89,8 @@ def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: 
 
 
 def may_say(facts: Facts, node: Validator, statement: Statement, known: bytes | None) -> str:
-    """Rules 4, 5, 9, 12 and 24: votes follow from one's own steps, never contradict each other,
-    and none is for a view that was left. ``known``: the digest that it named there before."""
+    """Rules 4, 5, 9, 12 and 24: a vote must follow from its signer's steps, be for no view that the
+    signer has left, and match ``known``, the digest signed earlier for that slot."""
     kind, epoch, view, sequence, digest = statement
     if known is not None and known != digest:
         return f"rule 24: a second {kind} at ({view}, {sequence})"
@@ -99,7 +99,7 @@ def may_say(facts: Facts, node: Validator, statement: Statement, known: bytes | 
     if epoch != facts.era_at(sequence).epoch:
         return f"rule 27: {kind} at {sequence} under epoch {epoch}"
     if kind == CHECKPOINT:
-        return _may_vouch(facts, node, sequence, digest)
+        return _may_checkpoint(facts, node, sequence, digest)
     if (epoch, view) < node.left:
         return f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
     if statement not in facts.meant[node.name]:
@@ -109,7 +109,7 @@ def may_say(facts: Facts, node: Validator, statement: Statement, known: bytes | 
 
 
 def guard_key(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int, int, int]:
-    """What a signer says one thing about (rule 24)."""
+    """The slot for which an honest validator signs at most one digest (rule 24)."""
     if kind == CHECKPOINT:
         return kind, 0, 0, sequence
     if kind in (VIEW_CHANGE, NEW_VIEW):
@@ -117,7 +117,7 @@ def guard_key(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int
     return kind, epoch, view, sequence
 
 
-def _may_vouch(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
+def _may_checkpoint(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
     if sequence % facts.interval:
         return f"rule 9: a CHECKPOINT at {sequence}, which {facts.interval} doesn't divide"
     if sequence > node.executed_most:

@@ -1,4 +1,4 @@
-"""What each scenario of the market guards against, broken in memory: then it must go red."""
+"""Patches that each disable a ledger rule, and the market scenarios that must then fail."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def _handler(type_name: str, rule: Any) -> Patch:
 
 
 def forgetful_pages() -> Patch:
-    """Every page begins with the first account again."""
+    """Every page of coupon payments restarts at the first account."""
 
     def pay(act: Act, body: CouponPay) -> None:
         key = coupons.coupon_key(body.series, body.number)
@@ -57,12 +57,12 @@ def coupons_never_over() -> Patch:
 
 
 def redeemed_on_the_books_only() -> Patch:
-    """The securities end, the holders get nothing."""
+    """Redemption burns the securities without paying their holders."""
     return swapped((redemption, "credit", lambda *_: None))
 
 
 def redeemed_twice() -> Patch:
-    """Nobody remembers that a series is redeemed."""
+    """The ledger forgets that a series is redeemed."""
 
     def redeem(act: Act, body: Redeem) -> None:
         redemption.redeem(act, body)
@@ -76,7 +76,7 @@ def licences_ignored_at_settlement() -> Patch:
 
 
 def no_cap() -> Patch:
-    """What is outstanding is counted, and nothing is refused."""
+    """The programme cap is tracked but never enforced."""
 
     def count(act: Act, cents: int) -> None:
         used = act.get(PROGRAMME) or Programme()
@@ -107,7 +107,7 @@ def attestations_never_age() -> Patch:
     return swapped((commodity, "business_days_before", lambda *_: date(1900, 1, 1)))
 
 
-def seats_outlive_licences() -> Patch:
+def revoked_validators_stay() -> Patch:
     return swapped((validators, "queue_removal", lambda act, id_: False))
 
 
@@ -116,7 +116,7 @@ def removed_at_four() -> Patch:
 
 
 def anything_revealed() -> Patch:
-    """What was committed to isn't compared."""
+    """A revealed bid is not compared with its commitment."""
 
     def reveal(act: Act, body: Any) -> None:
         sealed_bids.enter_bid(act, sealed_bids.for_bids(act, body.auction, sealed=True), body)
@@ -125,12 +125,12 @@ def anything_revealed() -> Patch:
 
 
 def assets_back_many() -> Patch:
-    """A second sukuk on the same motorway."""
+    """One federal asset may back several sukuk."""
     return swapped((series, "encumber", lambda act, new: None))
 
 
 def any_allotment() -> Patch:
-    """What the State Bank states is believed."""
+    """The State Bank's allotment is accepted without recomputation."""
 
     def allot(act: Act, body: AuctionAllot) -> None:
         auction = auction_outcome.in_state(act, body.auction, "CLOSED")
@@ -168,7 +168,7 @@ def no_travel_rule() -> Patch:
 
 
 def frozen_goes_first() -> Patch:
-    """A forced transfer empties what is frozen, and leaves what is free."""
+    """A forced transfer takes frozen holdings before free ones."""
 
     def force(act: Act, body: ForcedTransfer) -> None:
         asset, left = body.amount.asset, body.amount.amount
@@ -187,12 +187,12 @@ def frozen_earns_free_cash() -> Patch:
 
 
 def claims_forgotten() -> Patch:
-    """Who holds at the record date keeps the coupon, whatever was agreed."""
+    """The seller of a late-settling trade keeps the coupon."""
     return swapped((settlement, "pass_on", lambda act, instruction: None))
 
 
 def late_issues_lose() -> Patch:
-    """A coupon that was recorded before the securities were issued is the issuer's."""
+    """Securities issued late do not earn the coupon recorded meanwhile."""
     return swapped((auction_outcome, "owe_since", lambda *_: None))
 
 
@@ -201,7 +201,7 @@ def pauses_do_nothing() -> Patch:
 
 
 def anything_proves() -> Patch:
-    """Evidence is taken for what it says it is."""
+    """Evidence is accepted without verification."""
 
     def take(act: Act, body: Any) -> None:
         act.put(("flagged", "somebody", body.misbehaviour[:4].hex()), None)
@@ -209,8 +209,8 @@ def anything_proves() -> Patch:
     return _handler("EVIDENCE", take)
 
 
-def evidence_flags_for_ever() -> Patch:
-    """No proof convinces."""
+def evidence_always_rejected() -> Patch:
+    """All evidence is rejected."""
 
     def take(act: Act, body: Any) -> None:
         raise evidence.Refused("E_EVIDENCE", "never")
@@ -219,7 +219,7 @@ def evidence_flags_for_ever() -> Patch:
 
 
 def trades_shelter() -> Patch:
-    """No order reaches what a trade reserves."""
+    """Orders cannot seize assets that a trade reserves."""
 
     def never(act: Act, account: str, asset: str, wanted: int) -> None:
         raise restraint.Refused("E_AMOUNT", "reserved")
@@ -254,7 +254,7 @@ GUARDS: dict[str, tuple[tuple[Callable[[], Patch], str], ...]] = {
     "stale-vault-attestation": (
         (attestations_never_age, "receipts COMMODITY_MINT E_STALE_ATTEST"),
     ),
-    "deciding-seat-revoked": ((seats_outlive_licences, "receipts EPOCH_END OK"),),
+    "deciding-seat-revoked": ((revoked_validators_stay, "receipts EPOCH_END OK"),),
     "sealed-sukuk-auction": (
         (anything_revealed, "receipts BID_REVEAL E_REVEAL"),
         (assets_back_many, "securities"),
@@ -284,11 +284,10 @@ GUARDS: dict[str, tuple[tuple[Callable[[], Patch], str], ...]] = {
     ),
     "evidence-on-record": (
         (anything_proves, "receipts EVIDENCE E_EVIDENCE"),
-        (evidence_flags_for_ever, "receipts EVIDENCE OK"),
+        (evidence_always_rejected, "receipts EVIDENCE OK"),
     ),
 }
-"""By scenario: what is broken, and a check or expectation that must notice."""
+"""Scenario -> (patch, the check or expectation that must fail)."""
 
 SLOW = (paid_again, forgetful_pages)
-"""For the acceptance area: who recovers executes ten thousand payments by itself. The suite
-tries ``forgetful_pages`` on a small crowd."""
+"""Patches that only the acceptance tests apply at full size, with ten thousand payments."""

@@ -1,4 +1,4 @@
-"""What shipped scenarios expect in vain under QBFT, because it is another protocol.
+"""Expectations of shipped scenarios that QBFT cannot meet by design.
 
 They were written for PBFT, which has many blocks under way and keeps its primary.
 """
@@ -12,7 +12,7 @@ EVERYWHERE: Final = {
     "max_view_changes": "who is down, late or lying costs a round at each of its turns to propose",
     "metric view": "rounds begin at 0 again with each block",
 }
-"""By the name of the expectation: in any scenario."""
+"""Expectation -> the reason why QBFT may miss it in any scenario."""
 
 ONE_BY_ONE: Final = "more is offered than blocks of two transactions hold, one after another"
 
@@ -33,4 +33,4 @@ SOMEWHERE: Final = {
         ("sometimes", "receipts AUCTION_ALLOT E_SIG"), "others propose the allotment in their turns"
     ),
 }
-"""By scenario and expectation."""
+"""Scenario -> expectation -> the reason why QBFT misses it."""

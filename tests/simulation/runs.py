@@ -1,4 +1,4 @@
-"""Whole runs of small scenarios, for tests that look at what faults do and leave behind."""
+"""A small base scenario and a run wrapper, for tests of faults."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ rate = "8/s"
 start = "10s"
 stop = "11500ms"
 """
-"""Work for a network that had time to recover."""
+"""A second workload that starts after the network has recovered."""
 MALLORY = """
 [[genesis.parties]]
 id = "mallory"
@@ -60,17 +60,17 @@ owner = "mallory"
 custodian = "dealer-a"
 balance = ["1000.00 PKR"]
 """
-"""A client that no workload speaks for: its attacks are all that it does."""
+"""A party without a workload, for client attacks."""
 LATER_US = 10_000_000
 
 
 class Run:
-    """A run that is over, with what its trace said."""
+    """A finished run with queries over its trace."""
 
     def __init__(
         self, text: str, *, n: int = 4, seed: int = 1, settings: tuple[str, ...] = ()
     ) -> None:
-        """``settings``: what replaces parts of ``BASE``, as with --set."""
+        """Run ``BASE`` plus ``text``; ``settings`` override values like --set."""
         scenario = load_text(BASE.format(n=n) + text, overrides=settings, seed=seed)
         recorder = Recorder()
         self.records: list[Record] = []
@@ -80,8 +80,7 @@ class Run:
         self.result: RunResult = self.simulation.run()
 
     def votes(self, since_us: int) -> Counter[str]:
-        """Different messages that validators signed from a time on, by type (rule 17: what
-        STATUS makes them send again is counted apart)."""
+        """Count the distinct messages signed since ``since_us``, by type."""
         signed = {
             (r.type, r.node, r.view, r.sequence, r.digest)
             for r in self.records
@@ -102,11 +101,11 @@ class Run:
         return [record for record in self.records if isinstance(record, Executed)]
 
     def signed(self, node: str) -> list[Signed]:
-        """What a node signed and sent, resends included."""
+        """A node's signed and sent messages, including resends."""
         return [r for r in self.records if isinstance(r, Signed) and r.node == node]
 
     def receipts(self, client: str) -> Counter[str]:
-        """What became of a party's ordered requests, by code."""
+        """Count a party's receipts by code."""
         receipts = (receipt for block in self.result.chain for receipt in block.receipts)
         return Counter(receipt.code for receipt in receipts if receipt.client == client)
 
@@ -123,11 +122,11 @@ class Run:
         return before
 
     def states(self, node: str) -> list[str]:
-        """Ups and downs of a node's process."""
+        """The successive states of a node's process."""
         return [r.state for r in self.records if isinstance(r, NodeChanged) and r.node == node]
 
     def proven(self) -> dict[str, list[str]]:
-        """Culprit -> what is proven against it."""
+        """Culprit -> the kinds of misbehaviour proven."""
         found: dict[str, list[str]] = {}
         for culprit, kind in self.result.measures.evidence:
             found.setdefault(culprit, []).append(kind)
@@ -138,6 +137,6 @@ class Run:
         return [check.name for check in self.result.checks if not check.ok]
 
     def why(self) -> str:
-        """What failed, in words."""
+        """Describe the failed checks."""
         rows = [f"{c.name}: {c.detail}" for c in self.result.checks if not c.ok]
         return "\n".join(rows) or "nothing failed"

@@ -1,4 +1,4 @@
-"""A run beside the same one without its faults: the figures are those of two runs."""
+"""Comparison of a run with its fault-free baseline."""
 
 from __future__ import annotations
 
@@ -57,26 +57,26 @@ def attacked(*overrides: str) -> Scenario:
     return load_text(BASE, overrides=overrides)
 
 
-def test_the_figures_are_those_of_the_two_runs() -> None:
+def test_baseline_figures_equal_those_of_two_separate_runs() -> None:
     scenario = attacked()
     alone = replace(scenario, expect=replace(scenario.expect, beside=None))
-    disturbed, peace = build(alone).run(), build(replace(alone, faults=())).run()
+    disturbed, fault_free = build(alone).run(), build(replace(alone, faults=())).run()
     result = build(scenario).run()
     assert result.exit_code == 0
     assert result.digest == disturbed.digest
     found = result.beside
     assert found is not None
-    assert found.digest == peace.digest != disturbed.digest
-    assert found.undisturbed.finality_us == peace.measures.finality
+    assert found.digest == fault_free.digest != disturbed.digest
+    assert found.undisturbed.finality_us == fault_free.measures.finality
     assert (found.disturbed.view_changes, found.undisturbed.view_changes) == (1, 0)
     # The key's rotation is the fault's transaction, not the workload's.
     assert disturbed.metrics["transactions_final"] == 61
     for pace in (found.disturbed, found.undisturbed):
         assert (pace.submitted, pace.final) == (60, 60)
-    spans = peace.measures.spans
+    spans = fault_free.measures.spans
     took_us = max(final or 0 for _, final in spans) - spans[0][0]
     assert found.undisturbed.throughput_per_hour == 60 * baseline.HOUR_US // took_us
-    assert peace.metrics["throughput"] == found.undisturbed.throughput_per_hour
+    assert fault_free.metrics["throughput"] == found.undisturbed.throughput_per_hour
     one, other = found.disturbed.finality_us, found.undisturbed.finality_us
     assert one.p99 is not None
     assert other.p99 is not None
@@ -85,7 +85,7 @@ def test_the_figures_are_those_of_the_two_runs() -> None:
     assert "beside_finality_p99_ppm" not in disturbed.metrics
 
 
-def test_an_attack_that_costs_nothing_fails_an_expectation_that_says_it_does() -> None:
+def test_a_harmless_fault_fails_an_expected_slowdown() -> None:
     metric = '[[expect.metric]]\nname = "{}"\nop = "{}"\nvalue = {}\n'
     costs = metric.format("beside_finality_p99_ppm", ">=", 3_000_000)
     costs += metric.format("throughput", ">=", '"10/s"')
@@ -100,7 +100,7 @@ def test_an_attack_that_costs_nothing_fails_an_expectation_that_says_it_does() -
     assert failing[0].got.endswith("/s")
 
 
-def test_json_holds_both_runs_and_people_see_them(tmp_path: Path) -> None:
+def test_json_and_text_output_show_the_run_and_its_baseline(tmp_path: Path) -> None:
     path = tmp_path / "attacked.toml"
     path.write_text(BASE)
     run = ("run", str(path), "--out", str(tmp_path / "runs"))
@@ -119,8 +119,9 @@ def test_json_holds_both_runs_and_people_see_them(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("after", [5, 10_000])
-def test_ctrl_c_ends_either_of_the_two_runs(after: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whoever watches may stop it while the second one runs, too."""
+def test_ctrl_c_interrupts_the_run_or_its_baseline(
+    after: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(scheduler, "CHUNK", 100)
     simulation = build(attacked())
     calls, last_us, second = 0, 0, False
@@ -140,7 +141,7 @@ def test_ctrl_c_ends_either_of_the_two_runs(after: int, monkeypatch: pytest.Monk
     assert result.beside is None
 
 
-def test_nothing_final_is_no_rate_and_no_ratio() -> None:
+def test_a_run_without_final_transactions_has_no_finality_ratio() -> None:
     nothing = Pace(
         submitted=3, final=0, throughput_per_hour=0, finality_us=Finality(), view_changes=9
     )
@@ -157,7 +158,9 @@ def test_nothing_final_is_no_rate_and_no_ratio() -> None:
 
 
 @pytest.mark.parametrize("name", ["forced-view-changes", "delayed-proposals"])
-def test_performance_attacks_are_told_beside_a_run_in_peace(name: str) -> None:
+def test_performance_attack_scenarios_fail_their_baseline_ratios_without_the_attack(
+    name: str,
+) -> None:
     scenario = load(name, ["consensus.signatures=fast", 'workload[0].stop="3s"'])
     compared = {m.name for m in scenario.expect.metric if m.name.startswith("beside_")}
     assert "beside_finality_p99_ppm" in compared

@@ -1,4 +1,4 @@
-"""Each hostile behaviour fails on the right protocol, and does its damage on a weakened one."""
+"""Each Byzantine behaviour is harmless to the correct protocol and breaks a weakened one."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ behaviour = "silent"
 types = ["pre-prepare"]
 at = "1200ms"
 """
-"""Makes everybody change to view 1, with the VIEW-CHANGE of v0 among the first."""
+"""Forces a change to view 1, with the VIEW-CHANGE of v0 among the first."""
 CRASHED_PRIMARY = """
 [[faults]]
 kind = "crash"
@@ -40,7 +40,7 @@ node = "v0"
 at = "1120ms"
 for = "3s"
 """
-"""Makes everybody change to view 1 while slots are in flight."""
+"""Forces a change to view 1 while slots are in flight."""
 
 
 ALL_DAY = """
@@ -50,7 +50,7 @@ rate = "10/s"
 start = "2400ms"
 stop = "59s"
 """
-"""There is always something to execute."""
+"""A workload that lasts for the entire run."""
 CROWD = """
 [[workload]]
 kind = "transfers"
@@ -58,7 +58,7 @@ rate = "200/s"
 start = "1s"
 stop = "1500ms"
 """
-"""Batches hold several requests of one client."""
+"""A burst that puts several requests of one client into a batch."""
 LATER_NEEDED = f"""
 {CRASHED_PRIMARY}
 {ALL_DAY.replace("59s", "12s")}
@@ -69,20 +69,18 @@ node = "v5"
 at = "5s"
 for = "20s"
 """
-"""Of seven, two are away from the fifth second on, so that all others are needed."""
+"""Two of seven validators fail at 5 s, so that all others are needed."""
 IN_ORDER = ('network.latency={ kind = "constant", value = "10ms" }', "network.jitter=0")
-"""What a client sends first arrives first."""
+"""Network settings under which messages arrive in sending order."""
 
 
-def test_every_behaviour_is_tried() -> None:
-    """Who harms only in company is in test_forensics, who lies to those that lag behind in
-    tests/unit/nodes/test_bogus_state.py, who forges allotments in test_liar_scenarios."""
+def test_every_byzantine_behaviour_has_a_damage_test() -> None:
     attacks = {name.partition(",")[0] for name in DAMAGE}
     assert set(NAMES) == {*BEHAVIOURS, "twins"} == {*attacks, *ELSEWHERE}
     assert not attacks & set(ELSEWHERE)
 
 
-# The right protocol
+# The correct protocol
 
 RIGHT = [
     (behaviour, node, n, seed)
@@ -90,13 +88,14 @@ RIGHT = [
     if behaviour != COALITION
     for node, n, seed in (("v0", 4, 1), backup)
 ]
-"""Each as the primary and as a backup; exploring draws all other places."""
+"""Each behaviour as the primary and as a backup."""
 CRASH = '\n[[faults]]\nkind = "crash"\nnode = "{node}"\nat = "1s"\nfor = "2s"\n'
 
 
 @pytest.mark.parametrize(("behaviour", "node", "n", "seed"), RIGHT)
-def test_on_the_right_protocol_nothing_breaks(behaviour: str, node: str, n: int, seed: int) -> None:
-    """The honest agree and go on, though a primary crashes besides; nobody honest is accused."""
+def test_the_correct_protocol_survives_each_behaviour_combined_with_a_crash(
+    behaviour: str, node: str, n: int, seed: int
+) -> None:
     crash = CRASH.format(node="v1" if node == "v0" else "v0")
     run = Run(hostile(behaviour, node, "chance = 0.5") + crash, n=n, seed=seed)
     assert run.result.exit_code == ExitCode.OK, run.why()
@@ -114,16 +113,16 @@ PROVEN = {
     "bogus-view-change": ("v0", "", "conflicting-view-change"),
     "random-mutation": ("v0", "", "conflicting-commit"),
     "bogus-new-view": ("v1", CRASHED_PRIMARY, "bogus-new-view"),
-    # When the time of what it voted for comes, it votes again.
+    # It votes again when the slots that it flooded come up.
     "future-flood": ("v2", "", "conflicting-commit"),
-    # Its votes for nothing prove nothing, until its honest part shows what it voted for as well.
+    # Its bogus votes become evidence once its honest replica reveals its own vote.
     "wrong-digest": ("v2", CRASHED_PRIMARY, "conflicting-prepare"),
 }
-"""Behaviour -> (who, with what, what is proven against it)."""
+"""Behaviour -> (node, further scenario text, kind of evidence)."""
 
 
 @pytest.mark.parametrize("behaviour", PROVEN)
-def test_who_contradicts_itself_before_others_is_proven_guilty(behaviour: str) -> None:
+def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour: str) -> None:
     node, more, kind = PROVEN[behaviour]
     more += f"\n{SILENT_PRIMARY if behaviour == 'bogus-view-change' else ''}"
     expect = f'[expect]\nculprits = ["{node}"]\n'
@@ -146,14 +145,12 @@ def test_who_contradicts_itself_before_others_is_proven_guilty(behaviour: str) -
         "false-reply",
     ],
 )
-def test_silence_repetition_and_taste_are_no_crime(behaviour: str) -> None:
-    """Nor is what is said of a time, or to a client: none of it is signed twice (rule 33)."""
+def test_behaviours_without_conflicting_signatures_yield_no_evidence(behaviour: str) -> None:
     node = "v0" if BEHAVIOURS[behaviour].AS_PRIMARY else "v2"
     assert Run(hostile(behaviour, node, "chance = 1.0")).proven() == {}
 
 
-def test_twins_contradict_each_other() -> None:
-    """Each copy is honest; that both signed for one slot shows only in what was signed."""
+def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:
     run = Run(hostile("twins", "v0", 'groups = [["v1"], ["v2", "v3"]]'))
     signed: dict[tuple[object, ...], set[bytes]] = {}
     for record in run.signed("v0"):
@@ -164,8 +161,7 @@ def test_twins_contradict_each_other() -> None:
     assert run.result.exit_code == ExitCode.OK, run.why()
 
 
-def test_who_delays_less_than_the_time_out_keeps_its_seat_and_who_delays_more_does_not() -> None:
-    """What rule 18 promises: an order within the time-outs (a client's, then a backup's)."""
+def test_a_delaying_primary_is_replaced_only_if_it_exceeds_the_time_out() -> None:
     just_under = Run(hostile("delay-proposals")).result
     assert just_under.metrics["view_changes"] == 0
     assert just_under.metrics["finality_p50"] > 375_000, "three quarters of 500 ms"
@@ -179,12 +175,12 @@ def test_who_delays_less_than_the_time_out_keeps_its_seat_and_who_delays_more_do
 
 
 class Damage(msgspec.Struct, frozen=True):
-    """What a behaviour breaks on a protocol without one of its defences."""
+    """The failure that a behaviour causes once one defence of the protocol is removed."""
 
     weakened: Callable[[], Patch]
     fault: str
     breaks: str
-    """A check that must fail, or a receipt's code that must not be there."""
+    """The check that must fail, or the error code that must appear in a receipt."""
     seed: int = 1
     besides: str = ""
     """Further faults and work, which alone do no damage."""
@@ -192,7 +188,7 @@ class Damage(msgspec.Struct, frozen=True):
     settings: tuple[str, ...] = ()
 
     def run(self, fault: str) -> Run:
-        """One run with ``fault`` beside what does no damage."""
+        """Run ``fault`` together with the harmless ``besides``."""
         return Run(self.besides + fault, n=self.n, seed=self.seed, settings=self.settings)
 
 
@@ -296,8 +292,6 @@ DAMAGE = {
         n=7,
     ),
 }
-"""Fork (agreement), stall (liveness), wrong execution (exactly-once), false proof, a client that
-believes a lie (client-history), time that falls (chain-integrity)."""
 
 
 ELSEWHERE = {
@@ -322,17 +316,17 @@ ELSEWHERE = {
         "tests/simulation/test_liar_scenarios.py",
     ),
 }
-"""Behaviours that are tried in other files: what must be broken, what breaks then, which file."""
+"""Behaviours tested in other files: (removed defence, resulting failure, file)."""
 
 
 def harm(run: Run) -> list[str]:
-    """Checks that failed, and codes of transactions that weren't done."""
+    """The names of failed checks and the error codes of failed transactions."""
     codes = run.result.measures.transactions.by_code
     return [*run.broken(), *sorted(code for code in codes if code != "OK")]
 
 
 @pytest.mark.parametrize("behaviour", DAMAGE)
-def test_a_weakened_protocol_is_damaged(behaviour: str) -> None:
+def test_each_behaviour_breaks_the_protocol_without_its_defence(behaviour: str) -> None:
     damage = DAMAGE[behaviour]
     with damage.weakened():
         run = damage.run(damage.fault)
@@ -341,8 +335,9 @@ def test_a_weakened_protocol_is_damaged(behaviour: str) -> None:
 
 @pytest.mark.parametrize("behaviour", DAMAGE)
 @pytest.mark.parametrize("weak", [True, False])
-def test_the_damage_takes_both_the_weakness_and_the_liar(behaviour: str, weak: bool) -> None:
-    """The weakened protocol without the liar, and the right one with it, hold."""
+def test_neither_a_removed_defence_nor_a_behaviour_does_damage_alone(
+    behaviour: str, weak: bool
+) -> None:
     damage = DAMAGE[behaviour]
     with damage.weakened() if weak else nullcontext():
         run = damage.run("" if weak else damage.fault)

@@ -1,4 +1,4 @@
-"""Clients are part of the world: they go down, come back, and go on where they were."""
+"""Clients resume their work after crashes, pauses and disk faults."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.simulation.runs import MALLORY, Run
 
 CLIENT = "dealer-a"
 PAYMENTS = 40
-"""Of ``BASE``, in two seconds."""
+"""The number of payments in the ``BASE`` scenario."""
 
 
 def fault(kind: str, more: str = "", node: str = CLIENT) -> str:
@@ -59,7 +59,9 @@ def assert_all_done_once(run: Run, refused: int = 0) -> None:
 
 
 @pytest.mark.parametrize("name", KEPT)
-def test_a_client_goes_on_where_it_was(name: str) -> None:
+def test_a_client_with_an_intact_disk_completes_its_payments_in_order_after_a_fault(
+    name: str,
+) -> None:
     run = Run(KEPT[name])
     assert_all_done_once(run)
     planned = [s.operation for s, _ in run.simulation.plan if s.party == CLIENT]
@@ -70,7 +72,6 @@ def test_a_client_goes_on_where_it_was(name: str) -> None:
 
 @pytest.mark.parametrize("name", LOST)
 def test_a_client_that_lost_its_disk_goes_on_with_new_numbers(name: str) -> None:
-    """With more requests behind it than its window holds, and with fewer."""
     for settings in ((), ("genesis.policies.request_window=4",)):
         run = Run(LOST[name], settings=settings)
         open_then = PAYMENTS - run.result.measures.transactions.final
@@ -78,7 +79,7 @@ def test_a_client_that_lost_its_disk_goes_on_with_new_numbers(name: str) -> None
         assert_all_done_once(run, open_then)
 
 
-def test_a_client_with_a_full_window_goes_on() -> None:
+def test_a_client_that_crashes_with_a_full_window_completes_its_payments() -> None:
     settings = (
         "genesis.policies.request_window=2",
         'network.latency={kind="constant",value="40ms"}',
@@ -86,7 +87,9 @@ def test_a_client_with_a_full_window_goes_on() -> None:
     assert_all_done_once(Run(KEPT["crash"], settings=settings))
 
 
-def test_what_a_full_queue_refuses_is_told_and_not_open(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_transactions_refused_by_a_full_queue_are_reported_and_not_counted_as_open(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(nodes.client, "QUEUE_LIMIT", 3)
     settings = ("genesis.policies.request_window=1", "workload[0].rate=200/s")
     run = Run("", settings=settings)
@@ -99,7 +102,7 @@ def test_what_a_full_queue_refuses_is_told_and_not_open(monkeypatch: pytest.Monk
     assert run.result.measures.load.waits_us["request_window"].max > 100_000
 
 
-def test_a_hostile_client_goes_on_too() -> None:
+def test_a_flooding_client_resumes_its_attack_after_a_restart() -> None:
     attack = (
         '\n[[faults]]\nkind = "flood"\nnode = "mallory"\nat = "1s"\nfor = "1s"\nrate = "200/s"\n'
     )
@@ -118,7 +121,7 @@ Faults = st.lists(
 
 @trying(max_examples=15, deadline=None, suppress_health_check=list(HealthCheck))
 @given(Faults, st.sampled_from([1, 2, 64]), st.integers(1, 1000))
-def test_whatever_goes_wrong_with_clients_all_is_done_once(
+def test_every_payment_executes_once_under_random_client_faults(
     faults: list[tuple[str, str, int, int]], window: int, seed: int
 ) -> None:
     text = "".join(

@@ -1,4 +1,4 @@
-"""What wrong clocks do to a network, and what its rules keep them from doing (PBFT rule 8)."""
+"""The effects of wrong clocks on block times and timers (PBFT rule 8)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def fault(kind: str, fields: str) -> str:
 
 
 def ahead_us(run: Run) -> int:
-    """By how much the farthest block time was ahead of the moment of its first execution."""
+    """The largest lead of a block time over the block's first execution."""
     first: dict[int, int] = {}
     for record in run.executions():
         first.setdefault(record.sequence, record.at_us)
@@ -37,15 +37,14 @@ def test_a_primary_whose_clock_is_ahead_is_held_back_and_deposed() -> None:
     assert run.result.metrics["transactions_final"] == 40
 
 
-def test_without_the_rule_a_wrong_clock_becomes_everybodys_time() -> None:
-    """Rule 8 broken: nobody holds a proposal back, and business time runs 20 s ahead for good."""
+def test_without_rule_8_a_fast_primary_clock_sets_the_block_time() -> None:
     with swapped((NormalCase, "_is_ahead_of_clock", lambda self, batch: False)):
         run = Run(AHEAD)
     assert ahead_us(run) > 19_000_000
     assert run.result.metrics["view_changes"] == 0
 
 
-def test_a_clock_within_the_bound_deposes_nobody() -> None:
+def test_clock_skew_within_the_drift_bound_causes_no_view_change() -> None:
     run = Run(
         fault("skew", 'node = "v0"\nby = "400ms"') + fault("skew", 'node = "v3"\nby = "-99ms"')
     )
@@ -56,7 +55,7 @@ def test_a_clock_within_the_bound_deposes_nobody() -> None:
 
 
 @pytest.mark.parametrize("by", ["-20s", "-400ms"])
-def test_a_clock_that_is_behind_does_not_turn_back_time(by: str) -> None:
+def test_block_times_never_fall_when_the_primary_clock_is_behind(by: str) -> None:
     run = Run(fault("skew", f'node = "v0"\nby = "{by}"\nat = "1s"'))
     assert run.result.exit_code == ExitCode.OK, run.why()
     times = [block.header.time_us for block in run.result.chain]
@@ -64,7 +63,6 @@ def test_a_clock_that_is_behind_does_not_turn_back_time(by: str) -> None:
 
 
 def test_timers_run_out_early_on_a_fast_clock() -> None:
-    """The primary gives itself up within 50 ms, the others after their 500."""
     run = Run(fault("drift", 'node = "v0"\nrate = 20.0\nat = "1s"'))
     assert run.result.exit_code == ExitCode.OK, run.why()
     left = [(record.node, record.at_us) for record in run.reached("view-change-started")]
@@ -82,7 +80,7 @@ def test_a_primary_whose_clock_is_set_back_goes_on_at_once() -> None:
     assert run.result.metrics["finality_max"] < 200_000, run.why()
 
 
-def test_one_that_waits_for_its_clock_to_come_again_would_keep_everybody_waiting() -> None:
+def test_without_monotonic_time_a_clock_set_back_delays_finality() -> None:
     def reading(self: Elapsed, reading_us: int) -> int:
         self.now_us = reading_us
         return reading_us

@@ -1,7 +1,4 @@
-"""Scenarios of the market: their expectations fail without what they are about.
-
-That they hold as shipped is tested in test_library.py.
-"""
+"""Market scenarios fail when the fault, policy or rule that they demonstrate is removed."""
 
 from __future__ import annotations
 
@@ -20,19 +17,19 @@ from tests.simulation.broken_guards import GUARDS, SLOW, Patch, forgetful_pages
 FAST = "consensus.signatures=fast"
 
 
-def complaints(result: RunResult) -> list[Any]:
+def failures(result: RunResult) -> list[Any]:
     checks = [(c.name, c.detail) for c in result.checks if not c.ok]
     return checks + [(e.name, e.wanted, e.got) for e in result.expectations if not e.ok]
 
 
 def test_ten_thousand_holders_are_paid_through_a_crash() -> None:
     result = build(load("crash-while-paying-10000", [FAST]), memoise=True).run()
-    assert result.exit_code == 0, complaints(result)
+    assert result.exit_code == 0, failures(result)
 
 
-def test_without_the_cut_nobody_is_late() -> None:
+def test_coupon_day_partition_pays_no_late_coupon_without_the_partition() -> None:
     scenario = replace(load("coupon-day-partition", [FAST]), faults=())
-    failing = [name for name, *_ in complaints(build(scenario).run())]
+    failing = [name for name, *_ in failures(build(scenario).run())]
     assert failing == ["sometimes", "sometimes", "metric late_coupon_days"]
 
 
@@ -58,14 +55,14 @@ def test_without_the_cut_nobody_is_late() -> None:
         ),
     ],
 )
-def test_with_another_policy_or_fault_it_is_another_story(
+def test_a_market_scenario_fails_under_a_different_policy_or_fault(
     name: str, setting: str, fails: str
 ) -> None:
     result = build(load(name, [FAST, setting]), memoise=True).run()
-    assert any(fails in str(complaint) for complaint in complaints(result))
+    assert any(fails in str(complaint) for complaint in failures(result))
 
 
-def test_every_scenario_has_a_guard_to_break() -> None:
+def test_every_market_scenario_has_a_rule_breaking_patch() -> None:
     assert list(GUARDS) == list(SCENARIOS)
 
 
@@ -78,15 +75,15 @@ def test_every_scenario_has_a_guard_to_break() -> None:
         if entry[0] not in SLOW
     ],
 )
-def test_without_its_guard_a_scenario_goes_red(
+def test_a_market_scenario_fails_when_its_ledger_rule_is_disabled(
     name: str, guard: Callable[[], Patch], notices: str
 ) -> None:
     with guard():
         result = build(load(name, [FAST]), memoise=True).run()
-    assert notices in [what for what, *_ in complaints(result)], complaints(result)
+    assert notices in [what for what, *_ in failures(result)], failures(result)
 
 
-def test_pages_that_forget_whom_they_paid_are_noticed_in_a_small_crowd_too() -> None:
+def test_the_coupon_check_detects_pages_that_pay_holders_again() -> None:
     settings = [FAST, "workload[1].page=3", "workload[1].pages=3"]
     with forgetful_pages():
         result = build(load("coupon-day-partition", settings)).run()

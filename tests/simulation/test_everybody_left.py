@@ -1,4 +1,4 @@
-"""Rule 29: who comes when everybody it knew has left office finds today's committee."""
+"""Rule 29: a returning node finds the committee after every member it knew was replaced."""
 
 from __future__ import annotations
 
@@ -40,12 +40,13 @@ at = "20s"
 """
 
 
-def seat(kind: str, node: str, at: int) -> str:
+def reconfigure(kind: str, node: str, at: int) -> str:
     return f'[[faults]]\nkind = "{kind}-validator"\nnode = "{node}"\nat = "{at}s"\n'
 
 
 HANDOVER = "".join(
-    seat("add", f"n{i}", 2 + 4 * i) + seat("remove", f"v{i}", 4 + 4 * i) for i in range(4)
+    reconfigure("add", f"n{i}", 2 + 4 * i) + reconfigure("remove", f"v{i}", 4 + 4 * i)
+    for i in range(4)
 )
 """n0 to n3 take over from v0 to v3, one after another: eight epochs."""
 
@@ -57,7 +58,7 @@ def away(node: str, until: int = 25, *, since: int = 1) -> str:
 def played(
     more: str, *, observers: str = "", gone: tuple[str, ...] = ("v0", "v1", "v2"), stop: str = "30s"
 ) -> Simulation:
-    """A run to its end; nothing in it may fail."""
+    """Run the handover scenario and assert that it passes."""
     text = BASE.format(observers=observers, gone=str(list(gone)).replace("'", '"'), stop=stop)
     simulation = build(load_text(text + HANDOVER + more))
     result = simulation.run()
@@ -72,15 +73,21 @@ def height(simulation: Simulation, node: str) -> int:
     return simulation.world.node(node).status()[2]  # type: ignore[union-attr]
 
 
-def test_a_validator_that_was_replaced_while_it_was_away_follows() -> None:
+def test_a_validator_replaced_while_isolated_catches_up() -> None:
     simulation = played(away("v3"))
     assert height(simulation, "v3") == height(simulation, "n0") > 50
 
 
-def test_a_validator_that_was_removed_and_added_again_takes_its_seat() -> None:
-    """It knew only those of genesis; and it is needed, as one of five is down."""
-    more = seat("add", "again", 1) + away("again", 25, since=2) + seat("remove", "again", 3)
-    more += seat("add", "again", 19) + '[[faults]]\nkind = "crash"\nnode = "n0"\nat = "26s"\n'
+def test_a_validator_removed_and_added_again_while_isolated_rejoins() -> None:
+    """The validator knows only the genesis members, and is needed for a quorum."""
+    more = (
+        reconfigure("add", "again", 1)
+        + away("again", 25, since=2)
+        + reconfigure("remove", "again", 3)
+    )
+    more += (
+        reconfigure("add", "again", 19) + '[[faults]]\nkind = "crash"\nnode = "n0"\nat = "26s"\n'
+    )
     simulation = played(
         more, observers=', { id = "again" }', gone=("v0", "v1", "v2", "v3"), stop="35s"
     )
@@ -88,13 +95,13 @@ def test_a_validator_that_was_removed_and_added_again_takes_its_seat() -> None:
     assert "again" in simulation.world.committee()
 
 
-def test_an_observer_that_starts_late_follows() -> None:
+def test_an_observer_started_after_a_full_handover_catches_up() -> None:
     more = '[[faults]]\nkind = "late-start"\nnode = "auditor"\nat = "25s"\n'
     simulation = played(more, observers=', { id = "auditor" }', gone=("v0", "v1", "v2", "v3"))
     assert height(simulation, "auditor") == height(simulation, "n0") > 50
 
 
-def test_a_light_observer_that_was_away_follows() -> None:
+def test_a_light_observer_isolated_during_a_full_handover_catches_up() -> None:
     light = ', { id = "auditor", light = true, watch = ["dealer-a/cash"] }'
     simulation = played(away("auditor"), observers=light, gone=("v0", "v1", "v2", "v3"))
     auditor = simulation.world.node("auditor")
@@ -103,7 +110,7 @@ def test_a_light_observer_that_was_away_follows() -> None:
     assert auditor.height > 50
 
 
-def test_a_client_that_was_away_finds_who_serves_it() -> None:
+def test_a_client_isolated_during_a_full_handover_finds_the_new_committee() -> None:
     simulation = played(away("dealer-a"), gone=("v0", "v1", "v2", "v3"))
     client = simulation.world.node("dealer-a")
     assert isinstance(client, Client)

@@ -49,16 +49,15 @@ DISTURBANCES = {
     "byzantine": 'node = "v0"\nbehaviour = "equivocate"',
     "byzantine/twins": 'kind = "byzantine"\nnode = "v0"\nbehaviour = "twins"',
 }
-"""Each begins under load, and is over long before the later load."""
+"""Faults that begin under load and end long before the second workload."""
 TIMES = {"late-start": 'at = "2s"', "restart": 'at = "1s"'}
 ALONE = ("drift",)
-"""Here v0 runs ahead of its time, and calls for a view that nobody else wants: it waits in that,
-without a vote, until the others come there (rule 12), and follows the chain meanwhile."""
+"""Faults after which v0 waits alone in a view change, following without voting (rule 12)."""
 ALONG = {
     "torn-write": '[[faults]]\nkind = "crash"\nnode = "v1"\nat = "1400ms"\nfor = "300ms"\n',
     "bit-rot": '[[faults]]\nkind = "restart"\nnode = "v1"\nat = "1400ms"\n',
 }
-"""What makes the damage show."""
+"""Additional faults that expose the damage of a disk fault."""
 
 
 def disturbed(name: str) -> Run:
@@ -75,7 +74,7 @@ def undisturbed() -> Run:
 
 
 def residue(run: Run) -> list[str]:
-    """Whatever differs from a machine and a line without faults."""
+    """List the fault state that remains on hosts and links."""
     world = run.simulation.world
     found = ["clogs"] if world.network.transmission.clogs else []
 
@@ -99,13 +98,13 @@ def residue(run: Run) -> list[str]:
     return found + [line for host in world.hosts[1:] for line in look(host)]
 
 
-def test_every_kind_of_fault_is_tried() -> None:
-    """What changes the committee for good is in ``test_membership``."""
+def test_every_temporary_fault_kind_has_a_healing_test() -> None:
+    """Reconfigurations are permanent; ``test_membership`` covers them."""
     assert {name.partition("/")[0] for name in DISTURBANCES} | LASTING == set(FAULTS)
 
 
 @pytest.mark.parametrize("name", DISTURBANCES)
-def test_a_healed_fault_leaves_nothing_behind(name: str) -> None:
+def test_a_healed_fault_leaves_balances_and_vote_counts_as_in_a_fault_free_run(name: str) -> None:
     run, calm = disturbed(name), undisturbed()
     assert run.result.exit_code == ExitCode.OK, run.why()
     assert residue(run) == []
@@ -132,6 +131,6 @@ def assert_that_decisions_take_the_usual_votes(run: Run, name: str) -> None:
         "commit": len(voters),
     }.items():
         assert votes[kind] == each * len(later), (kind, votes)
-    # Who waits alone repeats its VIEW-CHANGE.
+    # A validator alone in a view change repeats its VIEW-CHANGE.
     assert votes["view-change"] <= 4 - len(voters)
     assert votes["new-view"] == 0

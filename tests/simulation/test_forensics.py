@@ -1,4 +1,4 @@
-"""Rule 34 on whole runs: forks by more than f, at least f+1 convicted, nobody innocent."""
+"""Rule 34: after a fork, forensics convicts at least f+1 validators and no honest one."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ def names(*groups: list[str]) -> str:
 
 
 def smallest_coalition(n: int) -> int:
-    """How many it takes to fork: the overlap of two quorums."""
+    """The number of validators needed for a fork: the overlap of two quorums."""
     return 2 * quorum_size(n) - n
 
 
 def colluders(n: int) -> tuple[list[str], str]:
-    """The primary tells two halves two things, and accomplices vote for both."""
-    liars = ids(range(smallest_coalition(n)))
-    honest = ids(range(len(liars), n))
+    """The primary equivocates between two halves, and accomplices vote for both batches."""
+    culprits = ids(range(smallest_coalition(n)))
+    honest = ids(range(len(culprits), n))
     left, right = honest[: len(honest) // 2], honest[len(honest) // 2 :]
     text = f"""
 [[faults]]
@@ -49,27 +49,27 @@ kind = "byzantine"
 nodes = {names(liars[1:])}
 behaviour = "accomplice"
 """
-    return liars, text
+    return culprits, text
 
 
 def coalition(n: int) -> tuple[list[str], str]:
-    """Whoever of them leads votes for all of them, with their keys."""
-    liars = ids(range(smallest_coalition(n)))
+    """Colluders share their keys, and their leader votes for all of them."""
+    culprits = ids(range(smallest_coalition(n)))
     text = f"""
 [[faults]]
 kind = "byzantine"
 nodes = {names(liars)}
 behaviour = "collude"
 """
-    return liars, text
+    return culprits, text
 
 
 def forgetful(n: int) -> tuple[list[str], str]:
-    """Disks that lie, a power cut, and a partition that turns: two views decide apart."""
+    """Lost fsyncs, a crash and a shifting partition make two views decide differently."""
     honest = n - smallest_coalition(n)
     left = ids(range(honest // 2))
-    liars = ids(range(len(left), len(left) + smallest_coalition(n)))
-    right = ids(range(len(left) + len(liars), n))
+    culprits = ids(range(len(left), len(left) + smallest_coalition(n)))
+    right = ids(range(len(left) + len(culprits), n))
     text = f"""
 [[faults]]
 kind = "lost-fsync"
@@ -94,7 +94,7 @@ groups = [{names(left)}, {names(right, liars)}]
 at = "1500ms"
 until = "20s"
 """
-    return liars, text
+    return culprits, text
 
 
 def investigated(n: int, seed: int, faults: str, protocol: str = "pbft") -> Investigation:
@@ -113,10 +113,10 @@ def investigated(n: int, seed: int, faults: str, protocol: str = "pbft") -> Inve
         (forgetful, "forgotten-commit", False),
     ],
 )
-def test_rule_34_a_fork_convicts_more_than_f_and_nobody_honest(
+def test_rule_34_a_fork_convicts_more_than_f_validators_and_no_honest_one(
     attack: object, kind: str, one_view: bool, n: int, seed: int, protocol: str
 ) -> None:
-    liars, faults = attack(n)  # type: ignore[operator]
+    culprits, faults = attack(n)  # type: ignore[operator]
     found = investigated(n, seed, faults, protocol)
     forks = found.findings.forks
     assert forks
@@ -125,7 +125,7 @@ def test_rule_34_a_fork_convicts_more_than_f_and_nobody_honest(
         kind = "conflicting-commit"
     else:
         assert any((fork.first.view == fork.second.view) == one_view for fork in forks)
-    assert set(found.findings.culprits) <= set(liars)
+    assert set(found.findings.culprits) <= set(culprits)
     assert len(found.findings.culprits) > max_faulty(n)
     assert kind in {proof.kind for proof in found.findings.proofs}
     for proof in found.findings.proofs:
@@ -135,11 +135,10 @@ def test_rule_34_a_fork_convicts_more_than_f_and_nobody_honest(
 
 
 @pytest.mark.parametrize("n", SIZES)
-def test_one_liar_fewer_forks_nothing(n: int) -> None:
-    """All the accomplices but one, and the equivocating primary."""
-    liars, faults = colluders(n)
-    without = faults.replace(f"nodes = {names(liars[1:])}", f"nodes = {names(liars[1:-1])}")
-    if len(liars) == 2:
+def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> None:
+    culprits, faults = colluders(n)
+    without = faults.replace(f"nodes = {names(culprits[1:])}", f"nodes = {names(culprits[1:-1])}")
+    if len(culprits) == 2:
         without = faults.rsplit("[[faults]]", 1)[0]
     found = investigated(n, 1, without)
     assert found.findings.forks == ()
@@ -147,8 +146,7 @@ def test_one_liar_fewer_forks_nothing(n: int) -> None:
 
 
 @pytest.mark.parametrize("n", [7, 8, 10])
-def test_a_coalition_within_the_budget_forks_nothing(n: int) -> None:
-    """f members with each other's keys, of which one leads: they are deposed, and the next too."""
+def test_a_coalition_of_f_validators_causes_no_fork(n: int) -> None:
     members = names(ids(range(max_faulty(n))))
     fault = f'\n[[faults]]\nkind = "byzantine"\nnodes = {members}\nbehaviour = "collude"\n'
     run = Run(fault, n=n)
@@ -165,7 +163,7 @@ def test_an_accomplice_alone_does_no_harm(seed: int) -> None:
     assert run.proven() == {}
 
 
-def test_forensics_of_a_recorded_run_reads_the_same_run(tmp_path: Path) -> None:
+def test_forensics_of_a_recorded_fork_names_the_colluders(tmp_path: Path) -> None:
     scenario = load("colluders-fork")
     summary = run_recorded(scenario, tmp_path, "off")
     assert summary.exit_code == ExitCode.OK

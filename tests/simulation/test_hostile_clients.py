@@ -1,4 +1,4 @@
-"""Each hostile client fails on the right network, and does its damage on one without a guard."""
+"""Each client attack is harmless to the correct code, and does damage once its guard is removed."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ def attacked(kind: str, more: str = "", settings: tuple[str, ...] = (), seed: in
     return Run(f"{MALLORY}\n[[faults]]\n{fields}{more}", settings=settings, seed=seed)
 
 
-def assert_nobody_else_notices(run: Run) -> None:
-    """All that honest clients sent is final and good, in view 0, and soon."""
+def assert_honest_clients_unaffected(run: Run) -> None:
+    """Assert that all honest requests succeeded promptly in view 0."""
     assert run.result.exit_code == ExitCode.OK, run.why()
     assert run.result.measures.codes == {"OK": 40}
     assert run.result.metrics["transactions_submitted"] == 40
@@ -46,20 +46,20 @@ RATES = {"flood": "1000/s", "malformed": "200/s"}
 
 
 @pytest.mark.parametrize("kind", ATTACKS)
-def test_honest_clients_get_their_due_beside_any_attack(kind: str) -> None:
+def test_honest_clients_are_served_promptly_during_each_attack(kind: str) -> None:
     settings = FEW if kind == "flood" else ()
     run = attacked(kind, f'rate = "{RATES.get(kind, "50/s")}"', settings, seed=3)
-    assert_nobody_else_notices(run)
+    assert_honest_clients_unaffected(run)
 
 
-def test_of_all_payments_with_the_same_money_one_is_good() -> None:
+def test_only_one_payment_of_a_double_spend_succeeds() -> None:
     codes = attacked("double-spend", 'rate = "50/s"').receipts("mallory")
     assert codes["OK"] == 1
     # 50 acts, each with one number for two payments and another for the third.
     assert codes == {"OK": 1, "E_FREE_BAL": 99}
 
 
-def test_what_is_repeated_executes_once() -> None:
+def test_a_replayed_request_executes_once() -> None:
     run = attacked("replay", 'rate = "200/s"')
     codes = run.receipts("mallory")
     assert codes["OK"] > 20
@@ -84,24 +84,24 @@ def test_no_forged_signature_moves_money() -> None:
     assert ledger.balances["mallory/cash", "PKR", "free"] == held["mallory/cash"]
 
 
-def test_what_can_be_ordered_of_malformed_requests_is_refused_in_its_receipt() -> None:
+def test_ordered_malformed_requests_fail_with_e_schema() -> None:
     codes = attacked("malformed", 'rate = "200/s"').receipts("mallory")
     assert codes["E_SCHEMA"] > 20
     assert set(codes) == {"E_SCHEMA"}
 
 
 @pytest.mark.parametrize("to", ["", 'receivers = ["v3"]', 'receivers = ["v1", "v2"]'])
-def test_whoever_is_told_passes_it_on(to: str) -> None:
+def test_a_request_sent_to_only_some_validators_is_executed(to: str) -> None:
     run = attacked("partial-send", f'rate = "50/s"\n{to}')
     assert run.receipts("mallory") == {"OK": 50}
-    assert_nobody_else_notices(run)
+    assert_honest_clients_unaffected(run)
 
 
 # Without the guard
 
 
 def first_come_first_served() -> AbstractContextManager[None]:
-    """Requests are ordered as if they were one client's: who has the most gets the most."""
+    """The mempool always serves the client with the most waiting requests."""
 
     def select(self: Mempool, limit: int) -> tuple[Request, ...]:
         chosen: list[Request] = []
@@ -117,7 +117,7 @@ def first_come_first_served() -> AbstractContextManager[None]:
 
 
 def everything_is_authentic() -> AbstractContextManager[None]:
-    """Nobody looks at whose key it is, neither before ordering nor at execution."""
+    """Request keys are verified neither before ordering nor at execution."""
 
     def open_envelope(
         block: BlockScope, _replies: ReplyScope, _window: str, request: Request, _body: object
@@ -151,7 +151,7 @@ def test_without_request_numbers_the_same_number_is_paid_twice() -> None:
         assert "exactly-once" in attacked("replay", 'rate = "50/s"').broken()
 
 
-def test_without_fairness_a_flood_starves_everybody_else() -> None:
+def test_without_fair_selection_a_flood_delays_honest_clients() -> None:
     with first_come_first_served():
         run = attacked("flood", 'rate = "1000/s"', FEW, seed=3)
     assert run.result.metrics["finality_max"] > 800_000
@@ -163,13 +163,13 @@ def test_without_limits_one_request_keeps_validators_busy() -> None:
     assert run.result.metrics["finality_max"] > 800_000
 
 
-def test_without_forwarding_whoever_is_told_keeps_it() -> None:
+def test_without_forwarding_requests_sent_to_one_backup_are_not_executed() -> None:
     with nothing_is_passed_on():
         run = attacked("partial-send", 'rate = "50/s"\nreceivers = ["v3"]')
     assert run.receipts("mallory")["OK"] < 50
 
 
-def test_without_keys_everybodys_money_is_mallorys() -> None:
+def test_without_key_checks_forged_requests_violate_validity_and_authority() -> None:
     with everything_is_authentic():
         run = attacked("wrong-signature", 'rate = "50/s"')
     assert {"validity", "authority"} <= set(run.broken())

@@ -36,27 +36,27 @@ id = "w2"
 """
 
 
-def came_to(text: str, genesis: str = "cash") -> RunSummary:
+def summary_of(text: str, genesis: str = "cash") -> RunSummary:
     scenario = load_text(BASE.format(genesis=genesis) + text, "idle")
     return summarise(scenario, build(scenario).run(), 0)
 
 
 def faults(text: str, genesis: str = "cash") -> tuple[FaultLine, ...]:
-    return came_to(text, genesis).faults
+    return summary_of(text, genesis).faults
 
 
-def liar(behaviour: str, node: str = "v2", more: str = "") -> str:
+def byzantine(behaviour: str, node: str = "v2", more: str = "") -> str:
     return f'[[faults]]\nkind = "byzantine"\nbehaviour = "{behaviour}"\nnode = "{node}"\n{more}\n'
 
 
-def test_a_mangle_that_nothing_matches_fails_what_asks_for_it() -> None:
+def test_a_mangle_that_matches_no_message_fails_the_sometimes_check() -> None:
     mangle = '[[faults]]\nkind = "mangle"\nto = "v3"\nsequence = {}\ndrop = true\nat = "0s"\n'
     expect = '[expect]\nsometimes = ["mangle"]\n'
-    summary = came_to(mangle.format(5000) + expect)
+    summary = summary_of(mangle.format(5000) + expect)
     assert summary.exit_code == 1
     (check,) = (check for check in summary.checks if check.name == "sometimes")
     assert "did nothing: no message matched" in check.detail
-    assert came_to(mangle.format(2) + expect).exit_code == 0
+    assert summary_of(mangle.format(2) + expect).exit_code == 0
 
 
 @pytest.mark.parametrize(
@@ -71,8 +71,8 @@ def test_a_mangle_that_nothing_matches_fails_what_asks_for_it() -> None:
         "bogus-new-view",
     ],
 )
-def test_what_only_a_primary_can_do_is_not_done_by_a_backup(behaviour: str) -> None:
-    (line,) = faults(liar(behaviour))
+def test_a_primary_only_behaviour_on_a_backup_is_reported_as_idle(behaviour: str) -> None:
+    (line,) = faults(byzantine(behaviour))
     assert (line.touched, line.nothing) == ({}, "never led")
 
 
@@ -85,8 +85,8 @@ def test_what_only_a_primary_can_do_is_not_done_by_a_backup(behaviour: str) -> N
         ("false-proofs", "no light observer asked it, or chance spared them"),
     ],
 )
-def test_a_liar_without_an_occasion_says_so(behaviour: str, why: str) -> None:
-    (line,) = faults(liar(behaviour, "v0"))
+def test_a_behaviour_that_never_triggers_reports_the_reason(behaviour: str, why: str) -> None:
+    (line,) = faults(byzantine(behaviour, "v0"))
     assert line.nothing == why
 
 
@@ -94,19 +94,19 @@ def test_a_liar_without_an_occasion_says_so(behaviour: str, why: str) -> None:
     "behaviour",
     ["equivocate", "censor", "delay-proposals", "bad-block-time", "withhold", "silent", "twins"],
 )
-def test_a_liar_that_leads_touches_messages(behaviour: str) -> None:
-    (line,) = faults(liar(behaviour, "v0", 'for = "5s"\nat = "0s"'))
+def test_a_byzantine_primary_reports_the_messages_it_affected(behaviour: str) -> None:
+    (line,) = faults(byzantine(behaviour, "v0", 'for = "5s"\nat = "0s"'))
     assert sum(line.touched.values()) > 5
     assert not line.nothing
 
 
-def test_a_liar_that_is_down_does_nothing() -> None:
+def test_a_behaviour_on_a_crashed_validator_is_reported_as_idle() -> None:
     crash = '[[faults]]\nkind = "crash"\nnode = "v2"\nat = "0s"\n'
-    told = faults(crash + liar("withhold"))
+    told = faults(crash + byzantine("withhold"))
     assert [line.nothing for line in told if line.behaviour] == ["its process was down"]
 
 
-def test_a_seat_is_taken_when_the_ledger_gives_it() -> None:
+def test_add_validator_counts_as_effective_only_if_the_ledger_accepts_it() -> None:
     add = '[[faults]]\nkind = "add-validator"\nnode = "{}"\nat = "{}"\n'
     first, second = faults(OBSERVERS + add.format("w1", "1s") + add.format("w2", "1s"))
     assert first.touched == {"changes of the committee": 1}
@@ -135,7 +135,7 @@ notice = "{}"
 
 
 @pytest.mark.parametrize("notice", ["1s", "0s"])
-def test_a_licence_is_revoked_when_the_ledger_does_it(notice: str) -> None:
+def test_revoke_licence_counts_as_effective_only_if_the_ledger_accepts_it(notice: str) -> None:
     text = BASE.format(genesis="market").replace("validators = 4\n", "") + REVOKE.format(notice)
     scenario = load_text(text, "idle")
     (line,) = summarise(scenario, build(scenario).run(), 0).faults
@@ -158,7 +158,7 @@ balance = ["1000000.00 PKR"]
 """
 
 
-def test_an_attack_counts_what_it_sends() -> None:
+def test_a_client_attack_reports_the_number_of_messages_sent() -> None:
     flood = (
         MALLORY
         + '[[faults]]\nkind = "flood"\nnode = "mallory"\nrate = "10/s"\nat = "1s"\nfor = "1s"\n'
@@ -172,9 +172,9 @@ def test_an_attack_counts_what_it_sends() -> None:
     ]
 
 
-def test_a_fault_that_never_began_is_shown() -> None:
+def test_a_fault_that_never_triggered_is_listed_in_the_summary() -> None:
     pause = '[[faults]]\nkind = "pause"\nnode = "v1"\nwhen = { event = "prepared", view = 7 }\n'
-    summary = came_to(pause)
+    summary = summary_of(pause)
     (line,) = summary.faults
     assert (line.began, line.touched) == (False, {})
     assert line.from_us == line.until_us == summary.virtual_time_us
@@ -182,6 +182,6 @@ def test_a_fault_that_never_began_is_shown() -> None:
 
 
 @pytest.mark.parametrize("kind", ["slow", "slow-fsync"])
-def test_a_factor_of_one_slows_nothing(kind: str) -> None:
+def test_a_slowdown_by_factor_one_is_reported_as_idle(kind: str) -> None:
     (line,) = faults(f'[[faults]]\nkind = "{kind}"\nnode = "v1"\nfactor = 1\nat = "0s"\n')
     assert (line.touched, line.nothing) == ({}, "its factor is 1")

@@ -1,7 +1,4 @@
-"""Liars: their shipped scenarios (test_library.py) fail without the guard in question.
-
-Beside each guard: what a run comes to without the liar, so that it takes both.
-"""
+"""Shipped Byzantine scenarios fail only when both the attack is on and its guard is removed."""
 
 from __future__ import annotations
 
@@ -28,21 +25,21 @@ Patch = AbstractContextManager[None]
 FAST = "consensus.signatures=fast"
 
 
-def run(name: str, *settings: str, peace: bool = False) -> RunResult:
+def run(name: str, *settings: str, fault_free: bool = False) -> RunResult:
     scenario = load(name, [FAST, *settings])
-    if peace:
+    if fault_free:
         scenario = replace(scenario, faults=())
     return build(scenario, memoise=True).run()
 
 
-def complaints(result: RunResult) -> list[str]:
+def failures(result: RunResult) -> list[str]:
     """Names of checks and expectations that fail."""
     checks = [check.name for check in result.checks if not check.ok]
     return checks + [row.name for row in result.expectations if not row.ok]
 
 
 def codes(result: RunResult, type_name: str) -> list[str]:
-    """Of all receipts of a type, in the order of the chain."""
+    """The codes of all receipts of one transaction type, in chain order."""
     receipts = (receipt for block in result.chain for receipt in block.receipts)
     return [receipt.code for receipt in receipts if receipt.type == type_name]
 
@@ -57,67 +54,61 @@ GUARDS: list[tuple[str, Callable[[], Patch], str]] = [
     ("equivocating-primary", quorum_2f, "agreement"),
     ("future-flood", future_unbounded, "bounded-memory"),
 ]
-"""Scenario, what is broken, and what notices."""
+"""(scenario, patch, the check or expectation that must fail)."""
 
 
 @pytest.mark.parametrize(("name", "guard", "notices"), GUARDS)
-def test_without_its_guard_the_liar_succeeds(
+def test_a_byzantine_scenario_fails_without_its_guard(
     name: str, guard: Callable[[], Patch], notices: str
 ) -> None:
     with guard():
-        assert notices in complaints(run(name))
+        assert notices in failures(run(name))
 
 
 @pytest.mark.parametrize(("name", "guard", "notices"), GUARDS)
-def test_without_its_guard_and_without_the_liar_nothing_is_wrong(
+def test_a_removed_guard_is_harmless_without_the_byzantine_node(
     name: str, guard: Callable[[], Patch], notices: str
 ) -> None:
-    """Beyond what the scenario wants to have happened."""
+    """Only the expectations that the attack occurred may fail."""
     with guard():
-        found = complaints(run(name, peace=True))
+        found = failures(run(name, fault_free=True))
     wanted = {"sometimes", "culprits", "receipts AUCTION_ALLOT E_SIG"}
     assert set(found) <= wanted, found
     assert notices not in found
 
 
-def test_a_window_shorter_than_the_time_outs_is_closed_before_the_censor_is_deposed() -> None:
-    """What the protocol promises is an order within time-outs, and no more: a market that closes
-    sooner than that can be censored."""
+def test_bids_can_be_censored_if_the_auction_closes_before_the_time_outs() -> None:
     result = run("ministry-censors-bids", "workload[1].steps[1].body.closes_at=8s")
     assert "E_LATE" in codes(result, "BID")
     assert codes(run("ministry-censors-bids"), "BID") == ["OK"] * 3
 
 
-def test_its_own_bids_do_come_first() -> None:
-    """The order is the liar's: it is the allotment that doesn't follow the order."""
+def test_a_reordering_primary_puts_its_own_bids_first() -> None:
 
     def dealers(result: RunResult) -> list[str]:
         receipts = (receipt for block in result.chain for receipt in block.receipts)
         return [r.client for r in receipts if r.type == "BID_COMMIT"]
 
     assert dealers(run("primary-reorders-bids"))[:2] == ["bank-b", "bank-b"]
-    assert dealers(run("primary-reorders-bids", peace=True))[0] == "bank-a"
+    assert dealers(run("primary-reorders-bids", fault_free=True))[0] == "bank-a"
 
 
-def test_the_forged_allotment_leaves_the_true_one_its_number() -> None:
-    """E_SIG changes nothing, the window included: the desk's own request is still good."""
+def test_a_forged_allotment_does_not_consume_the_genuine_request_number() -> None:
     found = codes(run("wrong-allotment"), "AUCTION_ALLOT")
     assert found[0] == "E_ALLOT_MISMATCH"
     assert found[-1] == "OK"
     assert set(found[1:-1]) == {"E_SIG"}
 
 
-def test_two_liars_take_no_one_reply_for_an_answer() -> None:
-    """f+1 equal answers fool a client; one does only if the client believes one."""
+def test_one_false_reply_fools_only_a_client_that_accepts_a_single_reply() -> None:
     alone = 'faults=[{ kind = "byzantine", node = "exchange-a", behaviour = "false-reply" }]'
     honest = ["expect.safety=holds", alone]
     assert run("liars-fool-a-client", *honest).exit_code == 0
     with one_reply():
-        assert "client-history" in complaints(run("liars-fool-a-client", *honest))
+        assert "client-history" in failures(run("liars-fool-a-client", *honest))
 
 
-def test_the_coalition_is_convicted_by_forensics_too() -> None:
-    """More than f of them, nobody else, and each proof stands by itself."""
+def test_forensics_convicts_exactly_the_coalition_with_verifiable_proofs() -> None:
     scenario = load("coalition-forks", [FAST, "faults[0].groups=[]"])
     found = investigate_scenario(scenario)[0]
     assert sorted(found.findings.culprits) == ["exchange-a", "exchange-b", "exchange-c"]
@@ -131,8 +122,7 @@ def test_the_coalition_is_convicted_by_forensics_too() -> None:
     "name",
     ["coalition-forks", "equivocator-redeems-itself", "equivocating-primary", "future-flood"],
 )
-def test_what_was_reported_convicts_offline(name: str) -> None:
-    """Everybody whom the scenario names, and nobody else, by each file alone."""
+def test_reported_evidence_verifies_offline_and_names_the_expected_culprits(name: str) -> None:
     scenario = load(name, [FAST])
     simulation = build(scenario, memoise=True)
     reported = simulation.run().measures.evidence

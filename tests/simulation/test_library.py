@@ -1,8 +1,4 @@
-"""Every shipped scenario runs as it says, with a seed that no other test uses.
-
-``make scenarios`` runs more seeds. What a single scenario shows is tested in the files that are
-named after its subject.
-"""
+"""Every shipped scenario meets its expectations under one seed; ``make scenarios`` runs more."""
 
 from __future__ import annotations
 
@@ -17,7 +13,7 @@ LONG = ("crash-while-paying-10000", "lossy-100-validators")
 
 
 @pytest.mark.parametrize("name", [name for name in loader.shipped() if name not in LONG])
-def test_every_shipped_scenario_is_as_it_says(name: str) -> None:
+def test_every_shipped_scenario_meets_its_expectations(name: str) -> None:
     outcome = play(name, SEED, FAST)
     assert outcome["exit_code"] == 0, outcome["why"]
     assert not outcome["missed"]

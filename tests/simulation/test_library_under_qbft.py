@@ -1,4 +1,4 @@
-"""Every shipped scenario under QBFT: it holds, but for what ``by_nature`` explains."""
+"""Shipped scenarios under QBFT, with the exceptions listed in ``by_nature``."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.simulation.test_library import LONG
 
 
 @pytest.mark.parametrize("name", [name for name in loader.shipped() if name not in LONG])
-def test_it_holds_but_for_what_lies_in_the_nature_of_qbft(name: str) -> None:
+def test_shipped_scenarios_miss_only_the_listed_expectations_under_qbft(name: str) -> None:
     scenario = loader.load(name, (*FAST, "consensus.protocol=qbft"))
     rows = build(scenario, memoise=True).run().expectations
     missed = {row.name for row in rows if not row.ok}

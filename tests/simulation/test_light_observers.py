@@ -1,4 +1,4 @@
-"""Rule 29 in whole runs: a light observer follows the chain among liars and the crashed."""
+"""Rule 29: a light observer follows the chain despite Byzantine and crashed validators."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ def run(seed: int = 1, *overrides: str) -> tuple[Simulation, RunResult, list[Rec
     return simulation, simulation.run(), records
 
 
-def complaints(result: RunResult) -> list[Any]:
+def failures(result: RunResult) -> list[Any]:
     return [line for line in (*result.checks, *result.expectations) if not line.ok]
 
 
-def test_rule_29_an_observer_follows_through_three_committees_past_a_liar() -> None:
+def test_rule_29_an_observer_follows_three_reconfigurations_despite_false_proofs() -> None:
     simulation, result, records = run(1)
-    assert result.ok, complaints(result)
+    assert result.ok, failures(result)
     observer = simulation.world.node("auditor")
     assert isinstance(observer, Observer)
     assert observer.committee == simulation.world.committee()
@@ -59,14 +59,14 @@ def test_rule_29_an_observer_follows_through_three_committees_past_a_liar() -> N
     assert line.skipped == 0
 
 
-def test_rule_29_its_events_are_known_to_scenarios() -> None:
+def test_rule_29_observer_events_are_milestones_that_scenarios_can_name() -> None:
     _, _, records = run()
     events = {r.event for r in records if isinstance(r, Reached) and r.node == "auditor"}
     assert events == {"committee-followed", "liar-caught"}
     assert events <= set(MILESTONES)
 
 
-def test_rule_29_the_summary_says_what_was_proven() -> None:
+def test_rule_29_the_summary_counts_proven_receipts_and_balances() -> None:
     scenario = loader.load("observer-follows")
     summary = recorded.summarise(scenario, build(scenario).run(), 0.0)
     (line,) = summary.watchers
@@ -78,17 +78,17 @@ def test_rule_29_an_observer_that_crashes_starts_again_from_genesis() -> None:
     crash = 'faults[4].node="auditor"'
     _, result, records = run(1, crash)
     (line,) = result.watchers
-    assert result.exit_code == 0, complaints(result)
+    assert result.exit_code == 0, failures(result)
     blocks = [r for r in records if isinstance(r, Proven) and r.what == "blocks"]
     again = next(r for r in blocks if r.at_us > 25_000_000)
     # From genesis in one step: of the blocks before those that validators keep, no receipts.
     assert again.sequence == sum(again.amounts)
     assert line.height >= 140
-    # What it was shown before and after the crash counts once.
+    # Proofs repeated after the crash count once.
     assert line.committee_changes == 3
 
 
-def test_rule_29_while_it_is_cut_off_it_believes_nothing_and_catches_up_later() -> None:
+def test_rule_29_an_observer_accepts_nothing_while_down_and_catches_up_later() -> None:
     cut = [
         'faults[4].kind="crash"',
         'faults[4].node="auditor"',
@@ -103,37 +103,36 @@ def test_rule_29_while_it_is_cut_off_it_believes_nothing_and_catches_up_later() 
 
 
 def credulous_balance(header: Header, proof: BalanceProof) -> Balance | None:
-    """Whatever a server says."""
+    """Accept a balance without verifying its proof."""
     return msgspec.msgpack.decode(proof.value, type=Balance) if proof.value else Balance()
 
 
-LIAR = ("faults[1].chance=1.0", 'faults[1].types=["balance-proof"]')
+FALSE_BALANCES = ("faults[1].chance=1.0", 'faults[1].types=["balance-proof"]')
 
 
-def test_rule_29_an_observer_that_checks_no_balance_is_found_out(
+def test_rule_29_an_observer_that_skips_balance_proofs_fails_the_safety_check(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    _, result, _ = run(1, *LIAR)
-    assert result.ok, complaints(result)
+    _, result, _ = run(1, *FALSE_BALANCES)
+    assert result.ok, failures(result)
     monkeypatch.setattr(observer_round, "balance_under", credulous_balance)
     monkeypatch.setattr(observer_round.Round, "_adds_up", lambda self, account: True)
-    _, result, _ = run(1, *LIAR)
+    _, result, _ = run(1, *FALSE_BALANCES)
     broken = [check for check in result.checks if not check.ok and check.kind == "safety"]
     assert [check.name for check in broken] == ["light-observers"]
     assert result.exit_code == ExitCode.SAFETY
     assert "believes that dealer-" in broken[0].detail
 
 
-def test_rule_29_an_observer_that_does_not_add_up_misses_receipts(
+def test_rule_29_an_observer_that_skips_reconciliation_misses_withheld_receipts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """What is kept from it shows in nothing but the sums."""
-    liar = ("faults[1].chance=1.0", 'faults[1].types=["receipt-proof"]')
+    withholding = ("faults[1].chance=1.0", 'faults[1].types=["receipt-proof"]')
     monkeypatch.setattr(false_proofs.FalseProofs, "_other_receipt", _left_out)
-    _, whole, _ = run(1, *liar)
+    _, whole, _ = run(1, *withholding)
     assert whole.watchers[0].liars == ("v3",)
     monkeypatch.setattr(observer_round.Round, "_adds_up", lambda self, account: True)
-    _, half, _ = run(1, *liar)
+    _, half, _ = run(1, *withholding)
     assert half.watchers[0].liars == ()
     assert half.watchers[0].receipts < whole.watchers[0].receipts
 
@@ -142,7 +141,7 @@ def _left_out(self: false_proofs.FalseProofs, answer: ReceiptProof) -> Message:
     return self._left_out(answer)
 
 
-def test_rule_29_all_that_reaches_it_is_what_it_asked_for() -> None:
+def test_rule_29_an_observer_receives_only_headers_and_proofs() -> None:
     moved: list[MessageMoved] = []
     recorder = Recorder()
     recorder.subscribe(MessageMoved, moved.append)

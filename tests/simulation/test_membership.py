@@ -1,4 +1,4 @@
-"""Rules 25 to 29 in whole runs: seats come and go, keys change, and nobody votes who must not."""
+"""Rules 25 to 29 in complete runs: reconfiguration, key rotation and recovery."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def epochs(records: list[Record], node: str) -> list[str]:
     ]
 
 
-def test_rule_27_seats_come_and_go_while_money_moves() -> None:
+def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> None:
     simulation, records = run("add-and-remove-validator", 1)
     for node in ("v0", "v1", "v2", "v3", "exchange-b"):
         assert epochs(records, node) == [
@@ -56,7 +56,7 @@ def test_rule_27_seats_come_and_go_while_money_moves() -> None:
     assert len(heads) == 1
 
 
-def test_rule_29_clients_know_the_committee_of_today() -> None:
+def test_rule_29_active_clients_learn_the_current_committee() -> None:
     simulation, _ = run("add-and-remove-validator")
     planned = Counter(submission.party for submission, _ in simulation.plan)
     busy = [
@@ -68,7 +68,7 @@ def test_rule_29_clients_know_the_committee_of_today() -> None:
     assert {client.committee.epoch for client in busy} == {2}
 
 
-def test_rule_25_amnesia_rejoins_under_the_key_that_the_others_gave_it_a_seat_for() -> None:
+def test_rule_25_a_validator_with_a_lost_disk_votes_again_under_a_new_key() -> None:
     simulation, records = run("key-rotation")
     keys = simulation.keys
     node = simulation.world.node("v3")
@@ -87,7 +87,7 @@ def test_rule_25_amnesia_rejoins_under_the_key_that_the_others_gave_it_a_seat_fo
     assert node.replica.core.votes  # type: ignore[attr-defined]
 
 
-def test_rule_25_without_a_seat_for_its_new_key_an_amnesiac_never_votes_again() -> None:
+def test_rule_25_a_validator_with_a_lost_disk_never_votes_without_a_new_key() -> None:
     _, records = run("key-rotation", 1, 'faults[4].node="v0"')
     after = [
         r for r in records if isinstance(r, Signed) and r.node == "v3" and r.at_us > 10_000_000
@@ -95,7 +95,7 @@ def test_rule_25_without_a_seat_for_its_new_key_an_amnesiac_never_votes_again() 
     assert not [record for record in after if record.type in VOTES]
 
 
-def test_rule_26_everybody_recovers_in_turn_within_the_budget() -> None:
+def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -> None:
     simulation, records = run("proactive-recovery", 1)
     assert len(epochs(records, "v0")) == 5
     node = simulation.world.node("v1")
@@ -115,7 +115,7 @@ def test_rule_26_everybody_recovers_in_turn_within_the_budget() -> None:
     assert not [at_us for at_us in ordered if down[0] < at_us < down[1]]
 
 
-def test_rule_26_an_intruders_copy_of_a_rotated_key_is_of_no_use() -> None:
+def test_rule_26_a_vote_signed_with_a_rotated_key_is_rejected() -> None:
     simulation, _ = run("proactive-recovery")
     stolen = simulation.keys.validator("v1")
     node = simulation.world.node("v2")
@@ -126,7 +126,7 @@ def test_rule_26_an_intruders_copy_of_a_rotated_key_is_of_no_use() -> None:
     assert core.authentic(signed(vote, simulation.keys.validator("v1", 1)))
 
 
-def test_rule_26_a_state_that_differs_from_the_stable_one_is_not_served_from() -> None:
+def test_rule_26_a_replica_halts_if_its_stored_state_differs_from_the_checkpoint() -> None:
     bench = Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
     for number in (1, 2):
         bench.submit(number)
@@ -160,12 +160,11 @@ node = "v3"
 at = "5s"
 for = "30s"
 """
-"""The first new key is refused, as the joiner's seat is under way; the second one isn't."""
+"""Two key rotations, of which the first is refused because a reconfiguration is pending."""
 
 
 @pytest.mark.parametrize("later", ["1500ms", "700ms"])
-def test_rule_27_a_key_in_force_outlives_one_that_was_refused(later: str) -> None:
-    """Found by exploring: v1 held its two newest keys, and the committee none of them."""
+def test_rule_27_a_validator_keeps_voting_after_a_refused_key_rotation(later: str) -> None:
     run = Run(REFUSED.replace("1500ms", later) + LATER)
     assert run.result.exit_code == 0, run.why()
     codes = [
@@ -179,7 +178,7 @@ def test_rule_27_a_key_in_force_outlives_one_that_was_refused(later: str) -> Non
     assert [r for r in run.signed("v1") if r.type == "commit" and r.at_us > LATER_US]
 
 
-def test_rule_22_who_was_away_for_two_epochs_fetches_the_state_and_its_seat() -> None:
+def test_rule_22_a_validator_isolated_for_two_epochs_fetches_the_state_and_votes() -> None:
     simulation, records = run(
         "add-and-remove-validator",
         1,

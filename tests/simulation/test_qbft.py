@@ -1,4 +1,4 @@
-"""QBFT in whole runs: what is special about it there."""
+"""Behaviour specific to QBFT, in complete runs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from tests.simulation.runs import Run
 
 
 def test_a_silent_proposer_costs_a_round_at_each_of_its_turns() -> None:
-    """For ever, and that is no livelock: each block is decided in the round after."""
     c = cluster(protocol="qbft")
     c.byzantine("r1", "silent")
     for word in "abcdefgh":
@@ -36,7 +35,7 @@ def test_a_silent_proposer_costs_a_round_at_each_of_its_turns() -> None:
         "collude",
     ],
 )
-def test_f_hostile_validators_break_nothing(behaviour: str) -> None:
+def test_qbft_tolerates_f_byzantine_validators(behaviour: str) -> None:
     n, nodes = (7, ["v0", "v2"]) if behaviour == "collude" else (4, ["v0"])
     fault = f'[[faults]]\nkind = "byzantine"\nnodes = {nodes}\nbehaviour = "{behaviour}"\n'
     run = Run(fault, n=n, settings=("consensus.protocol=qbft",))
@@ -44,7 +43,7 @@ def test_f_hostile_validators_break_nothing(behaviour: str) -> None:
     assert set(run.proven()) <= set(nodes)
 
 
-def test_rounds_that_lead_nowhere_are_a_livelock() -> None:
+def test_rounds_without_a_decision_fail_the_liveness_check() -> None:
     c = cluster(protocol="qbft")
     c.drop("commit")
     c.submit("a")
@@ -56,10 +55,9 @@ def test_rounds_that_lead_nowhere_are_a_livelock() -> None:
     raise AssertionError("nothing is decided, and nobody says so")
 
 
-def test_a_prepared_block_that_a_round_change_leaves_out_is_noticed(
+def test_a_round_change_that_omits_a_prepared_block_fails_remembered_commits(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Long before two validators decide different blocks."""
     _without_commits().check("remembered-commits")
     monkeypatch.setattr(rounds, "replace", lambda unprepared, **_: unprepared)
     with pytest.raises(CheckFailed, match="sent a COMMIT in round 0, but its ROUND-CHANGE"):

@@ -1,8 +1,4 @@
-"""Planted bugs that take a rare interleaving, with the faults that exploring found, made smaller.
-
-Each shows the property break with the bug, and everything hold without it: so a change of the
-protocol, or of a check, that would hide one of them shows here and not only in a long sweep.
-"""
+"""Minimal scenarios for mutants that need a rare interleaving, and otherwise a long sweep."""
 
 from __future__ import annotations
 
@@ -55,7 +51,7 @@ node = "v0"
 at = "200ms"
 for = "1s"
 """
-"""v1 goes dark before its certificate is on the disk; then the primary is lost."""
+"""v1 loses power before its certificate is durable; then the primary is isolated."""
 
 TWO_LEFT = """
 [[faults]]
@@ -72,7 +68,7 @@ drop = true
 at = "10ms"
 for = "1500ms"
 """
-"""All wait for requests that came late; two miss that they are decided, and want another view."""
+"""Two validators miss the decision on delayed requests and start a view change."""
 
 TWO_PREPARED = """
 [[faults]]
@@ -101,7 +97,7 @@ drop = true
 at = "10ms"
 for = "900ms"
 """
-"""View 0 prepares a batch at v2 alone; view 1, without it, another at the rest."""
+"""Only v2 prepares a batch in view 0; the others prepare a different one in view 1."""
 
 FINDS = {
     9: (TWO_PREPARED, "agreement"),
@@ -118,7 +114,7 @@ def _scenario(faults: str, seed: int) -> Scenario:
 
 
 @pytest.mark.parametrize("number", sorted(FINDS))
-def test_a_rare_bug_still_shows(number: int) -> None:
+def test_a_rare_mutant_is_detected_by_its_minimal_scenario(number: int) -> None:
     faults, check = FINDS[number]
     for seed in SEEDS:
         scenario = _scenario(faults, seed)

@@ -1,4 +1,4 @@
-"""Failures that were found once stay mended: every file of ``regressions/`` is run."""
+"""Runs every scenario in ``regressions/``."""
 
 from __future__ import annotations
 
@@ -15,20 +15,19 @@ from tests.unit.explore.support import quick_base
 KEPT = sorted((Path(__file__).parents[2] / FOLDER).glob("*.toml"))
 
 
-def test_some_are_kept() -> None:
+def test_the_regressions_folder_is_not_empty() -> None:
     assert KEPT
 
 
 @pytest.mark.parametrize("path", KEPT, ids=lambda path: path.stem)
-def test_it_stays_mended(path: Path) -> None:
+def test_each_regression_scenario_passes_all_checks(path: Path) -> None:
     scenario = load(path.as_posix())
     outcome = run_scenario(scenario, further=judges(scenario))
     assert outcome.found == ()
     assert outcome.height, "a run in which nothing happens shows nothing"
 
 
-def test_what_is_kept_fails_as_long_as_the_bug_is_there(tmp_path: Path) -> None:
-    """Through a file, and by its name only once."""
+def test_a_saved_regression_fails_only_while_its_mutant_is_applied(tmp_path: Path) -> None:
     from chainsim.explore.generate.model import FaultModel
     from chainsim.explore.generate.strategies import STRATEGIES
 

@@ -1,4 +1,4 @@
-"""Whole runs: one seed, one digest; exact message counts; what a broken protocol can't hide."""
+"""Complete runs: determinism, exact message counts, and detection of broken protocols."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def run_as_command(*arguments: str, hash_seed: str) -> subprocess.CompletedProce
     )
 
 
-def test_one_seed_one_digest_whatever_the_hash_seed_and_the_output(tmp_path: Path) -> None:
+def test_the_digest_is_independent_of_hash_seed_and_output_options(tmp_path: Path) -> None:
     first = run_as_command("quick", "--json", "--out", str(tmp_path / "a"), hash_seed="1")
     plain = run_as_command("quick", "--out", str(tmp_path / "c"), hash_seed="7")
     off = run_as_command(
@@ -53,7 +53,9 @@ def test_one_seed_one_digest_whatever_the_hash_seed_and_the_output(tmp_path: Pat
 
 
 @pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), (10, 180)])
-def test_exact_message_counts(cluster: Make, n: int, per_decision: int) -> None:
+def test_fault_free_message_counts_match_the_pbft_formulas(
+    cluster: Make, n: int, per_decision: int
+) -> None:
     latency = 'network.latency={ kind = "constant", value = "1ms" }'
     c = cluster(n, settings=[latency, "consensus.checkpoint_interval=10", "consensus.window=20"])
     words = [f"word {number}" for number in range(20)]
@@ -73,7 +75,7 @@ def test_exact_message_counts(cluster: Make, n: int, per_decision: int) -> None:
     assert not {"view-change", "new-view", "fetch-batch", "certified-batch"} & set(sent)
 
 
-def test_the_flagship_twice_has_one_digest() -> None:
+def test_sovereign_day_has_the_same_digest_with_and_without_memoisation() -> None:
     scenario = load("sovereign-day", ["consensus.signatures=fast"])
     plain, memoised = build(scenario).run(), build(scenario, memoise=True).run()
     assert plain.exit_code == 0, _complaints(plain)
@@ -105,8 +107,7 @@ def _complaints(result: RunResult) -> list[Any]:
 
 
 def split(c: Cluster) -> set[str]:
-    """Two halves, each with clients, and then a primary that dies: with a true quorum neither
-    half can decide. The properties that break."""
+    """Split the cluster in half, then crash the primary; return the failed checks."""
     halves = ("r0", "r1", "dealer-a", "dealer-b"), ("r2", "r3", "dealer-c", "dealer-d")
     c.partition(*halves, at="1s", for_="10s")
     c.fault("crash", node="primary", at="13s", for_="3s")
@@ -117,19 +118,20 @@ def split(c: Cluster) -> set[str]:
     return {check.name for check in c.result().checks if not check.ok}
 
 
-def test_the_right_protocol_survives_the_split(cluster: Make) -> None:
+def test_the_correct_protocol_survives_an_even_partition(cluster: Make) -> None:
     assert split(cluster(n=4)) == set()
 
 
-def test_a_quorum_one_lower_is_caught(cluster: Make, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_quorum_one_too_small_violates_agreement_under_a_partition(
+    cluster: Make, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("consensus.types.quorum_size", lambda n: (n + (n - 1) // 3 + 2) // 2 - 1)
     assert "agreement" in split(cluster(n=4))
 
 
-def test_votes_counted_per_message_are_caught(
+def test_counting_duplicate_votes_violates_chain_integrity(
     cluster: Make, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Every delivery counts as a vote more: a duplicating network makes quorums of one."""
 
     def take(ballot: Ballot[Any], vote: Any, core: Any) -> bool:
         ballot.votes[100 + len(ballot.votes)] = vote
@@ -140,7 +142,7 @@ def test_votes_counted_per_message_are_caught(
 
 
 def lone_decision(c: Cluster) -> set[str]:
-    """r0 alone decides "a" and falls silent: the others must come to the same in view 1."""
+    """Let only r0 decide "a", then isolate it; return the failed checks."""
     lost = c.drop("commit", to=("r1", "r2", "r3"))
     c.submit("a")
     c.run_until("committed", node="r0")
@@ -154,7 +156,7 @@ def lone_decision(c: Cluster) -> set[str]:
 
 
 @pytest.mark.seeds(3)
-def test_a_lone_decision_binds_the_next_view(cluster: Make) -> None:
+def test_a_batch_decided_by_one_validator_survives_the_view_change(cluster: Make) -> None:
     c = cluster(n=4)
     assert lone_decision(c) == set()
     assert {c.history(node) for node in c.nodes} == {("a", "b")}

@@ -1,5 +1,4 @@
-"""The shipped scenarios of rule 22: the state is fetched, lies are seen, and where nobody looks,
-the scenario fails."""
+"""The shipped state transfer scenarios (rule 22), with and without mutants."""
 
 from __future__ import annotations
 
@@ -13,7 +12,7 @@ from chainsim.trace.records import Executed, Installed, Reached, Record
 from scenarios.loader import load
 
 LAG = "checkpoint-lag-state-transfer"
-LIES = "state-transfer-source-lies"
+FORGED = "state-transfer-source-lies"
 
 
 def play(name: str) -> tuple[RunResult, list[Record]]:
@@ -25,7 +24,7 @@ def play(name: str) -> tuple[RunResult, list[Record]]:
     return build(scenario, recorder, memoise=True).run(), records
 
 
-def test_rule_22_a_laggard_jumps_over_what_nobody_holds() -> None:
+def test_rule_22_a_lagging_validator_installs_a_state_instead_of_pruned_blocks() -> None:
     result, records = play(LAG)
     assert result.exit_code == 0
     jumped = [r for r in records if isinstance(r, Installed) and r.node == "v3" and not r.replayed]
@@ -36,17 +35,16 @@ def test_rule_22_a_laggard_jumps_over_what_nobody_holds() -> None:
     assert all(r.state_root == at[r.sequence] for r in jumped)
 
 
-def test_rule_22_a_lying_source_is_seen_and_others_asked() -> None:
-    result, records = play(LIES)
+def test_rule_22_forged_state_pieces_are_refused_and_the_transfer_completes() -> None:
+    result, records = play(FORGED)
     assert result.exit_code == 0
     refused = [r for r in records if isinstance(r, Reached) and r.event == "state-piece-refused"]
     assert {(r.node, r.cause.split()[0]) for r in refused} == {("v3", "v2")}
 
 
-@pytest.mark.parametrize(("number", "name"), [(24, LAG), (27, LIES)])
-def test_rule_22_with_the_bug_in_place_the_scenario_fails(number: int, name: str) -> None:
-    """Which piece the liar is asked for hangs on the seed: the state's own digest is checked by
-    the protocol itself."""
+@pytest.mark.parametrize(("number", "name"), [(24, LAG), (27, FORGED)])
+def test_rule_22_state_transfer_mutants_violate_safety(number: int, name: str) -> None:
+    """Several seeds are tried, because the seed decides which piece the Byzantine node serves."""
     broken = set()
     for seed in range(1, 7):
         with planted(Planted("tests.mutants", number)):

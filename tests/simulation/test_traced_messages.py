@@ -1,4 +1,4 @@
-"""What a run tells of messages and CPUs to those who listen, and that it changes nothing."""
+"""Trace records of messages and CPU work."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ until = "2s"
 """
 
 
-class Heard:
-    """A run and what was heard of it."""
+class TracedRun:
+    """A finished run with its message and CPU records."""
 
     def __init__(self, path: Path | None = None, *, listen: bool = True) -> None:
         recorder = Recorder("messages" if path else "off", path)
@@ -48,16 +48,16 @@ class Heard:
 
 
 @pytest.fixture(scope="module")
-def heard() -> Heard:
-    return Heard()
+def run() -> TracedRun:
+    return TracedRun()
 
 
-def test_what_becomes_of_each_sending_can_be_followed(heard: Heard) -> None:
-    sent = {move.flight: move for move in heard.moves if move.what == "sent"}
-    assert len(sent) == sum(heard.result.messages.sent.values())
+def test_every_sent_message_is_delivered_dropped_or_still_in_flight(run: TracedRun) -> None:
+    sent = {move.flight: move for move in run.moves if move.what == "sent"}
+    assert len(sent) == sum(run.result.messages.sent.values())
     assert 0 not in sent
     ends = Counter[int]()
-    for move in heard.moves:
+    for move in run.moves:
         if move.what == "sent":
             continue
         start = sent[move.flight]
@@ -69,25 +69,27 @@ def test_what_becomes_of_each_sending_can_be_followed(heard: Heard) -> None:
         assert (move.type, move.view, move.sequence) == (start.type, start.view, start.sequence)
         assert move.at_us >= start.at_us
     copies = sum(count - 1 for count in ends.values())
-    in_flight = heard.result.messages.in_flight
-    assert copies == heard.result.messages.duplicated > 0
+    in_flight = run.result.messages.in_flight
+    assert copies == run.result.messages.duplicated > 0
     assert len(sent) - len(ends) == in_flight
 
 
-def test_listeners_see_what_moved_and_files_do_not(heard: Heard, tmp_path: Path) -> None:
-    proposals = [move for move in heard.moves if move.type == "pre-prepare"]
+def test_message_bodies_reach_subscribers_but_not_the_trace_file(
+    run: TracedRun, tmp_path: Path
+) -> None:
+    proposals = [move for move in run.moves if move.type == "pre-prepare"]
     assert proposals
     for move in proposals:
         assert isinstance(move.message, PrePrepare)
         assert move.message.slot() == (move.view, move.sequence)
-    Heard(tmp_path / "trace")
+    TracedRun(tmp_path / "trace")
     written = [r for r in read_trace(tmp_path / "trace") if isinstance(r, MessageMoved)]
-    assert [m.flight for m in written] == [m.flight for m in heard.moves]
+    assert [m.flight for m in written] == [m.flight for m in run.moves]
     assert all(move.message is None for move in written)
 
 
 @pytest.mark.parametrize("traced", [False, True])
-def test_who_asks_only_for_arrivals_hears_of_the_same_ones(heard: Heard, *, traced: bool) -> None:
+def test_arrived_and_sent_records_match_the_message_trace(run: TracedRun, *, traced: bool) -> None:
     recorder = Recorder()
     arrived: list[Arrived] = []
     sent: list[Sent] = []
@@ -96,30 +98,32 @@ def test_who_asks_only_for_arrivals_hears_of_the_same_ones(heard: Heard, *, trac
     if traced:
         recorder.subscribe(MessageMoved, lambda record: None)
     result = build(load_text(BASE.format(n=4) + ROUGH), recorder).run()
-    assert result.digest == heard.result.digest
-    delivered = [move for move in heard.moves if move.what == "delivered"]
+    assert result.digest == run.result.digest
+    delivered = [move for move in run.moves if move.what == "delivered"]
     processed = Counter((a.node, repr(a.message)) for a in arrived)
     assert processed <= Counter((move.node, repr(move.message)) for move in delivered)
     assert len(arrived) > 0.99 * len(delivered), "only a crash or the end empties a queue"
-    commits = [m for m in heard.moves if (m.what, m.type) == ("sent", "commit")]
+    commits = [m for m in run.moves if (m.what, m.type) == ("sent", "commit")]
     assert [(s.at_us, s.node, to, s.message) for s in sent for to in s.to] == [
         (move.at_us, move.node, move.peer, move.message) for move in commits
     ]
 
 
-def test_cpu_work_is_told_as_it_is_charged(heard: Heard) -> None:
+def test_cpu_records_match_the_configured_costs_and_never_overlap(run: TracedRun) -> None:
     """60 us a signature, 150 us a verification, 20 us a transaction (the defaults)."""
-    assert {work.node for work in heard.work} >= {"v0", "v1", "v2", "v3"}
-    for work in heard.work:
+    assert {work.node for work in run.work} >= {"v0", "v1", "v2", "v3"}
+    for work in run.work:
         expected = 60 * work.signatures + 150 * work.verifications + 20 * work.transactions
         assert work.busy_us == expected > 0
     free_at: dict[str, int] = {}
-    for work in heard.work:
+    for work in run.work:
         if work.node != "v0":  # it dies in the middle of something
             assert work.at_us >= free_at.get(work.node, 0), "one CPU does one thing at a time"
         free_at[work.node] = work.at_us + work.busy_us
 
 
-def test_who_listens_changes_nothing(heard: Heard, tmp_path: Path) -> None:
-    assert Heard(listen=False).result.digest == heard.result.digest
-    assert Heard(tmp_path / "trace", listen=False).result.digest == heard.result.digest
+def test_subscribers_and_trace_files_do_not_change_the_digest(
+    run: TracedRun, tmp_path: Path
+) -> None:
+    assert TracedRun(listen=False).result.digest == run.result.digest
+    assert TracedRun(tmp_path / "trace", listen=False).result.digest == run.result.digest

@@ -1,4 +1,4 @@
-"""Protocols without one of their defences, beside the planted bugs of ``tests/mutants``."""
+"""Patches that each remove one defence of the protocol, in addition to ``tests/mutants``."""
 
 from __future__ import annotations
 
@@ -120,5 +120,5 @@ def first_come_first_served() -> Patch:
 
 
 def proofs_of_states_unchecked() -> Patch:
-    """Nobody checks who signed the CHECKPOINTs that prove a stable state (rule 10)."""
+    """The signers of the CHECKPOINTs that prove a stable state aren't checked (rule 10)."""
     return swapped((membership, "certified_state_is_valid", lambda *_: True))

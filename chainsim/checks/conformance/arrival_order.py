@@ -1,9 +1,7 @@
-"""The order in which events reached a node.
+"""Restores the order in which a node processed messages and took steps.
 
-The trace reports what a node reached only once it is durable (rule 23), but arriving messages at
-once. So a vote that arrived after a decision, but before its fsync, precedes the decision in the
-trace. A check that asks whether the node was entitled to decide needs to know what it had received
-by *then*.
+The trace emits a step only once it is durable (rule 23), but a message at once. A vote processed
+between a decision and its fsync thus precedes the decision in the trace, and must not justify it.
 """
 
 from __future__ import annotations
@@ -15,24 +13,20 @@ from chainsim.trace.records import Arrived
 
 
 class ArrivalOrder:
-    """Puts what arrives at one node behind what the node has reached before.
-
-    What is withheld is never read before it is told: what a crash undoes never was.
-    """
+    """Buffers a node's incoming messages until its earlier steps have been emitted."""
 
     __slots__ = ("waiting",)
 
     def __init__(self) -> None:
         self.waiting: Final[deque[Arrived | None]] = deque()
-        """What arrived, and None in the place of each step that is withheld; a step is the first.
-        While it is empty, what arrives is read at once; else it belongs to its end."""
+        """Buffered messages, with None for each step that awaits its fsync; starts with a None."""
 
     def withheld(self) -> None:
-        """The node reached something, and the trace tells it later."""
+        """Note a step whose record will be emitted after the next fsync."""
         self.waiting.append(None)
 
     def published(self) -> list[Arrived]:
-        """A step is told, and read: returns what is to be read after it."""
+        """Note that the oldest step was emitted; return the messages up to the next step."""
         waiting = self.waiting
         due: list[Arrived] = []
         if waiting:
@@ -43,7 +37,7 @@ class ArrivalOrder:
         return due
 
     def ended(self) -> list[Arrived]:
-        """The process ends. It forgets, but what had reached it stays true: returns that."""
+        """After a crash, drop the steps that were never emitted; return all buffered messages."""
         arrived = [arrival for arrival in self.waiting if arrival is not None]
         self.waiting.clear()
         return arrived

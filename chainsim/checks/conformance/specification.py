@@ -1,9 +1,4 @@
-"""Every step of every honest validator is one that the rules of PBFT allow.
-
-The check passes the trace and all arriving messages to ``chainsim.specification``, which shares no
-code with the replicas. Only this file knows both the records of a run and the terms of the
-specification.
-"""
+"""Checks every step of every honest validator against ``chainsim.specification``."""
 
 from __future__ import annotations
 
@@ -59,28 +54,27 @@ _NAMES: Final[dict[type[Record], Iterable[str]]] = {
     # Types of messages whose sending means more than their ``Signed`` record says.
     Sent: (COMMIT, *SENT_TYPES),
 }
-AT_ONCE: Final = 500
-"""Records that are read together. One by one, between the steps of the run, each takes longer."""
+BATCH_SIZE: Final = 500
+"""Records processed per batch; batching is faster than interleaving with the simulation."""
 
 
 def _rule(fault: str) -> str:
-    """Which one forbids the step: the class of the failure."""
+    """The rule named by a violation, used as the finding's category."""
     return fault.partition(":")[0]
 
 
-class _Seat(NamedTuple):
-    """An honest validator, and what its records wait for."""
+class _Tracked(NamedTuple):
+    """An honest validator's specification state and buffered messages."""
 
     node: Validator
     order: ArrivalOrder
 
 
 class FollowsSpecification(Check):
-    """The first step that no rule allows, if there is one; the run is not judged beyond it."""
+    """Reports the first missed duty, and the first forbidden step, after which checking stops."""
 
     name = "specification"
     subscribes = ()
-    """See ``listen``."""
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -97,12 +91,12 @@ class FollowsSpecification(Check):
         )
         self._specification: Final = Specification(self._facts)
         self._validators: Final = self._facts.validators
-        self._seats: Final = {
-            name: _Seat(node, ArrivalOrder()) for name, node in self._validators.items()
+        self._tracked: Final = {
+            name: _Tracked(node, ArrivalOrder()) for name, node in self._validators.items()
         }
-        """Empty once a step was refused: of whom nothing is known, nothing is judged."""
+        """The validators being checked; emptied at the first forbidden step."""
         self._clients: Final = set(context.clients)
-        """Likewise."""
+        """The clients being checked; emptied at the first forbidden step."""
         self._parties: Final = frozenset(context.clients.values())
         self._steps = 0
         self._unread: Final[list[Record]] = []
@@ -131,7 +125,7 @@ class FollowsSpecification(Check):
         recorder.subscribe(Executed, self._read_if_due)
 
     def _read_if_due(self, _record: Executed) -> None:
-        if len(self._unread) >= AT_ONCE:
+        if len(self._unread) >= BATCH_SIZE:
             self.catch_up()
 
     def catch_up(self) -> None:
@@ -147,7 +141,7 @@ class FollowsSpecification(Check):
 
     def _reject(self, at_us: int, node: str, sequence: int, fault: str) -> None:
         self._rejected = True
-        self._seats.clear()
+        self._tracked.clear()
         self._clients.clear()
         self.fail(at_us, node, sequence, fault, _rule(fault))
 
@@ -161,41 +155,41 @@ class FollowsSpecification(Check):
             self.name, "safety" if self._rejected else "liveness", False, str(last), (last,)
         )
 
-    # -- the order of records -----------------------------------------------------------------
+    # Record order
 
     def _withheld(self, record: Withheld) -> None:
-        seat = self._seats.get(record.node)
-        if seat is not None:
-            seat.order.withheld()
+        tracked = self._tracked.get(record.node)
+        if tracked is not None:
+            tracked.order.withheld()
 
-    def _published(self, seat: _Seat) -> None:
-        """A record that may have been withheld is read: what arrived after it is due."""
-        if seat.order.waiting:
-            self._read_late(seat.node, seat.order.published())
+    def _published(self, tracked: _Tracked) -> None:
+        """Process the messages that were buffered behind the step just emitted."""
+        if tracked.order.waiting:
+            self._read_late(tracked.node, tracked.order.published())
 
     def _read_late(self, node: Validator, arrivals: Iterable[Arrived]) -> None:
         for arrival in arrivals:
-            if self._seats:
+            if self._tracked:
                 self._hears(node, arrival)
 
     def _arrived(self, record: Arrived) -> None:
-        seat = self._seats.get(record.node)
-        if seat is None:
+        tracked = self._tracked.get(record.node)
+        if tracked is None:
             if record.node in self._clients and record.message.TYPE == "reply":
                 reply: Any = record.message
                 self._facts.replies[record.node, reply.number, reply.result].add(reply.sender)
-        elif seat.order.waiting:
-            seat.order.waiting.append(record)
+        elif tracked.order.waiting:
+            tracked.order.waiting.append(record)
         else:
-            self._hears(seat.node, record)
+            self._hears(tracked.node, record)
 
-    # -- what validators reach ----------------------------------------------------------------
+    # State transitions
 
     def _reached(self, record: Reached) -> None:
-        seat = self._seats.get(record.node)
-        if seat is not None:
-            self._reaches(seat.node, record)
-            self._published(seat)
+        tracked = self._tracked.get(record.node)
+        if tracked is not None:
+            self._reaches(tracked.node, record)
+            self._published(tracked)
 
     def _reaches(self, node: Validator, record: Reached) -> None:
         rules, event, sequence = self._specification, record.event, record.sequence
@@ -222,52 +216,54 @@ class FollowsSpecification(Check):
             node.stopped = event == "state-transfer-started"
 
     def _executed(self, record: Executed) -> None:
-        seat, block = self._seats.get(record.node), record.block
-        if seat is None or block is None:
+        tracked, block = self._tracked.get(record.node), record.block
+        if tracked is None or block is None:
             return
         translation = block_of(record, block, self._facts, self._parties)
-        fault = self._specification.executes(seat.node, translation, record.replayed)
+        fault = self._specification.executes(tracked.node, translation, record.replayed)
         if translation.requests:
             self._reminders.executed(block)
         if translation.successors and not fault:
             epoch = self._facts.era_at(translation.sequence + 1).epoch
             self._signatures.begins(epoch, successors(block))
         self._judge(record, translation.sequence, fault)
-        self._published(seat)
+        self._published(tracked)
 
     def _installed(self, record: Installed) -> None:
-        seat = self._seats.get(record.node)
-        if seat is not None:
+        tracked = self._tracked.get(record.node)
+        if tracked is not None:
             roots = (record.state_root, record.reply_root)
             state = (record.sequence, record.header_hash, roots)
-            self._judge(record, record.sequence, self._specification.takes_over(seat.node, *state))
-            self._published(seat)
+            self._judge(
+                record, record.sequence, self._specification.takes_over(tracked.node, *state)
+            )
+            self._published(tracked)
 
     def _changed(self, record: NodeChanged) -> None:
-        seat = self._seats.get(record.node)
-        if seat is None:
+        tracked = self._tracked.get(record.node)
+        if tracked is None:
             return
-        node = seat.node
+        node = tracked.node
         if record.state == "down":
             node.stopped = True  # the crash may have undone its answers
-            self._read_late(node, seat.order.ended())
+            self._read_late(node, tracked.order.ended())
         if record.state == "up":
             node.restarted()
             node.stopped = False
 
     def _timer(self, record: TimerExpired) -> None:
-        seat = self._seats.get(record.node)
-        if seat is not None:
-            self._specification.timer(seat.node, record.key)
-            self._published(seat)
+        tracked = self._tracked.get(record.node)
+        if tracked is not None:
+            self._specification.timer(tracked.node, record.key)
+            self._published(tracked)
 
     def _accused(self, record: Accused) -> None:
-        seat = self._seats.get(record.node)
-        if seat is not None:
+        tracked = self._tracked.get(record.node)
+        if tracked is not None:
             self._judge(record, 0, self._specification.accuses(record.culprit))
-            self._published(seat)
+            self._published(tracked)
 
-    # -- clients ------------------------------------------------------------------------------
+    # Clients
 
     def _submitted(self, record: Submitted) -> None:
         self._facts.submitted.add(record.digest)
@@ -277,22 +273,22 @@ class FollowsSpecification(Check):
             fault = self._specification.believes(record.node, record.number, record.result)
             self._judge(record, 0, fault)
 
-    # -- what is said and heard -----------------------------------------------------------------
+    # Messages
 
     def _signed(self, record: Signed) -> None:
-        seat = self._seats.get(record.node)
-        if seat is not None:
+        tracked = self._tracked.get(record.node)
+        if tracked is not None:
             fault = self._specification.says(
-                seat.node, record.type, record.epoch, record.view, record.sequence, record.digest
+                tracked.node, record.type, record.epoch, record.view, record.sequence, record.digest
             )
             self._judge(record, record.sequence, fault)
 
     def _sent(self, record: Sent) -> None:
         self._reminders.sent(record)
-        seat = self._seats.get(record.node)
-        if seat is None:
+        tracked = self._tracked.get(record.node)
+        if tracked is None:
             return
-        node, message = seat.node, cast("Any", record.message)
+        node, message = tracked.node, cast("Any", record.message)
         kind = message.TYPE
         if message.sender != record.node:
             return
@@ -333,8 +329,8 @@ class FollowsSpecification(Check):
         for name, status in sorted(end.nodes.items()):
             if name not in self._validators:
                 continue
-            for table, most in sorted(status.held.items()):
-                fault = may_keep(self._facts, table, most)
+            for table, peak in sorted(status.held.items()):
+                fault = may_keep(self._facts, table, peak)
                 if fault and not self._rejected:
                     self._reject(end.at_us, name, status.executed, fault)
 

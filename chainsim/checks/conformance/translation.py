@@ -1,4 +1,4 @@
-"""Translates the messages of a run for the specification: names, numbers and digests."""
+"""Translates messages and blocks into the specification's own types."""
 
 from __future__ import annotations
 
@@ -23,14 +23,12 @@ VALIDATOR_UPDATE: Final = "VALIDATOR_UPDATE"
 
 
 class Translation:
-    """Translates each VIEW-CHANGE and NEW-VIEW once, to however many it is sent."""
+    """Translates VIEW-CHANGE and NEW-VIEW messages, with a cache by digest."""
 
     def __init__(self) -> None:
         self._known: Final[dict[bytes, ViewChange | NewView]] = {}
-        """By the message's digest."""
 
     def view_change(self, message: Any) -> ViewChange:
-        """What a VIEW-CHANGE says."""
         found = self._known.get(message.digest_bytes)
         if not isinstance(found, ViewChange):
             found = ViewChange(
@@ -46,7 +44,6 @@ class Translation:
         return found
 
     def new_view(self, message: Any) -> NewView:
-        """What a NEW-VIEW says."""
         found = self._known.get(message.digest_bytes)
         if not isinstance(found, NewView):
             found = NewView(
@@ -62,17 +59,17 @@ class Translation:
 
 
 def statement(message: Any) -> Statement:
-    """What a proposal, PREPARE or COMMIT says."""
+    """The specification's form of a proposal, PREPARE or COMMIT."""
     return message.TYPE, message.epoch, message.view, message.sequence, message.digest
 
 
 def checkpoint_statement(vote: Any) -> Statement:
-    """What a CHECKPOINT says: it is of no view."""
+    """The specification's form of a CHECKPOINT, whose view is always 0."""
     return "checkpoint", vote.epoch, 0, vote.sequence, vote.digest
 
 
 def votes_of(certificate: CommitCertificate) -> tuple[Vote, ...]:
-    """Its COMMITs."""
+    """The specification's form of a certificate's COMMITs."""
     return tuple([(vote.sender, statement(vote), vote.signature) for vote in certificate.commits])
 
 
@@ -88,8 +85,8 @@ def _certificate(entry: Any) -> Certificate:
 
 
 def block_of(record: Executed, block: Any, facts: Facts, parties: Set[str]) -> Block:
-    """What was executed; what follows from it only the first time: later ``facts`` know it.
-    ``parties`` are those whose clients are honest."""
+    """The specification's form of an executed block. Requests and reconfigurations are included
+    only at its first execution. ``parties`` are the parties with honest clients."""
     header = block.header
     known = header.hash in facts.states
     return Block(
@@ -130,5 +127,5 @@ def _requests(block: Any, facts: Facts, parties: Set[str]) -> tuple[Request, ...
 
 
 def _changes_committee(receipt: Any) -> bool:
-    """Whether it orders another committee: by request, or as a licence that was lost does."""
+    """Whether a receipt schedules a reconfiguration, by request or after a revoked licence."""
     return receipt.type in (VALIDATOR_UPDATE, VALIDATOR_REMOVAL) and receipt.code == "OK"

@@ -1,9 +1,8 @@
 """Every successful transaction had the necessary role, licence, co-signers and key.
 
-The check reads roles.csv itself, follows parties, keys, licences, pauses and the committee from
-genesis through the ordered transactions, and judges each success at its position in the block
-(docs/reference/ledger.md, invariant 12). A validator whose licence is revoked loses its seat as
-soon as four others remain and no other change is in progress.
+The check reads roles.csv itself, tracks parties, keys, licences, pauses and the committee from
+genesis, and judges each success at its position in the block (ledger invariant 12). A validator
+with a revoked licence must be removed once four others remain and no reconfiguration is pending.
 """
 
 from __future__ import annotations
@@ -34,12 +33,12 @@ from nodes.ledger.transactions import (
 )
 
 AUTHORITIES: Final = ("mof", "sbp", "pvara")
-KEEPERS: Final = ("vasp", "dealer")
-FEWEST: Final = 4
+CUSTODIANS: Final = ("vasp", "dealer")
+MIN_VALIDATORS: Final = 4
 
 
 class _Party(msgspec.Struct):
-    """What decides about a party."""
+    """The attributes that determine a party's permissions."""
 
     role: str
     key: bytes
@@ -73,15 +72,15 @@ class Authority(ChainProperty):
         self._rows = _rows()
         self._parties: dict[str, _Party] = {}
         self._owners: dict[str, str] = {}
-        self._members = [seat.id for seat in genesis.validators] if genesis else []
+        self._members = [member.id for member in genesis.validators] if genesis else []
         self._revoked: dict[str, None] = {}
-        """Firms whose licence was revoked and that may still have a seat."""
+        """Firms with a revoked licence that may still be in the validator set."""
         self._changing = False
         """Whether a change of the committee is scheduled."""
         self._paused = False
         exceeds = genesis.policies.forced_transfer_exceeds if genesis else ()
         self._unpausable = ("FORCED_TRANSFER",) if "pause" in exceeds else ()
-        self._acts = 0
+        self._transactions = 0
         for party in genesis.parties if genesis else ():
             self._parties[party.id] = _Party(
                 party.role, party.public_key, party.licence, party.custodian
@@ -94,15 +93,15 @@ class Authority(ChainProperty):
             return
         for request, receipt, body in successes(block):
             if body is not None:
-                self._acts += 1
+                self._transactions += 1
                 for problem in self._problems(request, receipt, body):
                     self.fail_at(record, f"{label(receipt)}: {problem}")
                 self._follow(request, receipt, body)
         for receipt in block.system_receipts:
             if receipt.type == EPOCH_END:
                 members = [name for name, _ in receipt.data if name != "epoch"]
-                if len(members) < min(FEWEST, len(self._members)):
-                    what = f"{receipt.type} of block {receipt.height}: fewer than {FEWEST} remain"
+                if len(members) < min(MIN_VALIDATORS, len(self._members)):
+                    what = f"{receipt.type} of block {receipt.height}: fewer than {MIN_VALIDATORS} remain"
                     self.fail_at(record, what)
                 self._members, self._changing = members, False
                 return  # what is queued comes after the next block
@@ -111,12 +110,11 @@ class Authority(ChainProperty):
                 for problem in self._removal_problems(receipt):
                     what = f"{receipt.type} of block {receipt.height}: {problem}"
                     self.fail_at(record, what)
-        self._check_seats(record)
+        self._check_revoked(record)
 
-    def _check_seats(self, record: Executed) -> None:
-        """Who loses the licence loses the seat, as soon as no other change is in progress and four
-        would remain."""
-        if self._changing or len(self._members) <= FEWEST:
+    def _check_revoked(self, record: Executed) -> None:
+        """Report validators with a revoked licence whose removal is possible but not scheduled."""
+        if self._changing or len(self._members) <= MIN_VALIDATORS:
             return
         for id_ in [id_ for id_ in self._revoked if id_ in self._members]:
             del self._revoked[id_]
@@ -139,23 +137,23 @@ class Authority(ChainProperty):
         if holder is not None and holder.licence not in states.split("|"):
             yield f"not with a licence that is {holder.licence}"
         match body:
-            case KeyRecover(party=party) if sender.role in KEEPERS:
+            case KeyRecover(party=party) if sender.role in CUSTODIANS:
                 client = self._parties.get(party)
                 if client is None or client.custodian != request.sender:
                     yield f"{party} is no client of its"
-        if row["co_signers"] and not self._is_carried(row["co_signers"], request, body):
+        if row["co_signers"] and not self._is_cosigned(row["co_signers"], request, body):
             yield f"{row['co_signers']} didn't co-sign"
 
     def _removal_problems(self, receipt: Receipt) -> Iterator[str]:
-        """By itself the ledger removes revoked firms only, and keeps four validators."""
+        """Check that an automatic removal names only revoked firms and leaves four validators."""
         for id_ in (value for name, value in receipt.data if name == "validator"):
             party = self._parties.get(id_)
             if party is None or party.licence != "REVOKED":
                 yield f"{id_} has no licence that was revoked"
             if id_ not in self._members:
                 yield f"{id_} has no seat"
-            if len(self._members) <= FEWEST:
-                yield f"fewer than {FEWEST} would remain"
+            if len(self._members) <= MIN_VALIDATORS:
+                yield f"fewer than {MIN_VALIDATORS} would remain"
 
     def _row(self, type_name: str, id_: str, sender: _Party) -> dict[str, str] | None:
         for initiators, row in self._rows.get(type_name, ()):
@@ -173,8 +171,8 @@ class Authority(ChainProperty):
             return custodian
         return None
 
-    def _is_carried(self, wanted: str, request: Request, body: Body) -> bool:
-        """Whether those who must have countersigned, each under the key registered then."""
+    def _is_cosigned(self, wanted: str, request: Request, body: Body) -> bool:
+        """Whether the required co-signers signed, each with its currently registered key."""
         signers = [c.party for c in request.cosignatures if self._key(c.party) == c.public_key]
         roles = [self._parties[id_].role for id_ in signers]
         match wanted, body:
@@ -195,11 +193,11 @@ class Authority(ChainProperty):
         return None if party is None else party.key
 
     def _follow(self, request: Request, receipt: Receipt, body: Body) -> None:
-        """What a success changes about who may do what."""
+        """Apply a successful transaction's changes to parties, keys, licences and pauses."""
         match body:
             case PartyRegister(id=id_, role=role, public_key=key):
                 by = self._parties.get(request.sender)
-                custodian = request.sender if by and by.role in KEEPERS else ""
+                custodian = request.sender if by and by.role in CUSTODIANS else ""
                 self._parties[id_] = _Party(role, key, "NONE", custodian)
             case KeyRotate(new_public_key=key) if request.sender in self._parties:
                 self._parties[request.sender].key = key
@@ -218,7 +216,7 @@ class Authority(ChainProperty):
         self._changing |= receipt.type == "VALIDATOR_UPDATE"
 
     def empty(self) -> str:
-        return "" if self._acts else "no transaction succeeded"
+        return "" if self._transactions else "no transaction succeeded"
 
     def held(self) -> str:
-        return f"{self._acts} successful transactions were permitted"
+        return f"{self._transactions} successful transactions were permitted"

@@ -16,7 +16,7 @@ from nodes.ledger.receipts import Receipt
 
 
 class Conservation(ChainProperty):
-    """Nothing is created or destroyed but by minting and burning; nobody is overdrawn."""
+    """Checks that supply changes only by minting and burning, and that no account is overdrawn."""
 
     name = "conservation"
     kind = "money"
@@ -30,9 +30,10 @@ class Conservation(ChainProperty):
         self._postings = 0
         self._height: Sequence = 0
         self._past: dict[Sequence, dict[BalanceKey, int]] = {}
-        """What each block changed: balances before it, for validators that end behind."""
+        """Height -> previous values of the balances that it changed, to check lagging validators.
+        """
         self._forgotten: Sequence = 0
-        """The last height whose changes aren't known any more."""
+        """The highest height pruned from the undo log."""
 
     def on_block(self, record: Executed, block: Block) -> None:
         undo: dict[BalanceKey, int] = {}
@@ -76,8 +77,8 @@ class Conservation(ChainProperty):
 
     def at_end(self, end: RunEnd) -> None:
         for node, ledger in sorted(end.ledgers.items()):
-            # A run that is judged half-way may hold a block that isn't told yet, and who lost its
-            # blocks may have begun anew, further back than can be reckoned.
+            # Skip a ledger whose last block is not yet in the trace, or that fell back below the
+            # pruned undo log after losing blocks.
             known = self._forgotten <= ledger.height <= self._height
             if node in self.context.honest and known:
                 self._compare(end.at_us, node, ledger)

@@ -1,7 +1,6 @@
-"""The books that ``entitlements`` keeps: who holds a series, and what is due on each coupon.
+"""Holdings and coupon entitlements in minor units, as the ``entitlements`` check computes them.
 
-Amounts are in minor units. Nothing here asks the ledger who is entitled: holdings are copied whole
-at a record date.
+Holdings are copied in full at each record date, independently of the ledger's bookkeeping.
 """
 
 from __future__ import annotations
@@ -19,21 +18,21 @@ from nodes.ledger.transactions import DvpPropose
 
 
 class Trade(msgspec.Struct):
-    """An instruction that is alive."""
+    """An open delivery-versus-payment instruction."""
 
     terms: DvpPropose
     accepted: bool = False
     claims: dict[int, int] = msgspec.field(default_factory=dict)
-    """By coupon: what passes from seller to buyer when it settles."""
+    """Coupon number -> the amount that passes from seller to buyer at settlement."""
 
     @property
     def asset(self) -> str:
-        """What is sold."""
+        """The series being sold."""
         return self.terms.delivery.amount.asset
 
 
 class DueCoupon(msgspec.Struct):
-    """One coupon after its record date, by account."""
+    """Each account's holding and entitlement for one coupon, from its record date on."""
 
     recorded: date
     rate_e4: Fraction
@@ -45,12 +44,12 @@ class DueCoupon(msgspec.Struct):
     is_over: bool = False
 
     def earned_by(self, quantity: int) -> int:
-        """Rounded half up."""
+        """The coupon amount on ``quantity``, rounded half up."""
         return _half_up(quantity * self.rate_e4 / 1_000_000)
 
 
 class Book(msgspec.Struct):
-    """A series, its holders, and what they have got of its coupons."""
+    """A series with each account's holding and received coupon payments."""
 
     series: Series
     held: Counter[str] = msgspec.field(default_factory=Counter)
@@ -59,13 +58,13 @@ class Book(msgspec.Struct):
     coupons: dict[int, DueCoupon] = msgspec.field(default_factory=dict)
 
     def is_issuers(self, account: str, owners: Mapping[str, str]) -> bool:
-        """Whether an account is the issuer's: it is due nothing."""
+        """Whether an account belongs to the issuer, and so earns no coupon."""
         return owners.get(account) == owners.get(self.series.issuer_account)
 
     def record(
         self, number: int, day: date, trades: Iterable[Trade], owners: Mapping[str, str]
     ) -> None:
-        """``day`` is over, and coupon ``number`` is due to who holds now."""
+        """Fix the entitlements to coupon ``number`` from the holdings at the end of ``day``."""
         rate_e4 = instrument_of(self.series).coupon_e4(self.series, number)
         coupon = self.coupons[number] = DueCoupon(day, rate_e4, dict(self.held))
         for account, quantity in self.held.items():

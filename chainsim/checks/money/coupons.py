@@ -17,7 +17,7 @@ from nodes.ledger.transactions import CouponPay, SeriesDefine
 
 
 class Coupons(ChainProperty):
-    """Nobody is paid twice, or by the way."""
+    """Checks that each account is paid a coupon at most once, and only by the issuer."""
 
     name = "coupons"
     kind = "money"

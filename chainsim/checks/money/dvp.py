@@ -38,21 +38,21 @@ _Reserved = tuple[str, str]
 
 HALF: Final = "half"
 STRANDED: Final = "stranded"
-"""Categories of findings: something else than both legs moved; reserved for no live instruction."""
+"""Finding categories: postings other than both legs; a reservation without an open instruction."""
 
-ENDING: Final = ("DVP_", "REDEEM", "FREEZE", "FORCED_TRANSFER")
-"""How the types begin that act on instructions."""
+TRADE_TYPES: Final = ("DVP_", "REDEEM", "FREEZE", "FORCED_TRANSFER")
+"""Prefixes of the transaction types that affect instructions."""
 
 
 class _Instruction(msgspec.Struct):
     terms: DvpPropose
     deadline_us: int
-    """Later than in the terms by the pauses since, if they stop the clock."""
+    """The agreed deadline, extended by pauses if the policy stops the clock."""
     accepted: bool = False
 
 
 class DeliveryVersusPayment(ChainProperty):
-    """No half-settled DvP, no stranded reservation."""
+    """Checks that trades settle both legs or neither, and leave nothing reserved."""
 
     name = "delivery-versus-payment"
     kind = "money"
@@ -67,15 +67,15 @@ class DeliveryVersusPayment(ChainProperty):
         for (account, asset, partition), amount in context.opening.items():
             if partition == "reserved":
                 self._reserved[account, asset] = amount
-        self._owed: dict[_Reserved, int] = dict(self._reserved)
-        """What live instructions hold (and what genesis held already)."""
+        self._expected: dict[_Reserved, int] = dict(self._reserved)
+        """Expected reservations: those of open instructions plus those of the genesis."""
         self._touched: dict[_Reserved, None] = {}
-        """Where the current block changed either of the two."""
+        """The (account, asset) pairs whose actual or expected reservation changed in this block."""
         self._height: Sequence = 0
         genesis = context.genesis
         self._stops = genesis is not None and genesis.policies.deadlines_while_paused == "stop"
         self._paused_us: int | None = None
-        """When a pause began that stops the clock."""
+        """The start of the current pause, if pauses stop the clock."""
 
     def on_block(self, record: Executed, block: Block) -> None:
         self._height = record.sequence
@@ -88,17 +88,17 @@ class DeliveryVersusPayment(ChainProperty):
             self._follow_postings(receipt)
             if self._stops and receipt.code == "OK" and receipt.type in ("PAUSE", "UNPAUSE"):
                 self._stop_clock(receipt.type == "PAUSE", block.header.time_us)
-            if receipt.code == "OK" and receipt.type.startswith(ENDING):
+            if receipt.code == "OK" and receipt.type.startswith(TRADE_TYPES):
                 self._on_step(record, receipt, body_in(request))
         for key in self._touched:
-            held, owed = self._reserved.get(key, 0), self._owed.get(key, 0)
-            if held != owed:
+            held, expected = self._reserved.get(key, 0), self._expected.get(key, 0)
+            if held != expected:
                 where = f"{held} of {key[1]} reserved in {key[0]}"
-                what = f"{where}, but live instructions hold {owed}: stranded"
+                what = f"{where}, but live instructions hold {expected}: stranded"
                 self.fail_at(record, what, STRANDED)
 
     def _stop_clock(self, pauses: bool, now_us: int) -> None:
-        """A pause that is over has put off every deadline by its length."""
+        """Start or end a pause; its end extends every deadline by its length."""
         if self._paused_us is not None and not pauses:
             for instruction in self._open.values():
                 instruction.deadline_us += now_us - self._paused_us
@@ -112,7 +112,7 @@ class DeliveryVersusPayment(ChainProperty):
                 self._touched[key] = None
 
     def _expire(self, record: Executed, block: Block) -> None:
-        """At the start of a block, instructions past their deadline are released, all of them."""
+        """Check that the block begins by releasing every expired instruction."""
         now_us = block.header.time_us if self._paused_us is None else self._paused_us
         expired = [name for name, it in self._open.items() if it.deadline_us < now_us]
         expected = self._release(expired)
@@ -120,13 +120,13 @@ class DeliveryVersusPayment(ChainProperty):
             self.fail_at(record, "what expired at the start of the block isn't what was released")
 
     def _release(self, names: Iterable[str]) -> list[Posting]:
-        """Ends instructions without settlement; returns the postings that free what they held."""
+        """End instructions without settlement; return the postings that free their reservations."""
         postings: list[Posting] = []
         for name in names:
             instruction = self._open.pop(name)
             if instruction.accepted:
                 self._released += 1
-                self._owe(instruction.terms, -1)
+                self._reserve(instruction.terms, -1)
                 postings += _moves(instruction.terms, "reserved", "free")
         return postings
 
@@ -138,12 +138,12 @@ class DeliveryVersusPayment(ChainProperty):
             case DvpAccept(id=name) if name in self._open:
                 terms = self._open[name].terms
                 self._open[name].accepted = True
-                self._owe(terms, 1)
+                self._reserve(terms, 1)
                 self._compare(record, receipt, _moves(terms, "free", "reserved"))
             case DvpSettle(id=name) if name in self._open and self._open[name].accepted:
                 terms = self._open.pop(name).terms
                 self._settled += 1
-                self._owe(terms, -1)
+                self._reserve(terms, -1)
                 wanted = (*_settlement(terms), *_coupons_passed_on(terms, receipt))
                 self._compare(record, receipt, wanted)
             case DvpCancel(id=name) if name in self._open:
@@ -160,8 +160,8 @@ class DeliveryVersusPayment(ChainProperty):
                 )
 
     def _redeem(self, record: Executed, receipt: Receipt, series: str) -> None:
-        """Proposals end. Of accepted trades whose sellers are paid, the cash takes the place of the
-        securities, and stays reserved."""
+        """Check a redemption: unaccepted trades end, and accepted ones reserve the seller's
+        proceeds in place of the securities."""
         left: dict[str, int] = {}
         for posting in receipt.postings:
             if posting.asset == series:
@@ -174,10 +174,10 @@ class DeliveryVersusPayment(ChainProperty):
             if not instruction.accepted:
                 del self._open[name]
             elif left.get(terms.delivery.source, 0) < 0:
-                self._owe(terms, -1)
+                self._reserve(terms, -1)
                 amount = replace(terms.delivery.amount, asset=terms.payment.amount.asset)
                 instruction.terms = replace(terms, delivery=replace(terms.delivery, amount=amount))
-                self._owe(instruction.terms, 1)
+                self._reserve(instruction.terms, 1)
                 for asset, sign in ((series, -1), (amount.asset, 1)):
                     place = (terms.delivery.source, asset, "reserved")
                     moves.append(Posting(*place, sign * amount.amount))
@@ -185,8 +185,8 @@ class DeliveryVersusPayment(ChainProperty):
             self.fail_at(record, f"{label(receipt)} didn't reserve the proceeds of what was sold")
 
     def _seized(self, receipt: Receipt, account: str, asset: str) -> list[str]:
-        """The instructions that an order ends to take so much of what is reserved in an account:
-        whole ones, the latest deadline first."""
+        """The instructions that an order must cancel to seize reserved assets, latest deadline
+        first."""
         taken = -_summed(receipt.postings).get((account, asset, "reserved"), 0)
         found: list[str] = []
         by_deadline = [(it.deadline_us, name) for name, it in self._open.items()]
@@ -198,18 +198,17 @@ class DeliveryVersusPayment(ChainProperty):
         return found
 
     def _end_all(self, record: Executed, receipt: Receipt, ended: Iterable[str]) -> None:
-        """An order gives back, first of all, what the instructions hold that it ends, and nothing
-        of others."""
+        """Check that an order releases exactly the reservations of the instructions in ``ended``."""
         expected = self._release(ended)
         if _reservations(receipt.postings) != _reservations(expected):
             self.fail_at(
                 record, f"{label(receipt)} didn't release what the instructions held that it ends"
             )
 
-    def _owe(self, terms: DvpPropose, sign: int) -> None:
+    def _reserve(self, terms: DvpPropose, sign: int) -> None:
         for leg in (terms.delivery, terms.payment):
             key = (leg.source, leg.amount.asset)
-            self._owed[key] = self._owed.get(key, 0) + sign * leg.amount.amount
+            self._expected[key] = self._expected.get(key, 0) + sign * leg.amount.amount
             self._touched[key] = None
 
     def _compare(self, record: Executed, receipt: Receipt, wanted: Iterable[Posting]) -> None:
@@ -223,7 +222,7 @@ class DeliveryVersusPayment(ChainProperty):
             )
 
     def at_end(self, end: RunEnd) -> None:
-        """What validators hold reserved at the end is what live instructions hold."""
+        """Check that validators' final reservations equal those of the open instructions."""
         for node, ledger in sorted(end.ledgers.items()):
             if node not in self.context.honest or ledger.height != self._height:
                 continue
@@ -232,11 +231,11 @@ class DeliveryVersusPayment(ChainProperty):
                 for (account, asset, partition), amount in ledger.balances.items()
                 if partition == "reserved" and amount
             }
-            owed = {key: amount for key, amount in self._owed.items() if amount}
-            for key in sorted({**held, **owed}):
-                if held.get(key, 0) != owed.get(key, 0):
+            expected = {key: amount for key, amount in self._expected.items() if amount}
+            for key in sorted({**held, **expected}):
+                if held.get(key, 0) != expected.get(key, 0):
                     what = f"ends with {held.get(key, 0)} of {key[1]} reserved in {key[0]}, but "
-                    what += f"live instructions hold {owed.get(key, 0)}: stranded"
+                    what += f"live instructions hold {expected.get(key, 0)}: stranded"
                     self.fail(end.at_us, node, ledger.height, what, STRANDED)
 
     def empty(self) -> str:
@@ -248,7 +247,7 @@ class DeliveryVersusPayment(ChainProperty):
 
 
 def _given(terms: DvpPropose, account: str, asset: str) -> int:
-    """What an account gives of an asset, if the instruction settles."""
+    """The amount of ``asset`` that ``account`` delivers if the instruction settles."""
     legs = (terms.delivery, terms.payment)
     return sum(
         leg.amount.amount for leg in legs if (leg.source, leg.amount.asset) == (account, asset)
@@ -256,24 +255,22 @@ def _given(terms: DvpPropose, account: str, asset: str) -> int:
 
 
 def _moves(terms: DvpPropose, source: str, target: str) -> Iterator[Posting]:
-    """Both legs' amounts between two partitions of the accounts that give them."""
+    """Postings that move both legs between two partitions of their source accounts."""
     for leg in (terms.delivery, terms.payment):
         yield Posting(leg.source, leg.amount.asset, source, -leg.amount.amount)
         yield Posting(leg.source, leg.amount.asset, target, leg.amount.amount)
 
 
 def _settlement(terms: DvpPropose) -> Iterator[Posting]:
-    """Both legs' amounts from what is reserved to the accounts that receive them."""
+    """Postings that move both reserved legs to their receiving accounts."""
     for leg in (terms.delivery, terms.payment):
         yield Posting(leg.source, leg.amount.asset, "reserved", -leg.amount.amount)
         yield Posting(leg.target, leg.amount.asset, "free", leg.amount.amount)
 
 
 def _coupons_passed_on(terms: DvpPropose, receipt: Receipt) -> tuple[Posting, ...]:
-    """After both legs: free cash to the buyer, for coupons that were paid to the seller.
-
-    Whether it is what the buyer is due is ``entitlements``' business.
-    """
+    """A settlement's extra postings that pass the seller's coupons to the buyer. The
+    ``entitlements`` check judges their amount."""
     beyond = receipt.postings[4:]
     to_buyer = all(p.delta < 0 or p.account == terms.delivery.target for p in beyond)
     if to_buyer and not sum(p.delta for p in beyond) and {p.partition for p in beyond} <= {"free"}:

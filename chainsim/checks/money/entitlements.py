@@ -1,10 +1,8 @@
-"""Each coupon goes to who is entitled to it by the dates, to the last minor unit.
+"""Each account receives exactly the coupons to which it is entitled.
 
-The check compares, for each account, the coupons that it received with those that it is due. Due is
-the coupon of its holding on the record date. If a trade was due by then and settles later, its part
-is due to the buyer. Securities that were to be issued by then and are issued later earn the coupon,
-too. What was frozen on the record date earns a frozen coupon. The issuer's own accounts are due
-nothing (docs/reference/ledger.md, "Coupons").
+An account earns the coupon on its holding at the record date. A trade or issue that was due by then
+and settles later earns it for the buyer. A frozen holding earns a frozen coupon. The issuer's own
+accounts earn nothing (docs/reference/ledger.md, "Coupons").
 """
 
 from __future__ import annotations
@@ -48,21 +46,21 @@ FROZEN: Final = "frozen"
 """Categories of findings: paid before its day; too much or too little; the wrong part frozen."""
 
 PAID_IN_FULL: Final = "days_late"
-"""The result in whose presence a receipt says that nobody is left to be paid."""
+"""The receipt field whose presence means that every holder has been paid."""
 
 
 _Problems: TypeAlias = Iterator[tuple[str, str]]
-"""(category, what is wrong)"""
+"""(category, description) of findings."""
 
 
 class _Auction(msgspec.Struct):
     series: str
     due: date | None = None
-    """The business day after the auction's, once it is open."""
+    """The settlement date: the first business day opened after the auction."""
 
 
 class Entitlements(ChainProperty):
-    """Nobody gets, or keeps, a coupon that is somebody else's."""
+    """Checks each account's coupon payments against independently computed entitlements."""
 
     name = "entitlements"
     kind = "money"
@@ -93,7 +91,7 @@ class Entitlements(ChainProperty):
                 self._hold(posting)
 
     def _drop_trades(self, receipt: Receipt) -> None:
-        """Expired, or cancelled by an order or a redemption."""
+        """Forget the trades that a receipt reports as expired or cancelled."""
         for name, value in receipt.data:
             if name == "dvp":
                 self._trades.pop(value, None)
@@ -106,7 +104,7 @@ class Entitlements(ChainProperty):
                 book.frozen[posting.account] += posting.delta
 
     def _read(self, body: Body | None, receipt: Receipt) -> _Problems:
-        """What a successful transaction changes in dates and dues, and what is wrong after it."""
+        """Apply a successful transaction to the books, and yield any violations."""
         match body:
             case AccountOpen():
                 self._owners[body.id] = body.owner
@@ -129,12 +127,12 @@ class Entitlements(ChainProperty):
             case DvpSettle() if body.id in self._trades:
                 yield from self._settle(self._trades.pop(body.id), receipt)
             case ForcedTransfer(with_coupons=True) if body.amount.asset in self._books:
-                self._take_along(self._books[body.amount.asset], body)
+                self._transfer_coupons(self._books[body.amount.asset], body)
             case CouponPay() if body.series in self._books:
                 yield from self._pay(self._books[body.series], body.number, receipt)
 
     def _set_rental(self, book: Book, receipt: Receipt) -> None:
-        """A new sukuk pays the rate that its first auction found."""
+        """Set a new sukuk's rental rate from the result of its first auction."""
         for name, value in receipt.data:
             if name == "coupon_e4":
                 book.series = replace(book.series, coupon_e4=int(value))
@@ -142,7 +140,7 @@ class Entitlements(ChainProperty):
     # Record dates
 
     def _open_day(self, today: date) -> None:
-        """Coupons that fall due between the day before and today are owed as of that day."""
+        """Record the coupons due since the previous business day, which is their record date."""
         before = self._today or previous_business_day(today, self._closed)
         for book in self._books.values():
             dates = instrument_of(book.series).coupon_dates(book.series)
@@ -153,10 +151,10 @@ class Entitlements(ChainProperty):
             auction.due = auction.due or today
         self._today = today
 
-    # What is due and what is got
+    # Entitlements and payments
 
     def _settle(self, trade: Trade, receipt: Receipt) -> _Problems:
-        """Cash that follows both legs is a coupon that the seller had been paid."""
+        """Move a settled trade's coupon claims from seller to buyer, and check both accounts."""
         book = self._books[trade.asset]
         seller, buyer = trade.terms.delivery.source, trade.terms.delivery.target
         passed = sum(p.delta for p in receipt.postings[4:] if p.delta > 0)
@@ -169,8 +167,8 @@ class Entitlements(ChainProperty):
             due[buyer] = due.get(buyer, 0) + amount
         yield from self._judge(book, (seller, buyer))
 
-    def _take_along(self, book: Book, body: ForcedTransfer) -> None:
-        """An order that takes coupons along means those that its source still waits for."""
+    def _transfer_coupons(self, book: Book, body: ForcedTransfer) -> None:
+        """Move unpaid coupons to the target of a forced transfer that includes coupons."""
         source, target = body.source, body.target
         for number, coupon in book.coupons.items():
             if coupon.is_over or source in coupon.served:
@@ -183,7 +181,7 @@ class Entitlements(ChainProperty):
             coupon.due[target] = coupon.due.get(target, 0) + amount
 
     def _promised(self, book: Book, number: int, seller: str) -> int:
-        """What trades that are pending will take from a seller's coupon."""
+        """The part of a seller's coupon that pending trades will pass to buyers."""
         return sum(
             trade.claims.get(number, 0)
             for trade in self._trades.values()
@@ -236,7 +234,7 @@ class Entitlements(ChainProperty):
         yield from self._judge(book, paid)
 
     def _judge(self, book: Book, accounts: Iterable[str]) -> _Problems:
-        """Compare accounts whose coupons are settled; one that waits for its page isn't judged."""
+        """Compare received and due amounts, except for accounts that await a page of payments."""
         wrong: dict[str, int] = {}
         for account in accounts:
             due = 0

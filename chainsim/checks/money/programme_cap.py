@@ -1,8 +1,8 @@
-"""The programme stays below its cap, counted a second time in exact fractions of a US cent.
+"""Outstanding securities stay within the programme cap, recomputed in exact fractions of a cent.
 
-An issue takes the value of its quantity at the rate (for metal also the price) that its receipt
-names. What moves takes its share along, and what is burned releases its share. The ledger rounds
-up, so its count is never below this one (docs/reference/ledger.md, invariant 4).
+An issue is valued in US cents at the rate (for metal also the price) in its receipt. Transfers move
+that value pro rata, and burning releases it. The ledger rounds up, so its total is never below this
+one (ledger invariant 4).
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _Place = tuple[str, str]
 
 
 class ProgrammeCap(ChainProperty):
-    """What is outstanding, valued at the rates of its issues, stays within the cap."""
+    """Checks that outstanding securities, valued at their issue rates, stay within the cap."""
 
     name = "programme-cap"
     kind = "money"
@@ -59,7 +59,7 @@ class ProgrammeCap(ChainProperty):
         self._highest = max(self._highest, self._total)
 
     def _follow(self, receipt: Receipt) -> None:
-        """Move, add and give back shares as quantities moved."""
+        """Update each holding's share of the programme from a receipt's postings."""
         changes: dict[str, dict[str, int]] = {}
         for posting in receipt.postings:
             if posting.asset not in self._currencies:

@@ -1,4 +1,4 @@
-"""Frozen holdings and client assets at unlicensed exchanges only fall where rules allow it.
+"""Freezes, bars and licence restrictions are enforced.
 
 A frozen quantity falls only by UNFREEZE, by an ordered transfer, or when its series is redeemed,
 which turns it into frozen cash. From a frozen account only the latter two take anything. A barred
@@ -37,11 +37,11 @@ OUTSIDE_THE_MARKET: Final = (
     "CASH_BURN",
     "COMMODITY_REDEEM",
 )
-"""What may change the holdings of a barred party."""
+"""Transaction types that may change the holdings of a barred party."""
 
 
 class Restraints(ChainProperty):
-    """Nothing leaves a freeze without an order; nothing flows in to a firm without a licence."""
+    """Checks that frozen assets move only by order, and that unlicensed firms take no deposits."""
 
     name = "restraints"
     kind = "money"
@@ -51,14 +51,14 @@ class Restraints(ChainProperty):
         genesis = context.genesis
         parties = genesis.parties if genesis else ()
         self._licences: dict[str, str] = {p.id: p.licence for p in parties if p.role == "vasp"}
-        self._keeper: dict[str, str] = {}
-        """Client account -> the firm that keeps it."""
+        self._custodian: dict[str, str] = {}
+        """Client account -> its custodian."""
         self._owner: dict[str, str] = {}
-        self._whole: list[tuple[str, str, str, str]] = []
-        """(account, party, authority, order) of what is frozen as a whole; one of two is empty."""
+        self._full_freezes: list[tuple[str, str, str, str]] = []
+        """(account, party, authority, order) of each full freeze; account or party is empty."""
         self._barred: dict[str, None] = {}
         for account in genesis.accounts if genesis else ():
-            self._keeper[account.id] = account.custodian
+            self._custodian[account.id] = account.custodian
             self._owner[account.id] = account.owner
         self._unfrozen = self._inflows = self._restrained = 0
 
@@ -73,9 +73,9 @@ class Restraints(ChainProperty):
                 case AccountOpen(id=account, owner=owner):
                     self._owner[account] = owner
                     if owner != receipt.client:
-                        self._keeper[account] = receipt.client
+                        self._custodian[account] = receipt.client
                 case FreezeOrder(account=account, party=party, amount=None, order=order):
-                    self._whole.append((account, party, receipt.client, order))
+                    self._full_freezes.append((account, party, receipt.client, order))
                     self._restrained += 1
                 case UnfreezeOrder(account=account, party=party, amount=None, order=order):
                     self._lift(record, receipt, (account, party, receipt.client, order))
@@ -86,8 +86,8 @@ class Restraints(ChainProperty):
                     self._barred.pop(party, None)
 
     def _lift(self, record: Executed, receipt: Receipt, order: tuple[str, str, str, str]) -> None:
-        if order in self._whole:
-            self._whole.remove(order)
+        if order in self._full_freezes:
+            self._full_freezes.remove(order)
         else:
             self._wrong(record, receipt, "lifts an order that nobody gave")
 
@@ -110,7 +110,7 @@ class Restraints(ChainProperty):
             if change and owner in self._barred and receipt.type not in OUTSIDE_THE_MARKET:
                 what = f"moves {change} {asset} in {account}, whose owner is barred"
                 self._wrong(record, receipt, what)
-            firm = self._keeper.get(account, "")
+            firm = self._custodian.get(account, "")
             if change > 0 and firm in self._licences:
                 self._inflows += 1
                 if not self._may_take_in(firm, receipt.type):
@@ -120,7 +120,9 @@ class Restraints(ChainProperty):
 
     def _is_frozen(self, account: str) -> bool:
         owner = self._owner.get(account)
-        return any(account == held or (owner and owner == who) for held, who, *_ in self._whole)
+        return any(
+            account == held or (owner and owner == who) for held, who, *_ in self._full_freezes
+        )
 
     def _may_take_in(self, firm: str, type_name: str) -> bool:
         assert self.context.genesis is not None
@@ -148,5 +150,5 @@ class Restraints(ChainProperty):
 
 
 def _pays_with(body: Body | None, asset: str) -> bool:
-    """Whether a redemption takes something else than the series that ends: the issuer's cash."""
+    """Whether ``body`` is a redemption and ``asset`` the cash that the issuer pays."""
     return isinstance(body, Redeem) and body.series != asset

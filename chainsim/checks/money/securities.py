@@ -24,7 +24,7 @@ from nodes.ledger.transactions import (
 
 
 class Securities(ChainProperty):
-    """Multiples of the denomination, within what backs them, none left after redemption."""
+    """Checks denominations, asset backing, and that no supply remains after redemption."""
 
     name = "securities"
     kind = "money"
@@ -35,7 +35,7 @@ class Securities(ChainProperty):
         self._series: dict[str, Series] = {}
         self._supply: dict[str, int] = {}
         self._values: dict[str, int] = {}
-        """Paisa by federal asset."""
+        """The value of each federal asset, in paisa."""
         self._metal: dict[str, int] = {}
         """Unencumbered fine weight by series, less what was handed out since its attestation."""
         self._bars: dict[str, str] = {}

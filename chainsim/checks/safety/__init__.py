@@ -1,1 +1,1 @@
-"""Safety properties of consensus, of the chain and of what clients are told."""
+"""Safety properties of consensus, of the chain and of the results that clients receive."""

@@ -11,7 +11,7 @@ from consensus.types import NodeId
 
 
 class Accusations(Check):
-    """An honest validator accuses only hostile ones: silence and bad luck are no evidence."""
+    """Checks that honest validators accuse only Byzantine ones."""
 
     name = "no-honest-accused"
     subscribes = (Accused, Signed)
@@ -22,7 +22,7 @@ class Accusations(Check):
         self.names = (protocol.proposal.TYPE, *(kind.TYPE for kind in protocol.changes[:1]))
         self._culprits: dict[NodeId, None] = {}
         self._acted = False
-        """Whether anybody did what a validator can be accused of."""
+        """Whether the run had any proposal, view change or accusation."""
 
     def on_record(self, record: Record) -> None:
         self._acted = True
@@ -37,11 +37,11 @@ class Accusations(Check):
                 record.node,
                 0,
                 f"accused {record.culprit} of {record.kind}, but {record.culprit} is honest"
-                + self._shown(record.evidence),
+                + self._describe(record.evidence),
             )
 
-    def _shown(self, evidence: Misbehaviour | None) -> str:
-        """What the evidence shows, as a third party judges it."""
+    def _describe(self, evidence: Misbehaviour | None) -> str:
+        """Describe the result of verifying the evidence independently."""
         context = self.context
         if evidence is None or evidence.first.epoch != context.committee.epoch:
             return "" if evidence is None else f" (in epoch {evidence.first.epoch})"

@@ -24,7 +24,7 @@ class Agreement(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._decided: dict[Sequence, tuple[Digest, NodeId, View | None]] = {}
-        """What was decided first, by whom and in which view."""
+        """Sequence -> (digest, validator, view) of the first decision."""
         self._headers: dict[Sequence, tuple[Digest, NodeId, View | None]] = {}
         self._forgotten = 0
 
@@ -55,7 +55,7 @@ class Agreement(Check):
             view = _view(record)
             fork = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
             fork += f"{short(first)}{_in(before)}: a fork"
-            why = _HEADERS if what == "header" else _why(before, view)
+            why = _HEADERS if what == "header" else _violated_rules(before, view)
             self.fail_at(record, fork + why, category=what)
 
     def forget(self, last: Sequence) -> None:
@@ -78,7 +78,7 @@ _HEADERS: Final = (
 
 
 def _view(record: Record) -> View | None:
-    """In which view it was decided; None: the record doesn't say."""
+    """The view in which a record's batch was decided, or None if unknown."""
     if type(record) is Reached:
         return record.view
     if type(record) is Executed and record.block is not None:
@@ -90,8 +90,8 @@ def _in(view: View | None) -> str:
     return "" if view is None else f" in view {view}"
 
 
-def _why(one: View | None, other: View | None) -> str:
-    """Which part of the protocol keeps the two from happening."""
+def _violated_rules(one: View | None, other: View | None) -> str:
+    """Name the rules that forbid conflicting decisions in the two views."""
     if one is None or other is None:
         return ""
     if one == other:

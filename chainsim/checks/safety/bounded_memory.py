@@ -1,4 +1,4 @@
-"""No peer makes an honest validator keep more for later than rule 32 allows.
+"""Honest validators buffer no more early messages than rule 32 allows.
 
 Votes and proposals of later views, windows and the next epoch have a limit per sender. A validator
 reports how full these tables were at most since the run began, restarts included, so a flood is
@@ -19,8 +19,8 @@ LIMITS: Final[dict[str, Callable[[Parameters], int]]] = {
     "early": lambda parameters: 3 * parameters.window,
     "slots": lambda parameters: parameters.window,
 }
-"""Table -> the most that it may hold; of ``future`` and ``early`` for any one sender."""
-WHAT: Final = {
+"""Buffer name -> capacity; per sender for ``future`` and ``early``."""
+DESCRIPTIONS: Final = {
     "future": "messages of one sender for later views and windows",
     "early": "messages of one sender for the next epoch",
     "slots": "slots",
@@ -28,7 +28,7 @@ WHAT: Final = {
 
 
 class BoundedMemory(Check):
-    """No table of what came too early outgrew its limit, at any honest validator."""
+    """Checks that no honest validator's message buffer ever exceeded its capacity."""
 
     name = "bounded-memory"
     subscribes = ()
@@ -36,27 +36,27 @@ class BoundedMemory(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._fullest = 0
-        """Per cent of a limit."""
-        self._looked = 0
+        """The highest use of any buffer, in per cent of its capacity."""
+        self._validators = 0
 
     def at_end(self, end: RunEnd) -> None:
         for node, status in sorted(end.nodes.items()):
             if node not in self.context.honest:
                 continue
-            self._looked += any(status.held.values())
-            for table, most in sorted(status.held.items()):
+            self._validators += any(status.held.values())
+            for table, peak in sorted(status.held.items()):
                 limit = LIMITS[table](self.context.parameters)
-                self._fullest = max(self._fullest, 100 * most // limit)
-                if most > limit:
+                self._fullest = max(self._fullest, 100 * peak // limit)
+                if peak > limit:
                     self.fail(
                         end.at_us,
                         node,
                         status.executed,
-                        f"kept {most} {WHAT[table]}; at most {limit} are allowed",
+                        f"kept {peak} {DESCRIPTIONS[table]}; at most {limit} are allowed",
                     )
 
     def empty(self) -> str:
-        return "" if self._looked else "nobody kept a message"
+        return "" if self._validators else "nobody kept a message"
 
     def held(self) -> str:
-        return f"{self._looked} validators kept at most {self._fullest} % of what they may"
+        return f"{self._validators} validators kept at most {self._fullest} % of what they may"

@@ -1,4 +1,4 @@
-"""Blocks form one chain, hold what their roots say, and are certified by a quorum.
+"""Blocks form one chain, match their Merkle roots, and are certified by a quorum.
 
 Each validator's chain is followed from its first block (again after a restart), or from the block
 whose state it took over. Heights have no gap, each header names the hash of the one before, roots
@@ -20,7 +20,7 @@ from nodes.merkle import root as merkle_root
 
 
 class ChainIntegrity(Check):
-    """Hash links, contiguous heights, recomputed roots, verified certificates."""
+    """Checks each block's parent hash, height, time, roots and certificate."""
 
     name = "chain-integrity"
     subscribes = (Executed, Installed, NodeChanged)
@@ -29,8 +29,8 @@ class ChainIntegrity(Check):
         super().__init__(context)
         self._epochs = Epochs(context.committee)
         self._tips: dict[NodeId, Header] = {}
-        self._sound: dict[Digest, Sequence] = {}
-        """Header hashes whose block's contents were recomputed and agree, with their heights."""
+        self._verified: dict[Digest, Sequence] = {}
+        """Header hash -> height of the blocks whose contents are already verified."""
         self._height: Sequence = 0
         self._certificates = 0
         self._votes = f"{context.protocol.votes[-1].TYPE.upper()}s"
@@ -53,7 +53,7 @@ class ChainIntegrity(Check):
                 self._epochs.learn(record.block)
 
     def _on_installed(self, record: Installed, header: Header) -> None:
-        """A state that was taken over goes forward, and is the one that its header names."""
+        """Check that an installed state advances the height and matches its header."""
         before = self._tips.get(record.node)
         self._tips[record.node] = header
         problem = ""
@@ -92,7 +92,7 @@ class ChainIntegrity(Check):
         return ""
 
     def _date_problem(self, record: Executed, header: Header) -> str:
-        """Rule 8: honest clocks are at most the drift bound ahead, and let pass that much more."""
+        """Rule 8: a block time may be ahead by twice the drift bound: clock error plus tolerance."""
         latest_us = record.at_us + 2 * self.context.parameters.clock_drift_us
         if header.time_us <= latest_us:
             return ""
@@ -100,7 +100,7 @@ class ChainIntegrity(Check):
 
     def _content_problem(self, block: Block) -> str:
         header, requests, receipts = block.header, block.batch.requests, block.receipts
-        if header.hash in self._sound:
+        if header.hash in self._verified:
             return ""
         if block.batch.digest != header.batch_digest:
             return f"batch {short(block.batch.digest)} under digest {short(header.batch_digest)}"
@@ -112,7 +112,7 @@ class ChainIntegrity(Check):
         leaves = [receipt.digest for receipt in receipts + block.system_receipts]
         if merkle_root(leaves) != header.receipts_root:
             return "the receipts root isn't that of its receipts"
-        self._sound[header.hash] = header.height
+        self._verified[header.hash] = header.height
         return ""
 
     def _certificate_problem(self, header: Header, certificate: Certificate) -> str:
@@ -149,7 +149,7 @@ class ChainIntegrity(Check):
         return ""
 
     def forget(self, last: Sequence) -> None:
-        self._sound = {digest: n for digest, n in self._sound.items() if n > last}
+        self._verified = {digest: n for digest, n in self._verified.items() if n > last}
 
     def empty(self) -> str:
         return "" if self._height else "no block was executed"

@@ -1,4 +1,4 @@
-"""What clients were told by f+1 replies is what the chain did, in an order that they see.
+"""The results that clients confirm match the chain and its order.
 
 Each confirmed result is the receipt at its position in the chain. A request that was submitted
 after another one was confirmed comes after it in the chain.
@@ -20,7 +20,7 @@ _Place = tuple[Sequence, int]
 
 
 class ClientHistory(ChainProperty):
-    """The confirmed results are a real-time-respecting reading of the executed chain."""
+    """Checks that confirmed results equal the chain's receipts and respect real-time order."""
 
     name = "client-history"
     subscribes = (Submitted, Final)
@@ -29,17 +29,17 @@ class ClientHistory(ChainProperty):
         super().__init__(context)
         self._parties = frozenset(context.clients.values())
         self._receipts: dict[_Place, Receipt] = {}
-        """Of honest clients' requests, what they haven't confirmed yet."""
+        """Receipts that honest clients have not confirmed yet, by (height, index)."""
         self._latest_final: _Place = (0, 0)
-        self._floor: dict[tuple[NodeId, int], _Place] = {}
-        """Per open request: the latest place confirmed to anybody when it was submitted."""
+        self._lower_bound: dict[tuple[NodeId, int], _Place] = {}
+        """Open request -> the latest chain position that any client had confirmed at submission."""
         self._confirmed: defaultdict[NodeId, Numbers] = defaultdict(Numbers)
 
     def on_record(self, record: Record) -> None:
         if record.node not in self.context.clients:
             return
         if type(record) is Submitted:
-            self._floor[record.node, record.number] = self._latest_final
+            self._lower_bound[record.node, record.number] = self._latest_final
         elif type(record) is Final:
             self._on_final(record)
 
@@ -58,13 +58,13 @@ class ClientHistory(ChainProperty):
             place = (height, outcome.index)
             self._confirmed[record.node].add(record.number)
             self._latest_final = max(self._latest_final, place)
-            del self._receipts[place], self._floor[record.node, record.number]
+            del self._receipts[place], self._lower_bound[record.node, record.number]
 
     def _problem(self, record: Final, outcome: Outcome | None) -> str:
         key = (record.node, record.number)
         if record.number in self._confirmed[record.node]:
             return "confirmed twice"
-        if key not in self._floor:
+        if key not in self._lower_bound:
             return "confirmed, but never submitted"
         if outcome is None:
             return "the confirmed result can't be read"
@@ -76,8 +76,8 @@ class ClientHistory(ChainProperty):
         found = (receipt.client, receipt.number, receipt.code, receipt.detail)
         if wanted != found:
             return f"confirmed {wanted}, but the chain says {found}"
-        if place <= self._floor[key]:
-            return f"submitted after {self._floor[key]} was confirmed, yet ordered before it"
+        if place <= self._lower_bound[key]:
+            return f"submitted after {self._lower_bound[key]} was confirmed, yet ordered before it"
         return ""
 
     def empty(self) -> str:

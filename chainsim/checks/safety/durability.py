@@ -22,7 +22,7 @@ _Acknowledged = tuple[str, int, str]
 
 
 class Durability(Check):
-    """What was acknowledged stays in every chain that is executed afterwards."""
+    """Checks that an acknowledged request is in every later execution of its height."""
 
     name = "durability"
     subscribes = (Executed, Installed, Final, FaultChanged)
@@ -31,14 +31,14 @@ class Durability(Check):
         super().__init__(context)
         self._acknowledged: dict[Sequence, dict[int, _Acknowledged]] = {}
         self._count = 0
-        self._hostile = sum(id_ not in context.honest for id_ in context.committee.ids)
+        self._byzantine = sum(id_ not in context.honest for id_ in context.committee.ids)
         self._epochs = Epochs(context.committee)
         self._weak = context.committee.weak_quorum
-        """f+1 of the smallest committee so far: as many answers make a request final."""
+        """The replies needed for finality: f+1 of the smallest committee so far."""
         self._heights: dict[NodeId, Sequence] = {}
-        """What each honest validator executed last, in its present life."""
+        """The height that each honest validator executed or installed last."""
         self._holders: dict[Sequence, frozenset[NodeId]] = {}
-        """Who had executed an acknowledged height when it was first acknowledged."""
+        """Height -> the validators that had executed it at its first acknowledgement."""
         self._rotted: set[NodeId] = set()
         """Honest validators whose blocks were damaged at rest."""
 
@@ -53,7 +53,7 @@ class Durability(Check):
                 if record.sequence in self._acknowledged:
                     self._compare(record)
         elif type(record) is Installed:
-            # The header is compared by agreement: what it stands for holds what others hold.
+            # The agreement check compares the header, which covers the installed state.
             if record.node in self.context.honest:
                 self._heights[record.node] = record.sequence
         elif type(record) is FaultChanged:
@@ -83,13 +83,13 @@ class Durability(Check):
                 )
 
     def forget(self, last: Sequence) -> None:
-        """Who reaches a later height that was acknowledged holds these too: the last one stays."""
+        """Prune heights up to ``last``, except the latest acknowledged, which implies the others."""
         latest = max(self._acknowledged, default=0)
         for height in [known for known in self._acknowledged if known <= last and known < latest]:
             del self._acknowledged[height], self._holders[height]
 
     def at_end(self, end: RunEnd) -> None:
-        enough = max(1, self._weak - self._hostile - len(self._rotted))
+        enough = max(1, self._weak - self._byzantine - len(self._rotted))
         for height in sorted(self._acknowledged):
             holders = self._holders[height]
             keeping = [node for node in sorted(holders) if self._reaches(node, height, end)]
@@ -106,7 +106,7 @@ class Durability(Check):
                 )
 
     def _reaches(self, node: NodeId, height: Sequence, end: RunEnd) -> bool:
-        """A node that is down keeps its disk: it counts until it comes up with less."""
+        """Whether ``node`` has ``height`` at the end; a crashed node counts with its last height."""
         status = end.nodes.get(node)
         if status is not None and status.up:
             return status.executed >= height

@@ -20,7 +20,7 @@ KEYS_CHANGE: Final = ("PARTY_REGISTER", "KEY_ROTATE", "KEY_RECOVER")
 
 
 class ExactlyOnce(ChainProperty):
-    """A request may be ordered twice; the second time it gets an envelope code and does nothing."""
+    """Checks that a request that is ordered again fails without any effect."""
 
     name = "exactly-once"
 
@@ -30,8 +30,8 @@ class ExactlyOnce(ChainProperty):
         self._repeats = 0
         genesis = context.genesis
         self._keys = {party.id: party.public_key for party in genesis.parties} if genesis else {}
-        self._under: dict[tuple[str, bytes], Numbers] = {}
-        """Numbers that took effect by the time at which a client's key was replaced."""
+        self._used_by_key: dict[tuple[str, bytes], Numbers] = {}
+        """(party, replaced key) -> the request numbers used under that key."""
 
     def on_block(self, record: Executed, block: Block) -> None:
         for place, receipt in enumerate(block.receipts):
@@ -50,17 +50,17 @@ class ExactlyOnce(ChainProperty):
                 self._follow(block.batch.requests[place])
 
     def _follow(self, request: Request) -> None:
-        """Who has which key, and which numbers count under it."""
+        """Track a party's key change, and the request numbers used under the new key."""
         match body_in(request):
             case PartyRegister(id=party, public_key=key):
                 self._keys[party] = key
             case KeyRotate(new_public_key=key):
                 self._replace(request.sender, key, self._effective[request.sender])
             case KeyRecover(party=party, public_key=key):
-                self._replace(party, key, self._under.get((party, key)) or Numbers())
+                self._replace(party, key, self._used_by_key.get((party, key)) or Numbers())
 
     def _replace(self, party: str, key: bytes, numbers: Numbers) -> None:
-        self._under[party, self._keys.get(party, b"")] = self._effective[party]
+        self._used_by_key[party, self._keys.get(party, b"")] = self._effective[party]
         self._effective[party] = numbers
         self._keys[party] = key
 

@@ -1,4 +1,4 @@
-"""Proposals that carry their own justification, where a protocol declares one."""
+"""Checks the justification attached to proposals, in protocols that have one, such as QBFT."""
 
 from __future__ import annotations
 
@@ -13,31 +13,30 @@ from consensus.messages import Proposal
 from consensus.types import NodeId, Sequence
 
 Fail = Callable[[int, NodeId, Sequence, str, str], None]
-"""(when, who, where, what, class of the failure)"""
+"""Reports a finding: (time, node, height, description, category)."""
 
 
 class Justifications:
-    """An honest validator accepts a batch after the first view only if somebody sent a proposal of
-    it that is justified. Signatures and the size of quorums aren't judged here, nor is a
-    proposal that only one honest validator accepts."""
+    """Checks that a batch accepted after view 0 had a justified proposal. Ignores signatures,
+    quorum sizes, and proposals that only one honest validator accepts."""
 
     def __init__(self, context: CheckContext, fail: Fail) -> None:
         self._context: Final = context
         self._fail: Final = fail
         self._flaws: dict[Place, str] = {}
-        """Of what was proposed; empty once any proposal of it had none."""
+        """The defect in each proposal's justification; "" once any copy was valid."""
         self._first: dict[Place, NodeId] = {}
-        """Who accepted it first. That may be its proposer, whose proposal hasn't left yet."""
+        """The first validator to accept each proposal; possibly its proposer, before sending it."""
 
     def listen(self, recorder: Recorder) -> None:
-        """Asks ``recorder`` for proposals, and for who accepts them."""
+        """Subscribe to sent and accepted proposals."""
         protocol = self._context.protocol
         if protocol.justification is not None and protocol.prepared is not None:
             recorder.subscribe(Sent, self._on_sent, (protocol.proposal.TYPE,))
             recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
 
     def forget(self, last: Sequence) -> None:
-        """Every honest validator has passed ``last``."""
+        """Prune heights up to ``last``."""
         self._flaws = {place: flaw for place, flaw in self._flaws.items() if place[1] > last}
         self._first = {place: node for place, node in self._first.items() if place[1] > last}
 

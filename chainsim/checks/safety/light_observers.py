@@ -1,7 +1,7 @@
-"""What was proven to a light observer is what honest validators executed.
+"""Light observers accept only data that honest validators executed (PBFT rule 29).
 
-A header that it accepts is the one that they derived at that height, a receipt is in their block,
-and a balance is that of genesis plus all postings up to that height (PBFT rule 29).
+Headers and receipts must be in the honest chain, and a balance must equal the genesis balance plus
+all postings up to its height.
 """
 
 from __future__ import annotations
@@ -18,13 +18,12 @@ PARTITIONS = ("free", "reserved", "frozen")
 
 
 class LightObservers(Check):
-    """Headers, receipts and balances as the honest validators have them."""
+    """Checks the headers, receipts and balances that light observers accept."""
 
     name = "light-observers"
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
-        # Where nobody watches, nothing is kept.
         self.subscribes = (Executed, Proven) if context.watchers else ()
         self._headers: dict[Sequence, Digest] = {}
         self._receipts: dict[Digest, Receipt] = {}
@@ -32,7 +31,7 @@ class LightObservers(Check):
         self._compared: dict[str, set[tuple[object, ...]]] = {
             what: set() for what in ("blocks", "receipt", "balance")
         }
-        """What was proven to whom; shown again it counts once, as in ``results.observers``."""
+        """Distinct (observer, subject) pairs by kind of proof, as in ``results.observers``."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:

@@ -20,13 +20,13 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import CertificatesShown, NodeChanged, Record, Signed
 from consensus.types import NodeId, Sequence, View
 
-_Where = tuple[int, View]
+_EpochView = tuple[int, View]
 """(epoch, view)"""
 
 
 class RememberedCommits(Check):
-    """Every VIEW-CHANGE of an honest validator holds a certificate, as high or higher, for each
-    COMMIT that it sent before above the stable checkpoint that it names."""
+    """Checks that an honest VIEW-CHANGE holds a certificate of the same or a later view for each
+    COMMIT that its sender sent above the stable checkpoint."""
 
     name = "remembered-commits"
     subscribes = (Signed, CertificatesShown, NodeChanged)
@@ -38,12 +38,12 @@ class RememberedCommits(Check):
         self._vote: Final = protocol.votes[-1].TYPE
         self._change: Final = protocol.changes[0].TYPE if protocol.changes else ""
         self.names = (self._vote,)
-        self._sent: dict[NodeId, dict[Sequence, _Where]] = {id_: {} for id_ in context.honest}
-        """Where each honest validator sent its last COMMIT for a sequence."""
+        self._sent: dict[NodeId, dict[Sequence, _EpochView]] = {id_: {} for id_ in context.honest}
+        """Honest validator -> sequence -> (epoch, view) of its last COMMIT."""
         self._shown: dict[tuple[NodeId, int, Sequence, View], None] = {}
-        """Who left for which view, by epoch, and by height where views are rounds."""
-        self._before_start: dict[NodeId, dict[Sequence, _Where]] = {}
-        """The same as it was when the validator's process started last."""
+        """View changes already checked: (node, epoch, height if views are rounds, view)."""
+        self._before_start: dict[NodeId, dict[Sequence, _EpochView]] = {}
+        """A copy of each validator's ``_sent`` entry from its last process start."""
         self._commits = 0
         self._justifications: Final = Justifications(context, self.fail)
 
@@ -84,10 +84,10 @@ class RememberedCommits(Check):
                     f"sent {one(self._vote)} in view {view}, but its "
                     f"{self._change.upper()} for view {record.view} "
                     + _instead(held.get(sequence))
-                    + self._why(record.node, sequence, (epoch, view)),
+                    + self._diagnosis(record.node, sequence, (epoch, view)),
                 )
 
-    def _why(self, node: NodeId, sequence: Sequence, where: _Where) -> str:
+    def _diagnosis(self, node: NodeId, sequence: Sequence, where: _EpochView) -> str:
         if self._before_start.get(node, {}).get(sequence) == where:
             return (
                 "; it restarted in between, and the certificate wasn't on its disk (PBFT rule 23)"
@@ -97,7 +97,6 @@ class RememberedCommits(Check):
         )
 
     def forget(self, last: Sequence) -> None:
-        """No VIEW-CHANGE names a stable checkpoint as low as that any more."""
         self._justifications.forget(last)
         for sent in self._sent.values():
             for sequence in [known for known in sent if known <= last]:

@@ -1,8 +1,6 @@
 """Executing the chain again from genesis gives the same receipts and roots at every height.
 
-A separate ledger does it, which shares nothing with the run (docs/reference/ledger.md, invariant
-11). Each receipt is a leaf under the receipts root of its block, so any change can be proven to
-whoever holds the header.
+The replay uses a separate ledger that shares no state with the run (ledger invariant 11).
 """
 
 from __future__ import annotations
@@ -15,7 +13,7 @@ from nodes.ledger.execution import Ledger
 
 
 class Replayed(ChainProperty):
-    """What validators executed follows from genesis and the blocks alone."""
+    """Checks that execution results depend only on the genesis and the blocks."""
 
     name = "replay-from-genesis"
     kind = "safety"
@@ -30,7 +28,7 @@ class Replayed(ChainProperty):
         self._waiting: dict[int, tuple[Executed, Block]] = {}
 
     def on_block(self, record: Executed, block: Block) -> None:
-        """Heights may arrive out of order: a laggard may be the first honest one to report."""
+        """Replay blocks in height order, buffering any that are reported early."""
         self._waiting[record.sequence] = (record, block)
         ledger = self._ledger
         while ledger is not None and ledger.height + 1 in self._waiting:
@@ -51,8 +49,8 @@ class Replayed(ChainProperty):
             ("reply root", outcome.reply_root, block.reply_root),
         ):
             if got != wanted:
-                words = f"from genesis the block gives another {what}"
-                self.fail_at(record, words)
+                message = f"from genesis the block gives another {what}"
+                self.fail_at(record, message)
                 return
 
     def empty(self) -> str:

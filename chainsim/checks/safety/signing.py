@@ -21,7 +21,7 @@ _Key = tuple[NodeId, str, int, View, Sequence]
 
 
 class OneSigned(Check):
-    """One signed digest per honest signer and key of rule 24, across restarts."""
+    """Checks that an honest validator signs one digest per slot, across restarts (rule 24)."""
 
     name = "one-signed-digest"
     subscribes = (Signed, NodeChanged)

@@ -20,9 +20,9 @@ class StateRoots(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._known: dict[tuple[str, Sequence], tuple[Digest, NodeId, Digest]] = {}
-        """What was said first, by whom, and after which batch (empty: it doesn't say)."""
-        self._taken: dict[NodeId, Sequence] = {}
-        """The last state that a validator took over from others."""
+        """(kind of root, height) -> the first (digest, validator, batch digest or b"") seen."""
+        self._transferred: dict[NodeId, Sequence] = {}
+        """The height of each validator's last state transfer."""
         self._forgotten: Counter[str] = Counter()
 
     def on_record(self, record: Record) -> None:
@@ -31,7 +31,7 @@ class StateRoots(Check):
             if type(record) is Executed:
                 batch = record.batch_digest
             elif not record.replayed:
-                self._taken[record.node] = record.sequence
+                self._transferred[record.node] = record.sequence
             self._compare("state root", record, record.state_root, batch)
             self._compare("reply root", record, record.reply_root, batch)
         elif type(record) is Signed or type(record) is Reached:
@@ -43,18 +43,18 @@ class StateRoots(Check):
         key = (what, record.sequence)
         first, who, other = self._known.setdefault(key, (digest, record.node, batch))
         if first != digest:
-            why = self._why((record.node, who), batch, other)
+            why = self._diagnosis((record.node, who), batch, other)
             self.fail_at(
                 record, f"{what} {short(digest)} differs from {short(first)} at {who}: {why}"
             )
 
-    def _why(self, nodes: tuple[NodeId, NodeId], batch: Digest, other: Digest) -> str:
+    def _diagnosis(self, nodes: tuple[NodeId, NodeId], batch: Digest, other: Digest) -> str:
         if batch and other and batch != other:
             return "they executed different batches there"
         taken = [
-            f"; {node} had taken over the state at {self._taken[node]} from others (PBFT rule 22)"
+            f"; {node} had taken over the state at {self._transferred[node]} from others (PBFT rule 22)"
             for node in nodes
-            if node in self._taken
+            if node in self._transferred
         ]
         return "the same batches were executed to different states" + "".join(taken)
 

@@ -15,10 +15,10 @@ from consensus.types import NodeId, Sequence
 
 
 class TrueVotes(Check):
-    """Every COMMIT of an honest validator in an executed block's certificate left that validator.
+    """Checks that each honest COMMIT in an executed block's certificate was sent by its signer.
 
-    Not asked of one's own vote, which may still wait for the disk, nor of validators that went
-    down before: a crash may come between the disk and the network.
+    Exempt are the executing validator's own vote, which may still await an fsync, and signers that
+    have crashed, possibly between writing and sending.
     """
 
     name = "true-votes"
@@ -32,7 +32,7 @@ class TrueVotes(Check):
         if len(protocol.votes) == 1 and protocol.proposal_votes:  # a leader sends itself no vote
             self.names = protocol.agreement
         self._sent: dict[tuple[NodeId, int, int, int, bytes], None] = {}
-        self._fell: dict[NodeId, None] = {}
+        self._crashed: dict[NodeId, None] = {}
         self._votes = 0
         self._forgotten: Sequence = 0
 
@@ -43,7 +43,7 @@ class TrueVotes(Check):
                 self._sent[key] = None
         elif isinstance(record, NodeChanged):
             if record.state == "down":
-                self._fell[record.node] = None
+                self._crashed[record.node] = None
         elif isinstance(record, Executed):
             self._on_executed(record)
 
@@ -54,7 +54,11 @@ class TrueVotes(Check):
             return
         for vote in record.block.certificate.votes:
             signer = vote.sender
-            if signer == record.node or signer in self._fell or signer not in self.context.honest:
+            if (
+                signer == record.node
+                or signer in self._crashed
+                or signer not in self.context.honest
+            ):
                 continue
             self._votes += 1
             if (signer, vote.epoch, vote.view, vote.sequence, vote.digest) not in self._sent:

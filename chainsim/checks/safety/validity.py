@@ -14,10 +14,10 @@ from nodes.block import Block
 
 
 class Validity(ChainProperty):
-    """Every ordered request verifies, and took effect only if its client really signed it.
+    """Checks that ordered requests verify, and take effect only if their client signed them.
 
-    Anybody can sign a request in another's name with a key of their own: it may be ordered
-    (rule 3) but must then fail with an envelope code.
+    A request signed with another party's key may be ordered (rule 3), but must fail with an
+    envelope code.
     """
 
     name = "validity"
@@ -26,9 +26,9 @@ class Validity(ChainProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._submitted: set[Digest] = set()
-        """What hasn't taken effect yet."""
+        """Digests of submitted requests that have not taken effect yet."""
         self._effective: defaultdict[str, Numbers] = defaultdict(Numbers)
-        """By client, the numbers of what has. That they do so once is exactly-once's business."""
+        """Client -> the numbers of its requests that took effect."""
         self._honest_parties = frozenset(context.clients.values())
         self._requests = 0
 

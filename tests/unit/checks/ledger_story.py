@@ -1,4 +1,4 @@
-"""Traces of a real ledger at work, for tests of the money checks: true ones, then falsified."""
+"""Traces of a real ledger that tests of the money checks can falsify."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.unit.ledger.support import GENESIS, VOTES, Desk
 
 
 class TracedDesk(Desk):
-    """A desk whose blocks are also a trace, as validator v0 would write it."""
+    """A ledger test driver that records its blocks as a trace of validator v0."""
 
     def __init__(self, genesis: Genesis = GENESIS) -> None:
         super().__init__(genesis)
@@ -57,17 +57,17 @@ class TracedDesk(Desk):
         return outcome
 
     def context(self, genesis: Genesis | None = None) -> CheckContext:
-        """What checks are told; ``genesis``: what they believe of the beginning."""
+        """The check context, optionally with a different ``genesis`` than the ledger's."""
         genesis = genesis or self.ledger.genesis
         verifier = VOTES.verifier()
         return self.story.context(genesis=genesis, opening=self.opening, verifier=verifier)
 
     def executed_blocks(self) -> list[tuple[Executed, Block]]:
-        """What a property of the chain is told."""
+        """The (record, block) pairs to pass to ``ChainProperty.on_block``."""
         return [(record, record.block) for record in self.trace if record.block is not None]
 
     def verdict(self, check: str, genesis: Genesis | None = None) -> CheckResult:
-        """What a check says of the trace as it stands."""
+        """The result of running one check over the trace."""
         context = self.context(genesis)
         end = RunEnd(at_us=self.time_us, nodes={})
         return judge(check, context, self.trace, end)
@@ -88,7 +88,7 @@ class TracedDesk(Desk):
 
 
 def changed(receipt: Receipt, **changes: Any) -> Receipt:
-    """A receipt with other fields (its digest is made anew)."""
+    """A copy of a receipt with changed fields and a recomputed digest."""
     fields = {name: getattr(receipt, name) for name in receipt.__struct_fields__}
     return Receipt(**(fields | changes))
 

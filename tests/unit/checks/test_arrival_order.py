@@ -1,4 +1,4 @@
-"""What arrives while something is withheld is read after it."""
+"""Messages are read after the earlier steps that await an fsync."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ VOTE = Prepare(b"", 0, "v2", 0, 1, b"")
 
 
 def read(*events: int | str) -> list[int | str]:
-    """Numbers arrive; the rest is "withheld", "told" or "down". Returns what is read, in order."""
+    """Apply messages (numbers) and "withheld", "told" or "down"; return the reading order."""
     order = ArrivalOrder()
     seen: list[int | str] = []
     for event in events:
@@ -29,19 +29,19 @@ def read(*events: int | str) -> list[int | str]:
     return seen
 
 
-def test_what_came_after_a_step_is_read_after_it() -> None:
+def test_a_message_after_a_withheld_step_is_read_after_that_step() -> None:
     assert read(1, "withheld", 3, "told", 5) == [1, "told", 3, 5]
 
 
-def test_steps_that_are_withheld_keep_their_places() -> None:
+def test_several_withheld_steps_keep_their_order_among_messages() -> None:
     steps = ("withheld", 2, "withheld", 4, "withheld")
     assert read(*steps, "told", "told") == ["told", 2, "told", 4]
     assert read(*steps, "told", "told", "told", 9) == ["told", 2, "told", 4, "told", 9]
 
 
-def test_a_step_that_is_told_at_once_changes_nothing() -> None:
+def test_a_step_emitted_at_once_delays_no_message() -> None:
     assert read(1, "told", 2) == [1, "told", 2]
 
 
-def test_a_step_that_a_crash_undoes_is_not_waited_for() -> None:
+def test_a_crash_releases_the_messages_behind_a_withheld_step() -> None:
     assert read("withheld", 2, "down", "told", 6) == [2, "down", "told", 6]

@@ -1,4 +1,4 @@
-"""Bounded memory: what a validator kept for later is held against the caps of PBFT's rule 32."""
+"""The bounded-memory check compares peak buffer sizes with the caps of PBFT rule 32."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.unit.checks.story import NAMES, Story, judge
 from tests.unit.pbft.bench import Bench
 
 WINDOW = 20
-"""Of ``Parameters()``."""
+"""The default log window."""
 
 
 def judged(held: dict[str, int], *, up: bool = True, honest: bool = True) -> CheckResult:
@@ -29,7 +29,7 @@ def judged(held: dict[str, int], *, up: bool = True, honest: bool = True) -> Che
 @pytest.mark.parametrize(
     ("table", "cap"), [("future", 6 * WINDOW), ("early", 3 * WINDOW), ("slots", WINDOW)]
 )
-def test_each_table_may_be_full_and_no_fuller(table: str, cap: int) -> None:
+def test_a_buffer_passes_at_its_cap_and_fails_above_it(table: str, cap: int) -> None:
     full = judged({table: cap})
     assert full.ok
     assert "100 %" in full.detail
@@ -40,8 +40,7 @@ def test_each_table_may_be_full_and_no_fuller(table: str, cap: int) -> None:
     assert judged({table: cap + 1}, honest=False).ok
 
 
-def test_a_peak_outlives_what_made_it() -> None:
-    """A view begins, or an epoch: the table is empty, and still says how full it was."""
+def test_the_future_buffer_keeps_its_peak_after_it_is_emptied() -> None:
     future = FutureMessages(WINDOW)
     for view in range(1, 8):
         future.add(Prepare(b"c", 0, "v2", view, 1, b"d"))
@@ -55,7 +54,7 @@ def test_a_peak_outlives_what_made_it() -> None:
     assert (len(future), future.peak) == (0, 9)
 
 
-def test_who_is_down_at_the_end_is_judged_too() -> None:
+def test_an_overfull_buffer_fails_even_if_its_validator_is_down_at_the_end() -> None:
     assert not judged({"future": 6 * WINDOW + 1}, up=False).ok
 
 
@@ -74,21 +73,19 @@ downtime = "100ms"
 """
 
 
-def test_a_crash_hides_no_flood() -> None:
-    """All that were flooded have forgotten it by the end; what was seen stays seen."""
+def test_a_buffer_overflow_is_detected_after_its_victims_restart() -> None:
     scenario = load_text(written(FLOOD_AND_CRASH, at=("100ms", "1s", "3s", "8s")))
     assert run_scenario(scenario).found == ()
     with planted(Planted("tests.mutants", 29)):
         assert "bounded-memory" in {found.check for found in run_scenario(scenario).found}
 
 
-def test_the_log_says_how_long_it_was() -> None:
-    """A window that is too wide shows though the next checkpoint has emptied it."""
+def test_the_log_keeps_its_peak_size_after_it_is_emptied() -> None:
     core = Bench(4)["r0"].replica.core
-    most = core.high - core.stable
-    for sequence in range(1, most + 1):
+    size = core.high - core.stable
+    for sequence in range(1, size + 1):
         core.slot(sequence)
-    assert core.slots_peak == most
+    assert core.slots_peak == size
     core.slots.clear()
     core.slot(1)
-    assert core.slots_peak == most
+    assert core.slots_peak == size

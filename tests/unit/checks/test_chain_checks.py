@@ -1,4 +1,4 @@
-"""Chain integrity, validity, exactly once: each can fail, at the right place."""
+"""The chain-integrity, validity and exactly-once checks."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def two_blocks() -> Story:
 
 
 def verdict(story: Story, block: Block, check: str = "chain-integrity") -> CheckResult:
-    """What becomes of v0 executing ``block`` third."""
+    """The check's result after v0 executes ``block`` at the end of ``story``."""
     records = [*story.records, executed(3000, "v0", block)]
     return judge(check, story.context(), records, story.end(5000))
 
@@ -49,14 +49,16 @@ def third(story: Story, **changes: Any) -> Block:
         ({"batch_digest": OTHER}, "under digest"),
     ],
 )
-def test_headers_are_recomputed(changes: dict[str, Any], words: str) -> None:
+def test_a_wrong_header_field_violates_chain_integrity(
+    changes: dict[str, Any], message: str
+) -> None:
     story = two_blocks()
     result = verdict(story, third(story, **changes))
-    assert result.ok == (not words)
-    if words:
+    assert result.ok == (not message)
+    if message:
         assert (result.findings[0].at_us, result.findings[0].node) == (3000, "v0")
         assert result.findings[0].height == 3
-        assert words in result.detail
+        assert message in result.detail
 
 
 def test_a_gap_in_heights_is_caught() -> None:
@@ -66,7 +68,7 @@ def test_a_gap_in_heights_is_caught() -> None:
     assert "executed height 4 after 2" in result.detail
 
 
-def test_a_restarted_validator_starts_over_and_only_then() -> None:
+def test_executing_height_one_again_is_allowed_only_after_a_restart() -> None:
     story = two_blocks()
     again = executed(3000, "v1", story.blocks[0], True)
     up = NodeChanged(2900, "v1", "up")
@@ -138,14 +140,14 @@ def test_a_certificate_needs_a_quorum_of_distinct_valid_commits(
     assert "certificate" in result.detail
 
 
-def test_receipts_answer_the_requests_in_order() -> None:
+def test_receipts_out_of_request_order_violate_chain_integrity() -> None:
     story = two_blocks()
     block = story.block(3000, [Act("alice", 3), Act("bob", 1)])
     swapped = msgspec.structs.replace(block, receipts=block.receipts[::-1])
     assert "don't answer" in verdict(story, swapped).detail
 
 
-def test_only_submitted_requests_take_effect() -> None:
+def test_an_effective_request_that_was_never_submitted_violates_validity() -> None:
     story = Story()
     mine, forged = Act("alice", 1), Act("alice", 2)
     story.submit(500, mine)
@@ -163,7 +165,7 @@ def test_only_submitted_requests_take_effect() -> None:
     assert "never submitted" in result.detail
 
 
-def test_a_request_in_anothers_name_may_be_ordered_but_fails() -> None:
+def test_a_forged_request_that_fails_with_e_sig_passes_validity() -> None:
     story = Story()
     story.decide(1000, story.block(1000, [Act("alice", 1, code="E_SIG")]))
     assert judge("validity", story.context(), story.records, story.end(2000)).ok
@@ -191,10 +193,10 @@ def test_a_request_of_another_chain_is_caught() -> None:
     assert "isn't signed" in result.detail
 
 
-def test_what_a_hostile_validator_executes_is_not_the_chain() -> None:
+def test_validity_ignores_blocks_executed_by_a_byzantine_validator() -> None:
     story = Story()
-    lie = Story().block(1000, [Act("alice", 9)])
-    story.add(executed(900, "v3", lie))
+    forged = Story().block(1000, [Act("alice", 9)])
+    story.add(executed(900, "v3", forged))
     act = Act("alice", 1)
     story.submit(500, act)
     story.decide(1000, story.block(1000, [act]))
@@ -203,7 +205,7 @@ def test_what_a_hostile_validator_executes_is_not_the_chain() -> None:
     assert not judge("validity", story.context(), story.records, story.end(2000)).ok
 
 
-def test_a_repeat_must_do_nothing() -> None:
+def test_a_repeated_request_that_takes_effect_violates_exactly_once() -> None:
     story = Story()
     story.decide(1000, story.block(1000, [Act("alice", 1), Act("bob", 1)]))
     story.decide(2000, story.block(2000, [Act("alice", 1, code="E_NONCE")]))
@@ -214,7 +216,7 @@ def test_a_repeat_must_do_nothing() -> None:
     assert "took effect a second time" in result.detail
 
 
-def test_an_envelope_failure_moves_nothing() -> None:
+def test_an_envelope_failure_with_postings_violates_exactly_once() -> None:
     story = Story()
     posting = Posting("a", "PKR", "free", 5)
     act = Act("alice", 1, code="E_EXPIRED", postings=(posting,))

@@ -1,4 +1,4 @@
-"""Client history and durability: what a client was told is what the chain did, for good."""
+"""The client-history and durability checks."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from consensus.encoding import encode
 from tests.unit.checks.story import NAMES, Act, Story, executed, judge, tampered
 
 
-def told() -> Story:
+def confirmed() -> Story:
     """Alice's two requests and bob's one, one block each, confirmed one after the other."""
     story = Story()
     for height, (act, node) in enumerate(
@@ -43,16 +43,18 @@ def is_final(height: int) -> Any:
         (encode(("OK", 2, 0, "")).replace(b"OK", b"\xf0K"), "can't be read"),
     ],
 )
-def test_a_false_result_is_caught(result: bytes, words: str) -> None:
-    story = told()
+def test_a_confirmed_result_that_differs_from_the_chain_violates_client_history(
+    result: bytes, message: str
+) -> None:
+    story = confirmed()
     records = tampered(story.records, is_final(2), result=result)
     verdict = judge("client-history", story.context(), records, story.end(9000))
-    assert words in verdict.detail
+    assert message in verdict.detail
     assert (verdict.findings[0].at_us, verdict.findings[0].node) == (2300, "v1.desk")
 
 
-def test_what_was_never_submitted_or_confirmed_twice_is_caught() -> None:
-    story = told()
+def test_an_unsubmitted_or_twice_confirmed_request_violates_client_history() -> None:
+    story = confirmed()
     again = story.records[-1]
     verdict = judge("client-history", story.context(), [*story.records, again], story.end(9000))
     assert "confirmed twice" in verdict.detail
@@ -61,7 +63,7 @@ def test_what_was_never_submitted_or_confirmed_twice_is_caught() -> None:
     assert "never submitted" in verdict.detail
 
 
-def test_real_time_order_is_kept() -> None:
+def test_a_chain_order_against_real_time_violates_client_history() -> None:
     """Bob's request was submitted after alice's second was confirmed, yet lies before it."""
     story = Story()
     early, late = Act("bob", 1), Act("alice", 1)
@@ -80,8 +82,8 @@ def test_real_time_order_is_kept() -> None:
     assert judge("client-history", story.context(), records, story.end(900)).ok
 
 
-def test_a_hostile_clients_history_is_its_own_business() -> None:
-    story = told()
+def test_results_of_a_byzantine_client_are_not_checked() -> None:
+    story = confirmed()
     records = tampered(story.records, is_final(2), result=b"")
     context = story.context(clients={"alice": "alice"})
     assert judge("client-history", context, records, story.end(9000)).ok
@@ -89,7 +91,7 @@ def test_a_hostile_clients_history_is_its_own_business() -> None:
 
 
 def test_a_later_chain_without_the_acknowledged_request_is_caught() -> None:
-    story = told()
+    story = confirmed()
     other = Story()
     other.block(1100, [Act("bob", 7)])
     story.add(NodeChanged(5000, "v3", "up"), executed(5001, "v3", other.blocks[0], True))
@@ -103,8 +105,8 @@ def _fallen(height: int) -> NodeStatus:
     return NodeStatus(up=True, view=0, active=True, executed=height)
 
 
-def test_an_acknowledged_block_that_no_disk_kept_is_lost() -> None:
-    story = told()
+def test_an_acknowledged_block_on_too_few_disks_violates_durability() -> None:
+    story = confirmed()
     fallen = {name: _fallen(2) for name in NAMES}
     verdict = judge("durability", story.context(), story.records, story.end(9000, **fallen))
     assert not verdict.ok
@@ -115,14 +117,13 @@ def test_an_acknowledged_block_that_no_disk_kept_is_lost() -> None:
     assert judge("durability", story.context(), story.records, story.end(9000, **two)).ok
     three = {name: _fallen(2) for name in NAMES[:3]}
     assert not judge("durability", story.context(), story.records, story.end(9000, **three)).ok
-    # With one hostile validator among those that answered, one honest one is enough.
+    # If one of the replying validators is Byzantine, one honest copy is enough.
     context = story.context(honest=frozenset(NAMES) - {"v0"})
     assert judge("durability", context, story.records, story.end(9000, **three)).ok
 
 
-def test_who_loses_blocks_to_rot_is_not_counted_on() -> None:
-    """Found by exploring: one of the f+1 lost the block on its disk, and fetched it again."""
-    story = told()
+def test_durability_excuses_a_validator_that_lost_blocks_to_bit_rot() -> None:
+    story = confirmed()
     three = {name: _fallen(2) for name in NAMES[:3]}
     rot: list[Record] = [FaultChanged(1, "", 0, "bit-rot", True, NAMES[:1])]
     context, end = story.context(), story.end(9000, **three)
@@ -135,14 +136,14 @@ def test_who_loses_blocks_to_rot_is_not_counted_on() -> None:
     assert not judge("durability", context, [*both, *story.records], four).ok
 
 
-def test_a_disk_that_is_down_counts_as_kept() -> None:
-    story = told()
+def test_durability_counts_the_blocks_of_crashed_validators() -> None:
+    story = confirmed()
     down = {name: NodeStatus(up=False, view=0, active=True, executed=0) for name in NAMES}
     assert judge("durability", story.context(), story.records, story.end(9000, **down)).ok
 
 
-def test_an_acknowledgement_of_what_nobody_executed_is_caught() -> None:
-    story = told()
+def test_an_acknowledged_block_that_was_never_executed_violates_durability() -> None:
+    story = confirmed()
     record: Record = msgspec.structs.replace(
         story.records[-1], result=encode(("OK", 4, 0, "")), at_us=4000
     )

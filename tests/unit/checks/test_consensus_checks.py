@@ -1,4 +1,4 @@
-"""Agreement, prepared, signing, state roots, accusations: each holds, and each can fail."""
+"""The checks of agreement, prepared and signed digests, state roots and accusations."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def first_finding(result: CheckResult) -> tuple[int, str, int]:
         "sometimes",
     ],
 )
-def test_an_honest_run_passes(name: str) -> None:
+def test_an_honest_trace_passes_each_check(name: str) -> None:
     story = three_blocks()
     result = judge(name, story.context(), story.records, story.end(10_000))
     assert result.ok, result.detail
@@ -98,22 +98,23 @@ def _is(kind: type[Record], node: str, **fields: Any) -> Callable[[Record], bool
         ("equal-state-roots", _is(Executed, "v2", sequence=2), {"reply_root": OTHER}),
     ],
 )
-def test_a_different_word_is_caught(
+def test_a_conflicting_digest_fails_only_at_an_honest_validator(
     check: str, which: Callable[[Record], bool], changes: dict[str, Any] | None
 ) -> None:
     story = three_blocks()
     records = tampered(story.records, which, **(changes or {"digest": OTHER}))
     result = judge(check, story.context(), records, story.end(10_000))
     assert first_finding(result) == (2002, "v2", 2)
-    hostile = story.context(honest=frozenset(NAMES) - {"v2"})
-    assert judge(check, hostile, records, story.end(10_000)).ok
+    byzantine = story.context(honest=frozenset(NAMES) - {"v2"})
+    assert judge(check, byzantine, records, story.end(10_000)).ok
 
 
 @pytest.mark.parametrize(
     ("field", "category"), [("batch_digest", "batch"), ("header_hash", "header")]
 )
-def test_a_fork_says_what_differs(field: str, category: str) -> None:
-    """One batch with two headers is another failure than two batches."""
+def test_a_fork_is_categorised_by_whether_batch_or_header_differs(
+    field: str, category: str
+) -> None:
     story = three_blocks()
     records = tampered(story.records, _is(Executed, "v2", sequence=2), **{field: OTHER})
     result = judge("agreement", story.context(), records, story.end(10_000))
@@ -127,7 +128,7 @@ def test_a_fork_says_what_differs(field: str, category: str) -> None:
         (3, "view 3 began without what view 0 decided"),
     ],
 )
-def test_a_fork_says_which_rules_forbid_it(view: int, rules: str) -> None:
+def test_a_fork_finding_names_the_violated_rules(view: int, rules: str) -> None:
     story = three_blocks()
     which = _is(Reached, "v2", sequence=2, event="committed")
     records = tampered(story.records, which, digest=OTHER, view=view)
@@ -136,19 +137,19 @@ def test_a_fork_says_which_rules_forbid_it(view: int, rules: str) -> None:
     assert rules in result.detail
 
 
-def test_different_states_say_whether_one_was_taken_over() -> None:
+def test_a_state_root_finding_names_differing_batches_or_a_state_transfer() -> None:
     story = three_blocks()
     which = _is(Executed, "v2", sequence=2)
     same = tampered(story.records, which, state_root=OTHER)
     other = tampered(story.records, which, state_root=OTHER, batch_digest=OTHER)
     taken = [Installed(1, "v2", 1, OTHER, OTHER, OTHER, False), *same]
-    for records, words in (
+    for records, message in (
         (same, "the same batches were executed to different states"),
         (other, "they executed different batches there"),
         (taken, "v2 had taken over the state at 1 from others (PBFT rule 22)"),
     ):
         result = judge("equal-state-roots", story.context(), records, story.end(10_000))
-        assert any(words in finding.what for finding in result.findings), words
+        assert any(message in finding.what for finding in result.findings), message
 
 
 @pytest.mark.parametrize("event", [Signed, Reached])
@@ -161,7 +162,7 @@ def test_a_different_checkpoint_is_caught(event: type[Record]) -> None:
     assert first_finding(result) == (4000 if event is Signed else 4001, "v3", 3)
 
 
-def test_agreement_remembers_across_a_restart() -> None:
+def test_a_decision_changed_after_a_restart_violates_agreement() -> None:
     story = three_blocks()
     story.add(executed(7000, "v1", three_blocks().blocks[0], True))
     records = tampered(
@@ -181,7 +182,7 @@ def test_agreement_remembers_across_a_restart() -> None:
         Signed(8000, "v1", "view-change", 0, 1, 0, OTHER),
     ],
 )
-def test_a_second_signature_under_one_key_is_caught(second: Signed) -> None:
+def test_signing_two_digests_for_one_slot_is_a_violation(second: Signed) -> None:
     story = three_blocks()
     story.add(second)
     result = judge("one-signed-digest", story.context(), story.records, story.end(10_000))
@@ -202,7 +203,7 @@ def test_a_second_signature_under_one_key_is_caught(second: Signed) -> None:
         Signed(8000, "v1", "new-view", 0, 1, 0, OTHER),  # another type than its view-change
     ],
 )
-def test_another_key_may_carry_another_digest(second: Signed) -> None:
+def test_signing_different_digests_for_different_slots_is_allowed(second: Signed) -> None:
     story = three_blocks()
     story.add(second)
     assert judge("one-signed-digest", story.context(), story.records, story.end(10_000)).ok
@@ -221,7 +222,7 @@ def test_an_accused_honest_validator_is_a_violation() -> None:
     assert judge("no-honest-accused", context, story.records, story.end(10_000)).ok
 
 
-def test_an_accusation_says_what_its_evidence_shows() -> None:
+def test_an_accusation_finding_states_whether_its_evidence_verifies() -> None:
     story = three_blocks()
 
     def accused_of(*digests: bytes) -> str:
@@ -238,8 +239,7 @@ def test_an_accusation_says_what_its_evidence_shows() -> None:
     assert "and it proves nothing: the two say the same" in accused_of(OTHER, OTHER)
 
 
-def test_a_commit_that_its_signer_never_sent_is_no_true_vote() -> None:
-    """As when a PREPARE is passed off as a COMMIT."""
+def test_a_certified_commit_that_was_never_sent_violates_true_votes() -> None:
     story = three_blocks()
     records = [
         record
@@ -251,8 +251,8 @@ def test_a_commit_that_its_signer_never_sent_is_no_true_vote() -> None:
     assert "v1 never sent" in result.detail
     fell = [NodeChanged(1, "v1", "down"), *records]
     assert judge("true-votes", story.context(), fell, story.end(10_000)).ok
-    hostile = story.context(honest=frozenset(NAMES) - {"v1"})
-    assert judge("true-votes", hostile, records, story.end(10_000)).ok
+    byzantine = story.context(honest=frozenset(NAMES) - {"v1"})
+    assert judge("true-votes", byzantine, records, story.end(10_000)).ok
 
 
 @pytest.mark.parametrize(
@@ -266,7 +266,7 @@ def test_a_commit_that_its_signer_never_sent_is_no_true_vote() -> None:
         ((0, 1, 0), (), None),  # sent again, byte for byte
     ],
 )
-def test_a_view_change_holds_what_its_sender_committed_to(
+def test_a_view_change_must_cover_its_senders_commits_above_the_checkpoint(
     where: tuple[int, int, int], held: tuple[tuple[int, int], ...], finding: object
 ) -> None:
     story = three_blocks()
@@ -278,11 +278,11 @@ def test_a_view_change_holds_what_its_sender_committed_to(
         return
     assert first_finding(result) == finding
     assert "says that nothing was prepared there; it restarted in between" in result.detail
-    hostile = story.context(honest=frozenset(NAMES) - {"v1"})
-    assert judge("remembered-commits", hostile, story.records, story.end(10_000)).ok
+    byzantine = story.context(honest=frozenset(NAMES) - {"v1"})
+    assert judge("remembered-commits", byzantine, story.records, story.end(10_000)).ok
 
 
-def test_a_certificate_of_an_earlier_view_is_not_enough() -> None:
+def test_a_view_change_with_a_certificate_older_than_the_commit_is_a_violation() -> None:
     story = three_blocks()
     story.add(Signed(7000, "v1", "commit", 0, 1, 3, OTHER))
     story.add(CertificatesShown(8000, "v1", 0, 2, 0, ((1, 0), (2, 0), (3, 0))))

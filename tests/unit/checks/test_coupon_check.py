@@ -1,4 +1,4 @@
-"""What is paid as a coupon: one paisa, one holder or one page too many is seen."""
+"""The coupons and entitlements checks detect wrong amounts, holders and repeated payments."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ STARTS_LATE = replace(GENESIS, first_business_day=RECORD_DAY)
 COUPON = {"series": "pib-51-3y", "number": 2}
 
 
-def told() -> TracedDesk:
+def paid() -> TracedDesk:
     """Sales on both sides of the record date's close, and the coupon in two pages."""
     desk = TracedDesk(STARTS_LATE)
     desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(100 * MILLION))
@@ -35,7 +35,7 @@ def told() -> TracedDesk:
 
 
 def verdict_after(check: str, change: Callable[[list[Posting]], list[Posting]]) -> CheckResult:
-    desk = told()
+    desk = paid()
     desk.falsify("COUPON_PAY", with_postings(change))
     return desk.verdict(check)
 
@@ -47,8 +47,8 @@ def verdict_after(check: str, change: Callable[[list[Posting]], list[Posting]]) 
         ("entitlements", "1 of 1 due coupons paid in full, 0 market claims"),
     ],
 )
-def test_the_truth_passes(check: str, detail: str) -> None:
-    result = told().verdict(check)
+def test_correct_coupon_payments_pass_both_checks(check: str, detail: str) -> None:
+    result = paid().verdict(check)
     assert result.ok, result.detail
     assert result.detail == detail
 
@@ -70,18 +70,18 @@ def one_left_out(postings: list[Posting]) -> list[Posting]:
 
 
 def one_again(postings: list[Posting]) -> list[Posting]:
-    """dealer-1 was on the first page."""
+    """Pay dealer-1 again, which the first page has paid."""
     extra = Posting("dealer-1/main", "PKR", "free", 350 * MILLION // 100)
     debit = replace(postings[0], delta=postings[0].delta - extra.delta)
     return [debit, *postings[1:], extra]
 
 
-def somebody_else_pays(postings: list[Posting]) -> list[Posting]:
+def wrong_payer(postings: list[Posting]) -> list[Posting]:
     return [replace(postings[0], account="sbp/main"), *postings[1:]]
 
 
 def out_of_the_freeze(postings: list[Posting]) -> list[Posting]:
-    """exchange-a's holding was free at the record date, and frozen when it was paid."""
+    """Pay frozen cash for a holding that was still free at the record date."""
     return [replace(p, partition="frozen") if p.delta > 0 else p for p in postings]
 
 
@@ -92,20 +92,19 @@ def out_of_the_freeze(postings: list[Posting]) -> list[Posting]:
         ("entitlements", one_left_out, "exchange-b/main has got 105000000 too little"),
         ("entitlements", out_of_the_freeze, "frozen, and 0 is right"),
         ("coupons", one_again, "pays dealer-1/main again"),
-        ("coupons", somebody_else_pays, "took"),
+        ("coupons", wrong_payer, "took"),
     ],
 )
-def test_what_is_wrong_is_seen(
-    check: str, change: Callable[[list[Posting]], list[Posting]], words: str
+def test_a_falsified_coupon_payment_is_detected(
+    check: str, change: Callable[[list[Posting]], list[Posting]], message: str
 ) -> None:
     result = verdict_after(check, change)
     assert not result.ok
-    assert any(words in finding.what for finding in result.findings), result.findings
+    assert any(message in finding.what for finding in result.findings), result.findings
 
 
-def test_the_whole_coupon_again_is_seen() -> None:
-    """Planted bug 31: the ledger has forgotten that it paid, and pays everybody once more."""
-    desk = told()
+def test_paying_an_entire_coupon_twice_is_detected() -> None:
+    desk = paid()
     first = desk.ledger._state.values["coupon", "pib-51-3y", "2"]
     desk.ledger._state.apply(
         {

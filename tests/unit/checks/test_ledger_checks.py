@@ -1,4 +1,4 @@
-"""The ledger's checks: the truth passes, whatever the transaction; each lie is seen."""
+"""The ledger checks pass every correct transaction and detect falsified receipts."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ from tests.unit.ledger.test_revoked_seat import SIX
 
 CHECKS = ("programme-cap", "restraints", "securities", "authority", "conservation")
 WITH_A_JUMP = ("COUPON_DECLARE", "COUPON_PAY", "REDEEM")
-"""Their samples put the business date where no block has put it."""
+"""Transaction types whose samples set the business date directly, and so cannot be replayed."""
 
 
-def told(make: Callable[[Desk], Sample], genesis: Genesis = GENESIS) -> TracedDesk:
+def traced(make: Callable[[Desk], Sample], genesis: Genesis = GENESIS) -> TracedDesk:
     desk = TracedDesk(genesis)
     sender, body, cosigners = make(desk)
     type_name = str(type(body).__struct_config__.tag)
@@ -44,8 +44,10 @@ def told(make: Callable[[Desk], Sample], genesis: Genesis = GENESIS) -> TracedDe
 
 
 @pytest.mark.parametrize(("type_name", "make"), ALL)
-def test_the_truth_passes(type_name: str, make: Callable[[Desk], Sample]) -> None:
-    desk = told(make)
+def test_correct_transactions_pass_the_ledger_checks(
+    type_name: str, make: Callable[[Desk], Sample]
+) -> None:
+    desk = traced(make)
     names = CHECKS if type_name in WITH_A_JUMP else (*CHECKS, "replay-from-genesis")
     for name in names:
         result = desk.verdict(name)
@@ -53,7 +55,7 @@ def test_the_truth_passes(type_name: str, make: Callable[[Desk], Sample]) -> Non
 
 
 def other_role(id_: str) -> Genesis:
-    """Genesis as it would be if a party were somebody else."""
+    """The genesis with a different role for one party."""
     role: Any = "secp" if id_ != "secp" else "vault"
     parties = tuple(replace(p, role=role) if p.id == id_ else p for p in GENESIS.parties)
     seats = tuple(seat for seat in GENESIS.validators if seat.id != id_)
@@ -64,29 +66,31 @@ class TestAuthority:
     ANYBODY = ("KEY_ROTATE", "EVIDENCE")
 
     @pytest.mark.parametrize(("type_name", "make"), ALL)
-    def test_a_sender_of_another_role(self, type_name: str, make: Callable[[Desk], Sample]) -> None:
-        desk = told(make)
+    def test_a_sender_with_the_wrong_role_violates_authority(
+        self, type_name: str, make: Callable[[Desk], Sample]
+    ) -> None:
+        desk = traced(make)
         sender = desk.receipts[-1].client
         result = desk.verdict("authority", other_role(sender))
         found = [f.what for f in result.findings if f.height == desk.ledger.height]
         assert bool(found) == (type_name not in self.ANYBODY), result
 
     @pytest.mark.parametrize(("type_name", "make"), ALL)
-    def test_a_co_signer_of_another_role(
+    def test_a_co_signer_with_the_wrong_role_violates_authority(
         self, type_name: str, make: Callable[[Desk], Sample]
     ) -> None:
         cosigners = make(Desk())[2]
         if not cosigners or type_name in ("KEY_ROTATE", "CASH_BURN", "VALIDATOR_UPDATE"):
             return  # these co-sign as themselves, not in a role
-        result = told(make).verdict("authority", other_role(cosigners[0]))
+        result = traced(make).verdict("authority", other_role(cosigners[0]))
         assert any("didn't co-sign" in f.what for f in result.findings)
 
     @pytest.mark.parametrize("licence", ["NOC_GRANTED", "SUSPENDED", "REVOKED"])
     @pytest.mark.parametrize(("type_name", "make"), ALL)
-    def test_a_licence_that_had_fallen(
+    def test_a_sender_without_the_required_licence_violates_authority(
         self, type_name: str, make: Callable[[Desk], Sample], licence: Licence
     ) -> None:
-        desk = told(make)
+        desk = traced(make)
         sender = desk.ledger.get("party", desk.receipts[-1].client)
         if sender.role not in ("vasp", "investor") or sender.custodian == "dealer-1":
             return
@@ -102,8 +106,10 @@ class TestAuthority:
         assert bool(found) != may, result
 
     @pytest.mark.parametrize(("type_name", "make"), ALL)
-    def test_while_paused(self, type_name: str, make: Callable[[Desk], Sample]) -> None:
-        desk = told(make)
+    def test_only_exempt_transactions_pass_authority_during_a_pause(
+        self, type_name: str, make: Callable[[Desk], Sample]
+    ) -> None:
+        desk = traced(make)
         check = Authority(desk.context())
         *before, last = desk.executed_blocks()
         for record, block in before:
@@ -115,7 +121,7 @@ class TestAuthority:
         works = type_name == "VALIDATOR_UPDATE" or (row and row["while_paused"] == "yes")
         assert bool(check.findings) != bool(works)
 
-    def test_a_seizure_during_a_pause(self) -> None:
+    def test_a_forced_transfer_during_a_pause_passes_only_if_the_policy_allows_it(self) -> None:
         desk = TracedDesk(with_policies(forced_transfer_exceeds=("pause",)))
         desk.ok("mof", "PAUSE", "sbp")
         seize = {"source": "ali/main", "target": "sara/main", "order": "court 7"}
@@ -123,9 +129,8 @@ class TestAuthority:
         assert desk.verdict("authority").ok
         assert "while the ledger is paused" in desk.verdict("authority", GENESIS).detail
 
-    def test_a_key_of_another_custodians_client(self) -> None:
-        """Read as if ali had been with dealer-1 from the beginning."""
-        desk = told(recover_key)
+    def test_recovering_the_key_of_another_custodians_client_violates_authority(self) -> None:
+        desk = traced(recover_key)
         assert desk.verdict("authority").ok
         parties = tuple(
             replace(p, custodian="dealer-1") if p.id == "ali" else p for p in GENESIS.parties
@@ -133,8 +138,8 @@ class TestAuthority:
         result = desk.verdict("authority", replace(GENESIS, parties=parties))
         assert "ali is no client of its" in result.detail
 
-    def test_a_recovered_key_counts(self) -> None:
-        desk = told(recover_key)
+    def test_after_key_recovery_only_the_new_key_passes_authority(self) -> None:
+        desk = traced(recover_key)
         pay = {"source": "ali/main", "target": "sara/main", "amount": money(5)}
         desk.ok("ali", "TRANSFER", **pay)
         assert desk.verdict("authority").ok
@@ -142,12 +147,12 @@ class TestAuthority:
         stolen = lambda receipt: changed(receipt, type="TRANSFER", code="OK")  # noqa: E731
         block = desk.trace[-1].block
         assert block is not None
-        lie = replace(block, receipts=(stolen(block.receipts[0]),))
-        desk.trace[-1] = replace(desk.trace[-1], block=lie)
+        forged = replace(block, receipts=(stolen(block.receipts[0]),))
+        desk.trace[-1] = replace(desk.trace[-1], block=forged)
         assert "not signed with a registered key" in desk.verdict("authority").detail
 
-    def test_an_old_key(self) -> None:
-        desk = told(dict(ALL)["KEY_ROTATE"])
+    def test_an_unregistered_key_violates_authority(self) -> None:
+        desk = traced(dict(ALL)["KEY_ROTATE"])
         parties = tuple(
             replace(p, public_key=bytes(32)) if p.id == "vault" else p for p in GENESIS.parties
         )
@@ -156,7 +161,7 @@ class TestAuthority:
 
 
 class TestRemovals:
-    """What the ledger does to a committee by itself: only to firms whose licence is gone."""
+    """The authority check on automatic removals of validators."""
 
     def _revoked(self) -> TracedDesk:
         desk = TracedDesk(SIX)
@@ -165,7 +170,7 @@ class TestRemovals:
         assert desk.system_receipts[-1].type == "VALIDATOR_REMOVAL"
         return desk
 
-    def test_the_truth_passes(self) -> None:
+    def test_removing_a_revoked_validator_passes_authority(self) -> None:
         result = self._revoked().verdict("authority", SIX)
         assert result.ok, result.detail
 
@@ -177,7 +182,9 @@ class TestRemovals:
             ("nobody", "nobody has no seat"),
         ],
     )
-    def test_another_is_removed(self, named: str, says: str) -> None:
+    def test_removing_a_validator_without_a_revoked_licence_violates_authority(
+        self, named: str, says: str
+    ) -> None:
         desk = self._revoked()
         record = desk.trace[-1]
         assert record.block is not None
@@ -188,7 +195,7 @@ class TestRemovals:
         found = [f.what for f in desk.verdict("authority", SIX).findings]
         assert any(says in what for what in found), found
 
-    def test_nobody_is_removed(self) -> None:
+    def test_keeping_a_validator_with_a_revoked_licence_violates_authority(self) -> None:
         desk = self._revoked()
         record = desk.trace[-1]
         assert record.block is not None
@@ -197,13 +204,15 @@ class TestRemovals:
         found = [f.what for f in desk.verdict("authority", SIX).findings]
         assert any("exchange-a keeps its seat" in what for what in found), found
 
-    def test_fewer_than_four_would_remain(self) -> None:
+    def test_a_removal_that_leaves_fewer_than_four_validators_violates_authority(self) -> None:
         seats = SIX.validators[1:5]
         result = self._revoked().verdict("authority", replace(SIX, validators=seats))
         assert any("fewer than 4" in f.what for f in result.findings)
 
     @pytest.mark.parametrize(("left", "ok"), [(4, True), (3, False)])
-    def test_an_epoch_begins_with_four_or_more(self, left: int, ok: bool) -> None:
+    def test_an_epoch_with_fewer_than_four_validators_violates_authority(
+        self, left: int, ok: bool
+    ) -> None:
         desk = self._revoked()
         record = desk.trace[-1]
         assert record.block is not None
@@ -217,17 +226,16 @@ class TestRemovals:
 
 
 class TestProgrammeCap:
-    def test_one_cent_less_would_not_do(self) -> None:
+    def test_exceeding_the_programme_cap_by_under_one_cent_is_detected(self) -> None:
         """200 million at 160 from before, 100 million at 157 issued."""
-        desk = told(settle_auction)
+        desk = traced(settle_auction)
         exact = 200 * MILLION * 10_000 // 1_600_000 + 100 * MILLION * 10_000 // 1_570_000
         for cap, ok in ((exact + 1, True), (exact, False)):
             policies = replace(GENESIS.policies, programme_cap_cents=cap)
             result = desk.verdict("programme-cap", replace(GENESIS, policies=policies))
             assert result.ok == ok, result.detail
 
-    def test_redemption_makes_room(self) -> None:
-        """The check's own book follows holdings: what is redeemed has given its share back."""
+    def test_a_redemption_releases_the_same_programme_share_in_check_and_ledger(self) -> None:
         desk = TracedDesk(BILLS)
         desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(50 * MILLION))
         sale = {"source": "exchange-a/main", "target": "dealer-1/main"}
@@ -247,8 +255,8 @@ class TestProgrammeCap:
 
 
 class TestRestraints:
-    def test_frozen_quantity_that_is_sent(self) -> None:
-        desk = told(dict(ALL)["TRANSFER"])
+    def test_transferring_a_frozen_quantity_violates_restraints(self) -> None:
+        desk = traced(dict(ALL)["TRANSFER"])
         assert desk.verdict("restraints").ok
         desk.falsify(
             "TRANSFER",
@@ -257,7 +265,9 @@ class TestRestraints:
         assert "that is frozen" in desk.verdict("restraints").detail
 
     @pytest.mark.parametrize("what", [{"account": "ali/main"}, {"party": "ali"}])
-    def test_what_leaves_a_frozen_account(self, what: dict[str, str]) -> None:
+    def test_a_transfer_out_of_a_frozen_account_violates_restraints(
+        self, what: dict[str, str]
+    ) -> None:
         desk = TracedDesk()
         pay = {"source": "ali/main", "target": "sara/main", "amount": money(5)}
         for order in ("court 7", "court 8"):
@@ -271,7 +281,9 @@ class TestRestraints:
         assert "out of ali/main, which is frozen" in desk.verdict("restraints").detail
 
     @pytest.mark.parametrize(("source", "target"), [("ali", "sara"), ("sara", "ali")])
-    def test_who_is_barred_takes_part(self, source: str, target: str) -> None:
+    def test_a_transfer_to_or_from_a_barred_party_violates_restraints(
+        self, source: str, target: str
+    ) -> None:
         desk = TracedDesk()
         desk.ok("pvara", "PARTY_BAR", party="vault", order="decision 2")
         desk.ok("pvara", "PARTY_BAR", party="ali", order="decision 3")
@@ -284,14 +296,14 @@ class TestRestraints:
             desk.ok(source, "TRANSFER", **pay)
         assert "whose owner is barred" in desk.verdict("restraints").detail
 
-    def test_an_order_lifted_by_somebody_else(self) -> None:
+    def test_lifting_another_authoritys_freeze_violates_restraints(self) -> None:
         desk = TracedDesk()
         desk.ok("pvara", "FREEZE", party="ali", order="court 7")
         desk.ok("pvara", "UNFREEZE", party="ali", order="court 7")
         desk.falsify("UNFREEZE", lambda receipt: changed(receipt, client="sbp"))
         assert "lifts an order that nobody gave" in desk.verdict("restraints").detail
 
-    def test_an_inflow_to_a_client_of_a_suspended_firm(self) -> None:
+    def test_an_inflow_to_a_client_of_a_suspended_firm_violates_restraints(self) -> None:
         desk = TracedDesk()
         where = {"source": "exchange-b/main", "target": "ali/main"}
         desk.ok("exchange-b", "TRANSFER", **where, amount=money(5))
@@ -305,7 +317,7 @@ class TestRestraints:
         outward.ok("ali", "TRANSFER", **out, amount=money(5))
         assert outward.verdict("restraints", fallen).ok, "what flows out is no inflow"
 
-    def test_a_licence_set_on_the_way_is_followed(self) -> None:
+    def test_an_inflow_after_a_suspension_during_the_run_violates_restraints(self) -> None:
         desk = TracedDesk()
         desk.ok("pvara", "LICENCE_SET", party="exchange-a", state="SUSPENDED")
         assert desk.do("ali", "DVP_CANCEL", id="none").code == "E_STATE"
@@ -316,7 +328,7 @@ class TestRestraints:
 
 
 class TestOrdersOnTrades:
-    """An order that takes what a trade reserves gives both sides back what is left of it."""
+    """An order that seizes reserved assets must release both legs of the trade."""
 
     CHECK = "delivery-versus-payment"
 
@@ -330,20 +342,21 @@ class TestOrdersOnTrades:
         desk.ok("pvara", "FREEZE", **order, amount=money(90 * MILLION, "pib-51-3y"))
         return desk
 
-    def test_the_truth_passes(self, desk: TracedDesk) -> None:
+    def test_orders_that_release_entire_trades_pass_dvp(self, desk: TracedDesk) -> None:
         where = {"source": "exchange-b/main", "target": "sbp/main", "order": "court 8"}
         desk.ok("pvara", "FORCED_TRANSFER", "sbp", **where, amount=money(20_000 * MILLION))
         result = desk.verdict(self.CHECK)
         assert result.ok, result.detail
         assert "2 released, 0 reserved" in result.detail
 
-    def test_the_buyers_cash_stays_reserved(self, desk: TracedDesk) -> None:
+    def test_a_freeze_that_leaves_the_buyers_cash_reserved_violates_dvp(
+        self, desk: TracedDesk
+    ) -> None:
         kept = with_postings(lambda ps: [p for p in ps if p.account != "exchange-b/main"])
         desk.falsify("FREEZE", kept)
         assert "didn't release what the instructions held" in desk.verdict(self.CHECK).detail
 
-    def test_deadlines_that_a_pause_stops(self) -> None:
-        """Past a deadline that the pause has put off; then past that."""
+    def test_the_dvp_check_extends_deadlines_by_the_length_of_a_pause(self) -> None:
         desk = TracedDesk(with_policies(deadlines_while_paused="stop"))
         desk.send("exchange-a", dvp_body(deadline_us=50_000))
         desk.ok("exchange-b", "DVP_ACCEPT", id="d")
@@ -354,7 +367,7 @@ class TestOrdersOnTrades:
         assert desk.verdict(self.CHECK).detail == "0 settled, 1 released, 0 reserved"
         assert not desk.verdict(self.CHECK, GENESIS).ok, "as if deadlines ran on"
 
-    def test_half_a_trade_is_taken(self, desk: TracedDesk) -> None:
+    def test_a_freeze_that_releases_half_a_trade_violates_dvp(self, desk: TracedDesk) -> None:
         half = with_postings(
             lambda ps: [
                 replace(p, delta=p.delta // 2) if p.partition == "reserved" else p for p in ps
@@ -364,7 +377,7 @@ class TestOrdersOnTrades:
         assert not desk.verdict(self.CHECK).ok
 
 
-def test_numbers_count_by_the_key_that_others_replaced() -> None:
+def test_exactly_once_tracks_request_numbers_per_recovered_key() -> None:
     desk = TracedDesk()
     pay = {"source": "ali/main", "target": "sara/main", "amount": money(5)}
     first = desk.request("ali", body_of("TRANSFER", pay))
@@ -378,13 +391,13 @@ def test_numbers_count_by_the_key_that_others_replaced() -> None:
         assert desk.verdict("exactly-once").ok
     block = desk.trace[-1].block
     assert block is not None
-    lie = replace(block, receipts=(changed(receipt, code="OK"),))
-    desk.trace[-1] = replace(desk.trace[-1], block=lie)
+    forged = replace(block, receipts=(changed(receipt, code="OK"),))
+    desk.trace[-1] = replace(desk.trace[-1], block=forged)
     assert "request 1 of ali took effect a second time" in desk.verdict("exactly-once").detail
 
 
 class TestRedeemedTrades:
-    """Of securities that are sold, but not delivered when their series is redeemed."""
+    """Trades that are still unsettled when their series is redeemed."""
 
     CHECK = "delivery-versus-payment"
 
@@ -398,12 +411,12 @@ class TestRedeemedTrades:
         desk.ok("sbp", "REDEEM", series=BILL.id)
         return desk
 
-    def test_the_proceeds_are_delivered(self) -> None:
+    def test_settling_a_redeemed_trade_with_its_proceeds_passes_dvp(self) -> None:
         desk = self._redeemed()
         desk.ok("exchange-b", "DVP_SETTLE", id="d")
         assert desk.verdict(self.CHECK).ok
 
-    def test_proceeds_that_the_seller_gets_free(self) -> None:
+    def test_unreserved_proceeds_of_a_redeemed_trade_violate_dvp(self) -> None:
         desk = self._redeemed()
         free = lambda ps: [replace(p, partition="free") if p.delta > 0 else p for p in ps]  # noqa: E731
         desk.falsify("REDEEM", with_postings(free))
@@ -411,24 +424,24 @@ class TestRedeemedTrades:
 
 
 class TestSecurities:
-    def test_half_a_unit(self) -> None:
-        desk = told(settle_auction)
+    def test_moving_a_fraction_of_the_denomination_is_detected(self) -> None:
+        desk = traced(settle_auction)
         half = lambda p: [*p[:-1], replace(p[-1], delta=p[-1].delta - 1)]  # noqa: E731
         desk.falsify("AUCTION_SETTLE", with_postings(half))
         assert "no multiple of 10000000" in desk.verdict("securities").detail
 
-    def test_a_bond_left_after_redemption(self) -> None:
-        desk = told(dict(ALL)["REDEEM"])
+    def test_supply_left_after_redemption_is_detected(self) -> None:
+        desk = traced(dict(ALL)["REDEEM"])
         desk.falsify("REDEEM", lambda r: changed(r, minted=(("mtb-364", 500_000),)))
         assert "which is redeemed" in desk.verdict("securities").detail
 
-    def test_more_metal_than_attested(self) -> None:
-        desk = told(dict(ALL)["COMMODITY_MINT"])
+    def test_minting_more_metal_than_attested_is_detected(self) -> None:
+        desk = traced(dict(ALL)["COMMODITY_MINT"])
         desk.falsify("COMMODITY_MINT", lambda r: changed(r, minted=(("gold", 800_001),)))
         assert "leaves 800001 of gold, backed by 800000" in desk.verdict("securities").detail
 
-    def test_handed_out_metal_backs_nothing(self) -> None:
-        desk = told(dict(ALL)["COMMODITY_REDEEM"])
+    def test_withdrawn_metal_no_longer_counts_as_backing(self) -> None:
+        desk = traced(dict(ALL)["COMMODITY_REDEEM"])
         desk.falsify("COMMODITY_REDEEM", lambda r: changed(r, minted=(("gold", 200_001),)))
         assert "backed by 700000" in desk.verdict("securities").detail
 
@@ -442,18 +455,20 @@ class TestReplay:
             ({"detail": "x"}, "receipts"),
         ],
     )
-    def test_a_receipt_that_does_not_follow(self, changes: dict[str, Any], words: str) -> None:
-        desk = told(dict(ALL)["TRANSFER"])
+    def test_a_falsified_receipt_fails_the_replay(
+        self, changes: dict[str, Any], message: str
+    ) -> None:
+        desk = traced(dict(ALL)["TRANSFER"])
         desk.falsify("TRANSFER", lambda r: changed(r, **changes))
-        assert f"another {words}" in desk.verdict("replay-from-genesis").detail
+        assert f"another {message}" in desk.verdict("replay-from-genesis").detail
 
-    def test_another_genesis_is_another_chain(self) -> None:
-        desk = told(dict(ALL)["TRANSFER"])
+    def test_a_different_genesis_fails_the_replay(self) -> None:
+        desk = traced(dict(ALL)["TRANSFER"])
         other = replace(GENESIS, chain="other")
         assert not desk.verdict("replay-from-genesis", other).ok
 
-    def test_heights_in_any_order(self) -> None:
-        desk = told(settle_auction)
+    def test_the_replay_accepts_blocks_reported_out_of_order(self) -> None:
+        desk = traced(settle_auction)
         desk.trace.reverse()
         result = desk.verdict("replay-from-genesis")
         assert result.detail.startswith(f"{desk.ledger.height} blocks")

@@ -1,4 +1,4 @@
-"""What checks forget of a long run changes no verdict, and they do forget."""
+"""Pruning frees the memory of checks without changing a verdict."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def ran() -> tuple[Simulation, list[str]]:
 
 
 def remembered(simulation: Simulation) -> int:
-    """How many entries all tables of all checks have."""
+    """The total number of entries in the tables of all checks."""
     tables = (table for check in simulation.suite.checks for table in vars(check).values())
     return sum(len(table) for table in tables if isinstance(table, dict | set))
 
 
-def test_verdicts_are_those_of_checks_that_remember_everything(
+def test_pruning_halves_the_memory_of_checks_and_keeps_their_verdicts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(LeftBehind.__init__, "__defaults__", (1 << 62,))
@@ -38,7 +38,7 @@ def test_verdicts_are_those_of_checks_that_remember_everything(
     assert remembered(forgetful) < remembered(everything) // 2
 
 
-def test_one_that_stands_still_keeps_its_heights_remembered() -> None:
+def test_a_stalled_validator_prevents_pruning_of_its_heights() -> None:
     forgotten: list[int] = []
     behind = LeftBehind(("a", "b"), Parameters(window=4), [forgotten.append], every=10)
     executed = Executed(0, "a", 1, b"", b"", b"", b"", 0, False)
@@ -71,7 +71,7 @@ at = "26100ms"
 """
 
 
-def test_who_lost_its_blocks_may_end_below_what_is_remembered(
+def test_a_validator_that_ends_below_the_pruned_height_raises_no_safety_alarm(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(LeftBehind.__init__, "__defaults__", (20,))

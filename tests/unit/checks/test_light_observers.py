@@ -1,4 +1,4 @@
-"""What a light observer believes is held against what honest validators executed."""
+"""The light-observers check compares accepted proofs with the honest chain."""
 
 from __future__ import annotations
 
@@ -19,30 +19,30 @@ OPENING = {("alice/cash", "PKR", "free"): 100}
 
 def story() -> Story:
     """Alice pays 10 in block 1 and 20 in block 2; an auditor believes it."""
-    told = Story(opening=OPENING)
+    trace = Story(opening=OPENING)
     for number, paid in ((1, 10), (2, 20)):
         act = Act("alice", number, postings=(Posting("alice/cash", "PKR", "free", -paid),))
-        told.decide(number * 1000, told.block(number * 1000, [act]))
-    first, second = told.blocks
-    told.add(
+        trace.decide(number * 1000, trace.block(number * 1000, [act]))
+    first, second = trace.blocks
+    trace.add(
         Proven(3000, "auditor", "blocks", 2, second.header.hash, amounts=(2, 0)),
         Proven(3000, "auditor", "receipt", 1, first.receipts[0].digest, "alice/cash"),
         Proven(3000, "auditor", "receipt", 2, second.receipts[0].digest, "alice"),
         Proven(3000, "auditor", "balance", 1, b"", "alice/cash", "PKR", (90, 0, 0)),
         Proven(3000, "auditor", "balance", 2, b"", "alice/cash", "PKR", (70, 0, 0)),
     )
-    return told
+    return trace
 
 
-def judge(told: Story, watchers: tuple[str, ...] = ("auditor",), **more: Any) -> CheckResult:
-    check = LightObservers(told.context(watchers=frozenset(watchers), **more))
-    for record in told.records:
+def judge(trace: Story, watchers: tuple[str, ...] = ("auditor",), **more: Any) -> CheckResult:
+    check = LightObservers(trace.context(watchers=frozenset(watchers), **more))
+    for record in trace.records:
         if type(record) in check.subscribes:
             check.on_record(record)
-    return check.finish(told.end(9000))
+    return check.finish(trace.end(9000))
 
 
-def test_rule_29_what_it_believes_is_what_was_executed() -> None:
+def test_rule_29_proofs_that_match_the_chain_pass() -> None:
     result = judge(story())
     assert result.ok, result.detail
     assert result.detail == (
@@ -50,20 +50,20 @@ def test_rule_29_what_it_believes_is_what_was_executed() -> None:
     )
 
 
-def test_what_is_proven_again_counts_once_here_and_in_the_summary() -> None:
-    told = story()
-    proofs = [record for record in told.records if isinstance(record, Proven)]
+def test_a_repeated_proof_counts_once_in_the_check_and_the_summary() -> None:
+    trace = story()
+    proofs = [record for record in trace.records if isinstance(record, Proven)]
     for_another_account = msgspec.structs.replace(proofs[1], account="alice")
-    told.add(*proofs, for_another_account)
+    trace.add(*proofs, for_another_account)
     watchers = Watchers(frozenset({"auditor"}))
-    for record in told.records:
+    for record in trace.records:
         watchers.on_record(record)
     (line,) = watchers.lines()
     assert (line.receipts, line.balances) == (2, 2)
-    assert judge(told).detail.startswith("2 receipts, 2 balances and 1 headers")
+    assert judge(trace).detail.startswith("2 receipts, 2 balances and 1 headers")
 
 
-def test_where_nobody_watches_nothing_is_read() -> None:
+def test_the_check_subscribes_to_nothing_without_light_observers() -> None:
     check = LightObservers(story().context())
     assert check.subscribes == ()
     assert check.finish(story().end(1)).ok
@@ -83,22 +83,22 @@ WRONG: list[tuple[str, int, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize(("words", "which", "changes"), WRONG)
-def test_rule_29_anything_else_is_a_violation(
-    words: str, which: int, changes: dict[str, Any]
+def test_rule_29_a_proof_that_differs_from_the_chain_is_a_violation(
+    message: str, which: int, changes: dict[str, Any]
 ) -> None:
-    told = story()
-    at = [n for n, record in enumerate(told.records) if type(record) is Proven][which]
-    told.records[at] = msgspec.structs.replace(told.records[at], **changes)
-    result = judge(told)
+    trace = story()
+    at = [n for n, record in enumerate(trace.records) if type(record) is Proven][which]
+    trace.records[at] = msgspec.structs.replace(trace.records[at], **changes)
+    result = judge(trace)
     assert not result.ok
-    assert words in result.detail
+    assert message in result.detail
     assert result.findings[0].node == "auditor"
 
 
-def test_rule_29_what_only_the_hostile_executed_counts_for_nothing() -> None:
-    told = story()
-    hostile: list[Record] = [r for r in told.records if not isinstance(r, Executed)]
-    hostile[:0] = [r for r in told.records if isinstance(r, Executed) and r.node == "v3"]
-    told.records = hostile
-    result = judge(told, honest=frozenset({"v0", "v1", "v2"}))
+def test_rule_29_a_proof_of_a_block_that_only_a_byzantine_node_executed_is_a_violation() -> None:
+    trace = story()
+    byzantine: list[Record] = [r for r in trace.records if not isinstance(r, Executed)]
+    byzantine[:0] = [r for r in trace.records if isinstance(r, Executed) and r.node == "v3"]
+    trace.records = byzantine
+    result = judge(trace, honest=frozenset({"v0", "v1", "v2"}))
     assert not result.ok

@@ -1,4 +1,4 @@
-"""Conservation and delivery versus payment: a paisa too many is seen, and half a settlement."""
+"""The conservation and delivery-versus-payment checks."""
 
 from __future__ import annotations
 
@@ -73,8 +73,8 @@ PROPOSE = dvp(2, TERMS)
 ACCEPT = dvp(3, DvpAccept(id="d1"), RESERVE)
 
 
-def told(*blocks: list[Act], system: dict[int, list[Act]] | None = None) -> Story:
-    """A block a millisecond, executed by everybody."""
+def trace(*blocks: list[Act], system: dict[int, list[Act]] | None = None) -> Story:
+    """A trace in which all validators execute one block per millisecond."""
     story = Story(opening=dict(OPENING))
     for height, acts in enumerate(blocks, start=1):
         own = (system or {}).get(height, [])
@@ -86,12 +86,12 @@ def verdict(check: str, story: Story) -> CheckResult:
     return judge(check, story.context(), story.records, story.end(9000))
 
 
-def whole() -> Story:
-    return told([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), SETTLE)])
+def settled() -> Story:
+    return trace([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), SETTLE)])
 
 
 def test_a_mint_and_a_settled_dvp_pass() -> None:
-    story = whole()
+    story = settled()
     assert verdict("conservation", story).ok
     result = verdict("delivery-versus-payment", story)
     assert result.ok, result.detail
@@ -127,17 +127,17 @@ def test_a_mint_and_a_settled_dvp_pass() -> None:
         ),
     ],
 )
-def test_money_out_of_nothing_is_caught(act: Act, words: str) -> None:
-    result = verdict("conservation", told([], [act]))
-    assert result.ok == (not words)
-    if words:
-        assert any(words in finding.what for finding in result.findings)
+def test_unbalanced_postings_and_overdrafts_violate_conservation(act: Act, message: str) -> None:
+    result = verdict("conservation", trace([], [act]))
+    assert result.ok == (not message)
+    if message:
+        assert any(message in finding.what for finding in result.findings)
         finding = result.findings[0]
         assert (finding.at_us, finding.node, finding.height) == (2000, "v0", 2)
 
 
-def test_the_validators_ledgers_equal_the_journal_at_their_height() -> None:
-    story = whole()
+def test_a_final_balance_that_differs_from_the_postings_violates_conservation() -> None:
+    story = settled()
     at_end = {
         ("alice/bonds", "PIB", "free"): 200,
         ("bob/bonds", "PIB", "free"): 300,
@@ -160,7 +160,7 @@ def test_the_validators_ledgers_equal_the_journal_at_their_height() -> None:
 
 @pytest.mark.parametrize("legs", [SETTLE[:2], SETTLE[2:], SETTLE[:3], ()])
 def test_half_a_settlement_is_caught(legs: tuple[Posting, ...]) -> None:
-    story = told([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), legs)])
+    story = trace([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), legs)])
     result = verdict("delivery-versus-payment", story)
     assert "isn't both of its legs" in result.detail
     finding = result.findings[0]
@@ -175,12 +175,12 @@ def test_a_settlement_at_another_price_is_caught(delta: int) -> None:
         Posting("bob/cash", "PKR", "reserved", -900 - delta),
         Posting("alice/cash", "PKR", "free", 900 + delta),
     )
-    story = told([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), legs)])
+    story = trace([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), legs)])
     assert "isn't both of its legs" in verdict("delivery-versus-payment", story).detail
 
 
-def test_accepting_reserves_both_legs() -> None:
-    story = told([PROPOSE], [dvp(3, DvpAccept(id="d1"), RESERVE[:2])])
+def test_an_acceptance_that_reserves_one_leg_violates_dvp() -> None:
+    story = trace([PROPOSE], [dvp(3, DvpAccept(id="d1"), RESERVE[:2])])
     result = verdict("delivery-versus-payment", story)
     assert "isn't both of its legs" in result.detail
     assert any("0 of PKR reserved" in finding.what for finding in result.findings)
@@ -189,22 +189,22 @@ def test_accepting_reserves_both_legs() -> None:
 def test_settling_twice_or_unaccepted_is_caught() -> None:
     settle = dvp(4, DvpSettle(id="d1"), SETTLE)
     again = dvp(5, DvpSettle(id="d1"), SETTLE)
-    for story in (told([PROPOSE], [ACCEPT], [settle, again]), told([PROPOSE], [settle])):
+    for story in (trace([PROPOSE], [ACCEPT], [settle, again]), trace([PROPOSE], [settle])):
         assert "without a live instruction" in verdict("delivery-versus-payment", story).detail
 
 
-def test_cancelling_gives_everything_back() -> None:
-    good = told([PROPOSE], [ACCEPT], [dvp(4, DvpCancel(id="d1"), RELEASE)])
+def test_a_cancellation_must_release_both_reservations() -> None:
+    good = trace([PROPOSE], [ACCEPT], [dvp(4, DvpCancel(id="d1"), RELEASE)])
     assert verdict("delivery-versus-payment", good).ok
-    bad = told([PROPOSE], [ACCEPT], [dvp(4, DvpCancel(id="d1"))])
+    bad = trace([PROPOSE], [ACCEPT], [dvp(4, DvpCancel(id="d1"))])
     result = verdict("delivery-versus-payment", bad)
     assert any(finding.category == "stranded" for finding in result.findings)
-    unaccepted = told([PROPOSE], [dvp(4, DvpCancel(id="d1"))])
+    unaccepted = trace([PROPOSE], [dvp(4, DvpCancel(id="d1"))])
     assert verdict("delivery-versus-payment", unaccepted).ok
 
 
-def test_a_failed_step_changes_nothing() -> None:
-    story = told([PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), code="E_LICENCE")])
+def test_a_failed_settlement_leaves_the_trade_reserved() -> None:
+    story = trace([PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), code="E_LICENCE")])
     result = verdict("delivery-versus-payment", story)
     assert result.ok
     assert result.detail.endswith("1 reserved")
@@ -212,38 +212,38 @@ def test_a_failed_step_changes_nothing() -> None:
 
 def test_expiry_releases_at_the_first_block_past_the_deadline() -> None:
     release = Act("", 0, None, postings=RELEASE)
-    on_time = told([PROPOSE], [ACCEPT], [], [MINT], system={4: [release]})
+    on_time = trace([PROPOSE], [ACCEPT], [], [MINT], system={4: [release]})
     assert on_time.blocks[3].header.time_us > DEADLINE_US
     assert verdict("delivery-versus-payment", on_time).ok
     assert verdict("conservation", on_time).ok
-    forgotten = told([PROPOSE], [ACCEPT], [], [MINT])
+    forgotten = trace([PROPOSE], [ACCEPT], [], [MINT])
     result = verdict("delivery-versus-payment", forgotten)
     assert result.findings[0].height == 4
-    early = told([PROPOSE], [ACCEPT], [MINT], system={3: [release]})
+    early = trace([PROPOSE], [ACCEPT], [MINT], system={3: [release]})
     assert verdict("delivery-versus-payment", early).findings[0].height == 3
 
 
-def test_an_instruction_lives_up_to_its_deadline() -> None:
-    story = told([PROPOSE], [ACCEPT])
+def test_a_settlement_passes_at_the_deadline_and_fails_after_it() -> None:
+    story = trace([PROPOSE], [ACCEPT])
     settle = dvp(4, DvpSettle(id="d1"), SETTLE)
     story.decide(DEADLINE_US, story.block(DEADLINE_US, [settle]))
     assert verdict("delivery-versus-payment", story).ok
-    late = told([PROPOSE], [ACCEPT])
+    late = trace([PROPOSE], [ACCEPT])
     late.decide(DEADLINE_US + 1, late.block(DEADLINE_US + 1, [settle]))
     assert not verdict("delivery-versus-payment", late).ok
 
 
-def test_what_expires_goes_back_to_whom_it_belongs() -> None:
+def test_an_expiry_that_credits_the_wrong_account_violates_dvp() -> None:
     stolen = (*RELEASE[:3], Posting("alice/cash", "PKR", "free", 900))
     release = Act("", 0, None, postings=stolen)
-    story = told([PROPOSE], [ACCEPT], [], [MINT], system={4: [release]})
+    story = trace([PROPOSE], [ACCEPT], [], [MINT], system={4: [release]})
     result = verdict("delivery-versus-payment", story)
     assert "isn't what was released" in result.detail
     assert result.findings[0].height == 4
 
 
-def test_what_ends_reserved_belongs_to_live_instructions() -> None:
-    story = told([PROPOSE], [ACCEPT])
+def test_a_final_reservation_without_an_open_instruction_violates_dvp() -> None:
+    story = trace([PROPOSE], [ACCEPT])
     reserved = {
         ("alice/bonds", "PIB", "free"): 200,
         ("alice/bonds", "PIB", "reserved"): 300,

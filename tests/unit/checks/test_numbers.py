@@ -1,4 +1,4 @@
-"""Sets of request numbers, beside plain ones."""
+"""The compact set of request numbers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from chainsim.checks.numbers import Numbers
 
 
 @given(st.lists(st.integers(-2, 30) | st.just(1 << 70), max_size=60))
-def test_numbers_are_a_set(added: list[int]) -> None:
+def test_numbers_behaves_like_a_built_in_set(added: list[int]) -> None:
     numbers, plain = Numbers(), set()
     for number in added:
         assert numbers.add(number) == (number not in plain)
@@ -18,7 +18,7 @@ def test_numbers_are_a_set(added: list[int]) -> None:
     assert all((number in numbers) == (number in plain) for number in range(-3, 33))
 
 
-def test_numbers_without_a_gap_take_no_room() -> None:
+def test_contiguous_numbers_are_not_stored_individually() -> None:
     numbers = Numbers()
     for number in (2, 4, 3, 1, *range(5, 1_000)):
         numbers.add(number)

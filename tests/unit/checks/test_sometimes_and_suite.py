@@ -67,7 +67,7 @@ def happening(name: str) -> list[Record]:
 
 
 @pytest.mark.parametrize("name", [*COVERAGE, "partition", "prepared"])
-def test_a_named_event_must_have_happened(name: str) -> None:
+def test_sometimes_passes_only_if_the_named_event_occurred(name: str) -> None:
     story = Story()
     context = story.context(sometimes=(name,))
     seen = judge("sometimes", context, [*ELSE, *happening(name)], story.end(9))
@@ -106,7 +106,7 @@ def test_the_suite_runs_every_check_over_one_trace() -> None:
     assert suite.violations() == ()
 
 
-def test_the_suite_tells_violations_while_the_run_goes_on() -> None:
+def test_the_suite_reports_violations_before_the_run_ends() -> None:
     story = three_blocks()
     records = tampered(
         story.records,
@@ -127,12 +127,12 @@ def test_the_suite_tells_violations_while_the_run_goes_on() -> None:
     assert not all(result.ok for result in suite.finish(story.end(9000)))
 
 
-def test_a_suite_of_some_checks() -> None:
+def test_a_suite_contains_only_the_requested_checks() -> None:
     suite = CheckSuite(Story().context(), ["agreement"])
     assert [check.name for check in suite.checks] == ["agreement"]
 
 
-def test_every_check_is_named_as_in_the_table_and_words_its_result() -> None:
+def test_every_check_result_has_its_registered_name_a_kind_and_a_detail() -> None:
     story = three_blocks()
     for name in CHECKS:
         result = judge(name, story.context(), story.records, story.end(9000))
@@ -142,8 +142,7 @@ def test_every_check_is_named_as_in_the_table_and_words_its_result() -> None:
 
 
 @pytest.mark.parametrize("name", list(CHECKS))
-def test_a_check_that_asks_for_some_names_asks_for_some_of_each_type(name: str) -> None:
-    """One of a type that it subscribes to and names nothing of would never reach it."""
+def test_a_checks_name_filter_covers_each_record_type_it_subscribes_to(name: str) -> None:
     check: Any = CHECKS[name]
     events = {word.strip(".,") for word in (Milestone.__doc__ or "").split()}
     types = {kind.TYPE for kind in MESSAGE_TYPES}

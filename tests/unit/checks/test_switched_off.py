@@ -1,8 +1,4 @@
-"""A property that is switched off leaves its bug alive: each one earns its keep.
-
-Every bug here breaks one property and no other, in a scenario written for it; so with that property
-taken out of the suite the same run shows nothing at all.
-"""
+"""Each listed check is necessary: it detects a mutant that survives all other checks."""
 
 from __future__ import annotations
 
@@ -35,7 +31,7 @@ duplicate = 1
 at = "10ms"
 for = "2s"
 """
-"""Votes come twice."""
+"""Duplicates all votes."""
 
 FORGOTTEN = """
 [[faults]]
@@ -52,7 +48,7 @@ node = "v0"
 when = { event = "executed" }
 for = "2s"
 """
-"""Two executed, and one of them is away when the view changes."""
+"""Two validators execute a block, and one of them is isolated during the view change."""
 
 FLOOD = """
 [[faults]]
@@ -69,18 +65,18 @@ node = "v3"
 at = "150ms"
 for = "1s"
 """
-"""Others go on for more than a window meanwhile, so it takes over their state."""
+"""v3 is down for more than a window of blocks, and needs a state transfer."""
 WHILE_AWAY = tuple(f"{at}ms" for at in range(100, 1200, 70))
 AFTERWARDS = tuple(f"{at}ms" for at in range(1500, 5500, 400))
 
 
 def number(of: int) -> Bug:
-    """A row of MUTANTS."""
+    """The mutant with this number."""
     return lambda: planted(Planted("tests.mutants", of))
 
 
 def moved_double() -> AbstractContextManager[None]:
-    """Who is paid gets twice what the payer gave."""
+    """The payee receives twice the amount debited."""
 
     def move(
         self: Act, asset: str, amount: int, source: tuple[str, str], target: tuple[str, str]
@@ -92,7 +88,7 @@ def moved_double() -> AbstractContextManager[None]:
 
 
 def mute_after_transfer() -> AbstractContextManager[None]:
-    """Whoever has taken over a state goes on as if it were still fetching one."""
+    """A validator never votes again after a state transfer."""
 
     def installed(self: StateTransfer, event: Installed) -> None:
         original(self, event)
@@ -103,7 +99,7 @@ def mute_after_transfer() -> AbstractContextManager[None]:
 
 
 def deadline_outlives_request() -> AbstractContextManager[None]:
-    """A request that was executed may still be late."""
+    """The deadline of an executed request keeps running."""
 
     def executed(self: Timeouts, batch: Batch, fresh: bool) -> None:
         before = dict(self._deadlines)
@@ -132,7 +128,7 @@ ALONE: dict[str, tuple[Bug, Callable[[], Scenario]]] = {
     "delivery-versus-payment": (number(32), lambda: load("explore-money")),
     "conservation": (moved_double, by("")),
 }
-"""Property -> a bug that it alone sees, and where."""
+"""Check -> (a mutant that only this check detects, scenario)."""
 
 
 def without(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -146,7 +142,9 @@ def without(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("name", sorted(ALONE))
-def test_switched_off_it_lets_its_bug_survive(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_mutant_survives_when_the_only_check_that_detects_it_is_disabled(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     bug, make = ALONE[name]
     scenario = make()
     assert run_scenario(scenario).found == (), "the scenario holds without the bug"
@@ -156,7 +154,9 @@ def test_switched_off_it_lets_its_bug_survive(name: str, monkeypatch: pytest.Mon
         assert run_scenario(scenario).found == ()
 
 
-def test_switching_off_another_one_changes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_mutant_is_still_detected_when_an_unrelated_check_is_disabled(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     bug, make = ALONE["durability"]
     without("agreement", monkeypatch)
     with bug():

@@ -1,4 +1,4 @@
-"""A hand-made run for the specification: n validators, of whom some may be hostile."""
+"""A scripted run for the specification, with n validators of which some may be Byzantine."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Kind = str
 
 
 class Scene:
-    """Says what happens, and returns what the specification makes of it."""
+    """Feeds scripted steps to the specification and returns its verdicts."""
 
     def __init__(self, n: int = 4, hostile: Iterable[str] = (), status_us: int = 0) -> None:
         self.names = tuple(f"r{i}" for i in range(n))
@@ -43,7 +43,7 @@ class Scene:
     # -- votes ------------------------------------------------------------------------------
 
     def proposes(self, view: int, sequence: int, digest: bytes, to: Iterable[str] = ()) -> str:
-        """The primary's proposal reaches everybody (or those named)."""
+        """Deliver the primary's proposal to ``to``, by default to all honest validators."""
         primary = self.primary(view)
         fault = ""
         if primary in self.honest:
@@ -72,7 +72,7 @@ class Scene:
             self.rules.hears(self[name], signer, statement)
 
     def votes(self, kind: Kind, view: int, sequence: int, digest: bytes, *signers: str) -> str:
-        """These say so, and everybody hears it."""
+        """Send a vote from each of ``signers`` to all honest validators."""
         for signer in signers:
             if signer in self.honest:
                 fault = self.says(signer, kind, view, sequence, digest)
@@ -82,7 +82,7 @@ class Scene:
         return ""
 
     def prepared(self, view: int, sequence: int, digest: bytes) -> None:
-        """Everybody honest prepares and commits; each step is allowed."""
+        """Make all honest validators prepare a batch and send their COMMITs."""
         assert self.proposes(view, sequence, digest) == ""
         where = (view, sequence, digest)
         backups = [name for name in self.honest if name != self.primary(view)]
@@ -94,7 +94,7 @@ class Scene:
         assert self.votes("commit", *where, *self.honest) == ""
 
     def decided(self, view: int, sequence: int, digest: bytes) -> None:
-        """As ``prepared``; then everybody commits and executes."""
+        """Make all honest validators prepare, commit and execute a batch."""
         self.prepared(view, sequence, digest)
         for name in self.honest:
             assert self.rules.commits(self[name], view, sequence, digest) == ""
@@ -131,7 +131,7 @@ class Scene:
         return self.rules.executes(self[name], block, replayed)
 
     def vouched(self, sequence: int, *signers: str, digest: bytes = b"cp") -> None:
-        """CHECKPOINTs, heard by all."""
+        """Send a CHECKPOINT from each of ``signers`` to all honest validators."""
         for signer in signers:
             if signer in self.honest:
                 fault = self.rules.says(self[signer], "checkpoint", 0, 0, sequence, digest)
@@ -147,7 +147,7 @@ class Scene:
         return Certificate(view, sequence, digest, self.primary(view), votes)
 
     def leaves(self, name: str, view: int, *prepared: Certificate, stable: int = 0) -> ViewChange:
-        """An honest one's timer runs out; its VIEW-CHANGE goes to everybody."""
+        """Make a validator time out and broadcast its VIEW-CHANGE."""
         message = self.view_change(name, view, *prepared, stable=stable)
         if name in self.honest:
             self.rules.timer(self[name], "request")
@@ -166,8 +166,7 @@ class Scene:
         return ViewChange(name, label, 0, view, stable, proof, prepared)
 
     def new_view(self, view: int, changes: Iterable[ViewChange], *order: bytes) -> NewView:
-        """A NEW-VIEW whose O holds these digests from 1 on; it is sent, if its primary is honest,
-        and everybody hears it."""
+        """Build a NEW-VIEW that re-proposes the digests ``order`` from sequence 1 on."""
         primary = self.primary(view)
         proposals = tuple((primary, view, n, digest) for n, digest in enumerate(order, 1))
         named = tuple((change.sender, change.name) for change in changes)

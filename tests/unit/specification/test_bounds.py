@@ -1,4 +1,4 @@
-"""Rule 32: how much a validator may keep for others, judged by what it says at the end."""
+"""Rule 32: the peak sizes of a validator's message buffers."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from tests.unit.checks.story import NAMES, Story
 from tests.unit.specification.scene import L, Scene
 
 WINDOW = 20
-"""Of the story's validators."""
+"""The default log window."""
 
 
 @pytest.mark.parametrize(("table", "room"), [("future", 6 * L), ("early", 3 * L), ("slots", L)])
-def test_rule_32_a_table_may_be_full_and_no_fuller(table: str, room: int) -> None:
+def test_rule_32_a_buffer_passes_at_its_capacity_and_fails_above_it(table: str, room: int) -> None:
     facts = Scene().facts
     assert may_keep(facts, table, room) == ""
     fault = may_keep(facts, table, room + 1)
@@ -25,14 +25,14 @@ def test_rule_32_a_table_may_be_full_and_no_fuller(table: str, room: int) -> Non
 
 
 def judged(held: dict[str, int], *, hostile: str = "", up: bool = True) -> CheckResult:
-    """A run without steps, whose v1 says at its end how full its tables were."""
+    """The verdict on an empty run in which v1 reports the peak buffer sizes ``held``."""
     story = Story()
     status = msgspec.structs.replace(story.end(5).nodes["v1"], held=held, up=up)
     check = FollowsSpecification(story.context(honest=frozenset(NAMES) - {hostile}))
     return check.finish(story.end(9, v1=status))
 
 
-def test_what_validators_say_of_themselves_is_judged_once_the_run_is_over() -> None:
+def test_an_honest_validators_overfull_buffer_is_reported_at_the_end_of_the_run() -> None:
     assert judged({"future": 6 * WINDOW, "early": 0, "slots": WINDOW}).ok
     over = judged({"future": 6 * WINDOW + 1, "slots": WINDOW + 1})
     assert not over.ok

@@ -1,4 +1,4 @@
-"""Whole runs: correct code is accepted, planted bugs are refused at their first wrong step."""
+"""The specification accepts runs of correct code and rejects mutants at their first wrong step."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_shipped_scenarios_are_accepted(name: str) -> None:
     assert found.ok, found.detail
 
 
-def test_asking_changes_nothing_of_a_run() -> None:
+def test_enabling_the_specification_changes_neither_digest_nor_other_verdicts() -> None:
     scenario = drawn("swarm", 4)
     plain, asked = run(scenario), run(scenario, SPECIFICATION)
     assert plain.digest == asked.digest
@@ -77,7 +77,9 @@ def test_asking_changes_nothing_of_a_run() -> None:
         (8, 1, "rule 13"),  # no P
     ],
 )
-def test_planted_bugs_are_refused_where_they_act(number: int, seed: int, rule: str) -> None:
+def test_a_mutant_is_rejected_under_the_rule_that_it_breaks(
+    number: int, seed: int, rule: str
+) -> None:
     scenarios = [drawn("swarm" if s % 2 else "random", s) for s in range(seed, seed + 12)]
     with planted(Planted(MODULE, number)):
         for scenario in scenarios:
@@ -88,8 +90,7 @@ def test_planted_bugs_are_refused_where_they_act(number: int, seed: int, rule: s
     raise AssertionError(f"a dozen runs with bug {number} were accepted")
 
 
-def test_what_came_before_the_fsync_and_after_the_decision_is_no_excuse() -> None:
-    """The trace tells ``prepared`` 5 ms later, when the PREPARE that was lacking has arrived."""
+def test_a_vote_received_between_a_decision_and_its_fsync_does_not_justify_it() -> None:
     latency = 'network.latency={ kind = "uniform", low = "10ms", high = "12ms" }'
     seven = cluster(n=7, seed=1, settings=[latency, 'disk.fsync="5ms"'])
     seven.submit("a")
@@ -99,8 +100,7 @@ def test_what_came_before_the_fsync_and_after_the_decision_is_no_excuse() -> Non
     assert ": rule 4" in found.detail
 
 
-def test_a_disk_that_takes_a_minute_is_no_reason_for_an_alarm() -> None:
-    """What arrived during one fsync is read all at once, and no duty is six tellings old by it."""
+def test_a_slow_disk_causes_no_missed_duty() -> None:
     found = verdict(load("failing-disks", (FAST, 'disk.fsync="400ms"')))
     assert found.ok, found.detail
 

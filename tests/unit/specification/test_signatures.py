@@ -1,4 +1,4 @@
-"""Rule 2: a vote in a hostile validator's name counts in a certificate only if it signed that."""
+"""Rule 2: a Byzantine validator's vote counts in a certificate only with a valid signature."""
 
 from __future__ import annotations
 
@@ -23,8 +23,7 @@ A, B = b"a" * 32, b"b" * 32
 
 
 @pytest.mark.parametrize("scheme", list(SCHEMES))
-def test_what_is_signed_is_what_validators_sign(scheme: str) -> None:
-    """Two encoders, written apart, over every kind of vote."""
+def test_the_specification_encodes_each_vote_to_the_same_bytes_as_validators(scheme: str) -> None:
     made = SCHEMES[scheme]()
     signer = made.signer(bytes(32))
     book = Signatures(CHAIN, made.verifier().verify)
@@ -63,7 +62,7 @@ def test_a_signature_holds_for_one_statement_one_signer_and_one_epoch() -> None:
     assert book.hold("r1", later, others.sign(signed(CHAIN, "r1", later)))
 
 
-def test_rule_2_a_certificate_with_a_hostile_signers_junk_is_too_short() -> None:
+def test_rule_2_a_byzantine_vote_with_an_invalid_signature_does_not_count() -> None:
     scene = Scene(hostile=["r3"])
     junk: set[str] = set()
     scene.facts = Facts(scene.names, scene.honest, K, L, NULL, lambda who, *_: who not in junk)
@@ -91,8 +90,8 @@ for = "2s"
 """
 
 
-def test_junk_in_a_hostile_name_is_refused_where_it_is_executed_on() -> None:
-    """COMMITs of v4, hostile, are damaged on their way and take sound ones' places (bug 30)."""
+def test_executing_on_a_corrupted_byzantine_commit_is_rejected() -> None:
+    """Under mutant 30, corrupted COMMITs of the Byzantine v4 replace valid ones."""
     scenario = load_text(QUICK.replace("validators = 4", "validators = 6") + DAMAGED)
     with planted(Planted(MODULE, 30)):
         for seed in range(12):

@@ -8,7 +8,7 @@ from tests.unit.specification.scene import NULL, Scene
 A, B = b"a", b"b"
 
 
-def test_a_whole_view_change_is_allowed_and_carries_what_was_prepared() -> None:
+def test_a_view_change_that_carries_a_prepared_batch_is_accepted() -> None:
     scene = Scene()
     scene.prepared(0, 1, A)
     changes = [scene.leaves(n, 1, scene.certificate(0, 1, A)) for n in ("r1", "r2", "r3")]
@@ -23,7 +23,7 @@ def test_a_whole_view_change_is_allowed_and_carries_what_was_prepared() -> None:
         assert scene.rules.accepts(scene[name], 1, 1, A) == ""
 
 
-def test_rules_18_to_20_a_view_is_left_for_a_reason() -> None:
+def test_rules_18_to_20_leaving_a_view_without_a_time_out_needs_f_plus_1_others() -> None:
     scene = Scene(hostile=["r3"])
     assert scene.rules.leaves(scene["r1"], 1).startswith("rules 18 to 20")
     scene.leaves("r3", 1)
@@ -45,8 +45,7 @@ def test_rule_20_a_timer_leads_to_the_next_view_only() -> None:
     assert scene.rules.leaves(scene["r1"], 2), "one expiry, one view"
 
 
-def test_rule_15_a_lie_is_a_reason_for_who_has_just_started_and_heard_nothing_else() -> None:
-    """explore-base, random, seed 600583."""
+def test_rule_15_a_restarted_validator_may_leave_after_an_invalid_new_view() -> None:
     scene = Scene(hostile=["r1"])
     scene["r2"].restarted()
     scene["r2"].restarted()
@@ -56,8 +55,7 @@ def test_rule_15_a_lie_is_a_reason_for_who_has_just_started_and_heard_nothing_el
     assert scene.rules.leaves(scene["r2"], 2) == ""
 
 
-def test_rule_23_who_restarts_on_its_way_into_a_view_enters_it_again() -> None:
-    """Also if it catches up meanwhile, and vouches for a state: explore-base, random, seed 7090."""
+def test_rule_23_a_restarted_validator_may_re_enter_its_view_after_a_checkpoint() -> None:
     scene = Scene()
     for sequence, digest in enumerate((A, B), 1):
         scene.decided(0, sequence, digest)
@@ -79,7 +77,7 @@ def test_rule_23_who_restarts_on_its_way_into_a_view_enters_it_again() -> None:
     assert scene.rules.enters(node, 1).startswith("rule 15: entered view 1 while in view 1")
 
 
-def test_rule_12_no_part_in_a_view_after_its_view_change() -> None:
+def test_rule_12_voting_in_a_view_after_leaving_it_is_rejected() -> None:
     scene = Scene()
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
@@ -91,7 +89,7 @@ def test_rule_12_no_part_in_a_view_after_its_view_change() -> None:
     assert scene.rules.accepts(scene["r1"], 0, 1, A).startswith("rule 12")
 
 
-def test_rule_13_what_was_committed_is_in_p() -> None:
+def test_rule_13_a_view_change_that_omits_a_committed_batch_is_rejected() -> None:
     scene = Scene()
     scene.prepared(0, 1, A)
     node = scene["r1"]
@@ -101,7 +99,7 @@ def test_rule_13_what_was_committed_is_in_p() -> None:
     assert scene.rules.sends_view_change(node, whole) == ""
 
 
-def test_rule_13_certificates_are_real() -> None:
+def test_rule_13_a_view_change_with_an_invalid_certificate_is_rejected() -> None:
     scene = Scene(hostile=["r0"])
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
@@ -119,7 +117,7 @@ def test_rule_13_certificates_are_real() -> None:
         assert view_change_fault(scene.facts, scene.view_change("r0", 1, wrong))
 
 
-def test_rule_13_c_is_a_quorum() -> None:
+def test_rule_13_a_checkpoint_proof_needs_a_quorum() -> None:
     scene = Scene(hostile=["r3"])
     scene.decided(0, 1, A)
     scene.decided(0, 2, A)
@@ -130,7 +128,7 @@ def test_rule_13_c_is_a_quorum() -> None:
     assert view_change_fault(scene.facts, short) == ""
 
 
-def test_rule_14_the_highest_view_wins_and_gaps_are_null() -> None:
+def test_rule_14_a_new_view_must_re_propose_prepared_batches_and_fill_gaps_with_null() -> None:
     scene = Scene(hostile=["r0"])
     scene.proposes(0, 3, A)
     for name in ("r1", "r2"):
@@ -144,7 +142,7 @@ def test_rule_14_the_highest_view_wins_and_gaps_are_null() -> None:
     assert scene.rules.sends_new_view(scene["r1"], message) == ""
 
 
-def test_rule_15_a_hostile_primarys_new_view_must_follow_from_v() -> None:
+def test_rule_15_entering_a_new_view_that_contradicts_its_view_changes_is_rejected() -> None:
     scene = Scene(hostile=["r1"])
     scene.prepared(0, 1, A)
     entry = scene.certificate(0, 1, A, "r2", "r3")
@@ -159,14 +157,14 @@ def test_rule_15_a_hostile_primarys_new_view_must_follow_from_v() -> None:
     assert scene.rules.accepts(scene["r2"], 1, 1, B).startswith("rule 15")
 
 
-def test_rule_15_v_holds_a_quorum_of_distinct_senders() -> None:
+def test_rule_15_a_new_view_needs_a_quorum_of_distinct_senders() -> None:
     scene = Scene(hostile=["r1"])
     changes = [scene.leaves("r2", 1), scene.leaves("r3", 1)]
     scene.hears_new_view(scene.new_view(1, [*changes, changes[0]]))
     assert "V holds 2 senders" in scene.rules.enters(scene["r2"], 1)
 
 
-def test_rule_15_no_view_below_ones_own_view_change() -> None:
+def test_rule_15_entering_a_view_below_an_own_view_change_is_rejected() -> None:
     scene = Scene(hostile=["r1"])
     changes = [scene.leaves(n, 1) for n in ("r0", "r2", "r3")]
     scene.hears_new_view(scene.new_view(1, changes))
@@ -178,7 +176,7 @@ def test_rule_15_no_view_below_ones_own_view_change() -> None:
     assert scene.rules.enters(scene["r3"], 1) == ""
 
 
-def test_rule_33_nobody_stops_as_long_as_at_most_f_are_hostile() -> None:
+def test_rule_33_halting_is_rejected_with_at_most_f_byzantine_validators() -> None:
     cause = "NEW-VIEW for 1 contradicts what was executed"
     scene, overrun = Scene(hostile=["r1"]), Scene(hostile=["r1", "r2"])
     assert scene.rules.halts(scene["r0"], cause).startswith("rules 11 and 33")
@@ -192,7 +190,7 @@ def test_rule_14_the_new_primary_needs_a_quorum() -> None:
     assert "opened view 1 on 2" in scene.rules.enters(scene["r1"], 1)
 
 
-def test_rule_27_nothing_is_decided_beyond_the_boundary() -> None:
+def test_rule_27_proposing_or_executing_beyond_the_epoch_boundary_is_rejected() -> None:
     scene = Scene()
     for sequence in range(1, 7):
         scene.prepared(0, sequence, A)
@@ -208,7 +206,7 @@ def test_rule_27_nothing_is_decided_beyond_the_boundary() -> None:
     assert scene.executes("r0", 7, A).startswith("rule 27")
 
 
-def test_rule_27_the_next_committee_decides_beyond_it() -> None:
+def test_rule_27_sequences_after_the_boundary_belong_to_the_next_committee() -> None:
     scene = Scene()
     scene.facts.scheduled = 2
     scene.decided(0, 1, A)
@@ -224,8 +222,7 @@ def test_rule_27_the_next_committee_decides_beyond_it() -> None:
     assert scene.executes("r0", 4, A, successors=("r0", "r1", "r2", "r3"))
 
 
-def test_rule_19_what_came_before_its_epoch_is_a_reason_once_that_begins() -> None:
-    """explore-base, random, seed 700821: a liar's VIEW-CHANGE for an epoch that nobody was in."""
+def test_rule_19_an_early_view_change_counts_once_its_epoch_begins() -> None:
     scene = Scene(hostile=["r3"])
     node = scene["r0"]
     early = scene.view_change("r3", 1)._replace(epoch=1)
@@ -240,9 +237,7 @@ def test_rule_19_what_came_before_its_epoch_is_a_reason_once_that_begins() -> No
     assert scene.rules.leaves(node, 1) == ""
 
 
-def test_rule_23_a_restart_may_enter_the_view_again_that_its_disk_holds() -> None:
-    """The NEW-VIEW and the first of O are durable, the rest isn't: it is entered again, once,
-    and the vote for what is durable may come first."""
+def test_rule_23_a_restarted_validator_may_re_enter_a_partly_stored_view_once() -> None:
     scene = Scene()
     for sequence in (1, 2):
         scene.prepared(0, sequence, A)

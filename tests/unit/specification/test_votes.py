@@ -20,7 +20,7 @@ def test_rule_01_quorums_intersect_in_f_plus_1_and_fit_into_the_honest() -> None
     assert [quorum(n) for n in (4, 5, 6, 7, 10)] == [3, 4, 4, 5, 7]
 
 
-def test_a_whole_normal_case_is_allowed() -> None:
+def test_normal_case_steps_through_a_checkpoint_are_accepted() -> None:
     scene = Scene()
     for sequence in (1, 2):
         scene.decided(0, sequence, b"%d" % sequence)
@@ -30,7 +30,7 @@ def test_a_whole_normal_case_is_allowed() -> None:
     scene.decided(0, 3, b"3")
 
 
-def test_rule_03_a_proposal_must_be_the_primarys_and_have_come() -> None:
+def test_rule_03_accepting_needs_a_proposal_received_from_the_primary() -> None:
     scene = Scene()
     scene.proposes(0, 1, A, to=("r1",))
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
@@ -39,7 +39,7 @@ def test_rule_03_a_proposal_must_be_the_primarys_and_have_come() -> None:
     assert scene.rules.accepts(scene["r3"], 0, 1, B).startswith("rule 3: accepted what r0")
 
 
-def test_rule_03_no_second_digest_at_one_place() -> None:
+def test_rule_03_accepting_a_second_digest_for_one_slot_is_rejected() -> None:
     scene = Scene(hostile=["r0"])
     scene.proposes(0, 1, A)
     scene.proposes(0, 1, B)
@@ -48,7 +48,7 @@ def test_rule_03_no_second_digest_at_one_place() -> None:
     assert "second digest" in scene.rules.accepts(scene["r1"], 0, 1, B)
 
 
-def test_rule_03_the_window_and_the_view() -> None:
+def test_rule_03_accepting_outside_the_window_or_view_is_rejected() -> None:
     scene = Scene(hostile=["r0"])
     scene.proposes(0, 5, A)
     assert "above H = 4" in scene.rules.accepts(scene["r1"], 0, 5, A)
@@ -56,7 +56,7 @@ def test_rule_03_the_window_and_the_view() -> None:
     assert "while in view 0" in scene.rules.accepts(scene["r2"], 1, 1, A)
 
 
-def test_rule_03_what_a_crash_took_may_be_accepted_anew_if_nothing_was_said() -> None:
+def test_rule_03_a_restarted_validator_may_switch_digests_only_before_it_has_voted() -> None:
     scene = Scene(hostile=["r0"])
     scene["r1"].restarted()  # its first start
     scene.proposes(0, 1, A)
@@ -118,14 +118,14 @@ def test_rule_05_commit_takes_a_prepared_certificate_and_q_commits() -> None:
     assert "on 2 COMMITs" in scene.executes("r1", 1, A, signers=("r1", "r2", "r3"))
 
 
-def test_rule_06_execution_is_in_order() -> None:
+def test_rule_06_executing_out_of_order_is_rejected() -> None:
     scene = Scene()
     scene.decided(0, 1, A)
     scene.prepared(0, 3, A)
     assert scene.executes("r0", 3, A).startswith("rule 6")
 
 
-def test_rule_07_what_a_batch_leads_to_is_the_same_everywhere() -> None:
+def test_rule_07_a_different_result_for_the_same_batch_is_rejected() -> None:
     scene = Scene()
     scene.prepared(0, 1, A)
     assert scene.executes("r0", 1, A) == ""
@@ -133,7 +133,7 @@ def test_rule_07_what_a_batch_leads_to_is_the_same_everywhere() -> None:
     assert scene.executes("r2", 1, A, state=b"other", replayed=True).startswith("rule 7")
 
 
-def test_rules_09_and_10_checkpoints() -> None:
+def test_rules_09_and_10_premature_conflicting_or_unproven_checkpoints_are_rejected() -> None:
     scene = Scene()
     scene.decided(0, 1, A)
     assert scene.says("r0", "checkpoint", 0, 1, b"cp").startswith("rule 9")
@@ -147,7 +147,7 @@ def test_rules_09_and_10_checkpoints() -> None:
     assert scene.rules.accepts(scene["r0"], 0, 2, B).startswith("rule 3: accepted at or below")
 
 
-def test_rule_22_what_is_taken_over_is_what_others_reached() -> None:
+def test_rule_22_installing_a_state_that_no_validator_executed_is_rejected() -> None:
     scene = Scene()
     scene.prepared(0, 1, A)
     assert scene.executes("r0", 1, A) == ""
@@ -156,7 +156,7 @@ def test_rule_22_what_is_taken_over_is_what_others_reached() -> None:
     assert scene.rules.takes_over(scene["r3"], 1, b"h?", (b"s1", b"r1")).startswith("rule 22")
 
 
-def test_rule_24_one_digest_under_one_key() -> None:
+def test_rule_24_signing_a_second_digest_for_one_slot_is_rejected() -> None:
     scene = Scene()
     scene.prepared(0, 1, A)
     for kind in ("pre-prepare", "commit"):
@@ -176,7 +176,7 @@ def test_rules_03_and_30_requests_are_signed_and_take_effect_once() -> None:
     assert scene.executes("r0", 3, A, requests=(never,)).startswith("rule 3:")
 
 
-def test_rule_31_a_client_believes_f_plus_1_members() -> None:
+def test_rule_31_a_client_needs_f_plus_1_matching_replies_from_members() -> None:
     scene = Scene()
     answers = scene.facts.replies.setdefault(("alice", 1, b"OK"), set())
     answers.update(("r0", "a stranger"))
@@ -186,14 +186,13 @@ def test_rule_31_a_client_believes_f_plus_1_members() -> None:
     assert scene.rules.believes("alice", 1, b"no").startswith("rule 31")
 
 
-def test_rule_33_nobody_honest_is_accused() -> None:
+def test_rule_33_accusing_an_honest_validator_is_rejected() -> None:
     scene = Scene(hostile=["r3"])
     assert scene.rules.accuses("r3") == ""
     assert scene.rules.accuses("r2").startswith("rule 33")
 
 
-def test_rule_5_a_vote_in_a_certificate_is_the_one_that_was_sent() -> None:
-    """An honest signer's vote has one of the signatures that it went out with."""
+def test_rule_5_an_honest_vote_counts_only_with_the_signature_that_was_sent() -> None:
     scene = Scene(hostile=["r3"])
     scene.prepared(0, 1, A)
     vote = ("commit", 0, 0, 1, A)
