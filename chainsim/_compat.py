@@ -21,11 +21,12 @@ MOVED: Final = {
     "checks.dvp": "checks.money.dvp",
     "checks.entitlements": "checks.money.entitlements",
     "checks.exactly_once": "checks.safety.exactly_once",
-    "checks.justification": "checks.safety.justification",
+    "checks.justification": "checks.safety.remembered",
     "checks.left_behind": "checks.pruning",
     "checks.light_observers": "checks.safety.light_observers",
     "checks.message_translation": "checks.conformance.translation",
     "checks.needless_views": "checks.liveness.view_changes",
+    "checks.numbers": "checks.results",
     "checks.open_requests": "checks.liveness.requests",
     "checks.participation": "checks.liveness.participation",
     "checks.prepared": "checks.safety.prepared",
@@ -94,6 +95,7 @@ MOVED: Final = {
     "simulation.selectors": "simulation.faults.selectors",
     "simulation.windows": "simulation.faults.windows",
     "simulation.witness": "simulation.trace_emitter",
+    "specification.bounds": "specification.votes",
 }
 
 alias_modules("chainsim", MOVED)

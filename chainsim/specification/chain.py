@@ -45,7 +45,7 @@ class Block(NamedTuple):
 
 
 def may_execute(facts: Facts, node: Validator, block: Block) -> str:
-    """Rules 5 to 7: a block must be next in order, have Q COMMITs, and execute deterministically."""
+    """Rules 5 to 7: a block must be next in order, have Q COMMITs, and be deterministic."""
     if node.executed is not None and block.sequence != node.executed + 1:
         return f"rule 6: executed {block.sequence} after {node.executed}"
     era = facts.era_at(block.sequence)
@@ -65,7 +65,7 @@ def result_fault(facts: Facts, block: Block) -> str:
     """Rule 7: header, state and replies are functions of the block before and the batch."""
     found = (block.header, block.state, block.replies)
     if facts.results.get((block.parent, block.batch), found) != found:
-        return f"rule 7: another result at {block.sequence} than others had of the same batch"
+        return f"rule 7: its result at {block.sequence} differs from another validator's"
     return ""
 
 
@@ -79,12 +79,12 @@ def _requests_fault(facts: Facts, block: Block) -> str:
             return f"rule 3: {who}, which it never signed, took effect"
         here = (block.sequence, index)
         first = facts.effective.get((request.client, request.number), here)
-        if first != here and not facts.overrun:
+        if first != here and not facts.beyond_f:
             return f"rule 30: {who} took effect at {first[0]} and again at {block.sequence}"
     return ""
 
 
-def may_take_over(
+def may_install(
     facts: Facts, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
 ) -> str:
     """Rule 22: a fetched state must equal one that an honest validator reached by execution."""
@@ -92,9 +92,9 @@ def may_take_over(
         return f"rule 22: went back from {node.executed} to {sequence}"
     known = facts.states.get(header)
     if known is None:
-        return "" if facts.overrun else f"rule 22: took over a state at {sequence} of nobody's"
+        return "" if facts.beyond_f else f"rule 22: installed an unknown state at {sequence}"
     if known != roots:
-        return f"rule 22: took over another state at {sequence} than its header stands for"
+        return f"rule 22: installed a state at {sequence} that doesn't match its header"
     return ""
 
 
@@ -102,11 +102,11 @@ def may_stabilise(facts: Facts, node: Validator, sequence: int, digest: bytes) -
     """Rule 10: a stable checkpoint needs Q matching CHECKPOINTs, at an executed height."""
     if sequence % facts.interval:
         return f"rule 9: stable at {sequence}, which {facts.interval} doesn't divide"
-    if sequence > node.executed_most:
-        return f"rule 10: stable at {sequence}, executed only {node.executed_most}"
+    if sequence > node.max_executed:
+        return f"rule 10: stable at {sequence}, executed only {node.max_executed}"
     era = facts.era_at(sequence)
     signers = facts.backers(node, (CHECKPOINT, era.epoch, 0, sequence, digest))
-    if sequence in node.vouched:
+    if sequence in node.self_executed:
         signers.add(node.name)
     signers.intersection_update(era.members)
     if len(signers) < era.quorum:
@@ -124,8 +124,8 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
         return f"rule 27: an epoch began at {sequence}, where none ended"
     if node.place is not None and era.epoch <= node.place[0]:
         return f"rule 27: epoch {era.epoch} began in epoch {node.place[0]}"
-    if sequence > node.executed_most:
-        return f"rule 27: epoch {era.epoch} began at {sequence}, executed {node.executed_most}"
+    if sequence > node.max_executed:
+        return f"rule 27: epoch {era.epoch} began at {sequence}, executed {node.max_executed}"
     return ""
 
 
@@ -142,10 +142,10 @@ def may_end_epoch(facts: Facts, sequence: int) -> str:
     return ""
 
 
-def may_believe(facts: Facts, answered: Iterable[str], number: int) -> str:
-    """Rule 31: a client may accept a result only after W matching replies of distinct validators."""
+def may_confirm(facts: Facts, answered: Iterable[str], number: int) -> str:
+    """Rule 31: a client may accept a result only on W matching replies of distinct validators."""
     distinct = set(answered)
     members = [len(distinct.intersection(era.members)) for era in facts.eras]
     if not any(n >= era.weak_quorum for n, era in zip(members, facts.eras, strict=True)):
-        return f"rule 31: believed the result of request {number} on {max(members)} equal replies"
+        return f"rule 31: accepted the result of request {number} on {max(members)} equal replies"
     return ""

@@ -44,7 +44,7 @@ def discharge(node: Validator, action: str, peer: str | None = None) -> None:
 
 def _remind(facts: Facts, node: Validator, duty: Duty, now: Moment) -> int:
     """Count one reminder of ``duty`` unless it comes too early; return the count so far."""
-    if node.stopped or facts.overrun:
+    if node.stopped or facts.beyond_f:
         node.owes.clear()
         return 0
     count, last = node.owes.get(duty, (0, now))

@@ -123,9 +123,9 @@ class Validator:
         self.left: tuple[int, int] = (0, 0)
         """The highest (epoch, view) for which the validator has sent a VIEW-CHANGE."""
         self.stable: int | None = 0
-        self.stable_most = 0
+        self.max_stable = 0
         self.executed: int | None = 0
-        self.executed_most = 0
+        self.max_executed = 0
         self.accepted: dict[tuple[int, int, int], bytes] = {}
         """(epoch, view, sequence) -> digest."""
         self.signed_digests: dict[tuple[str, int, int, int], bytes] = {}
@@ -142,7 +142,7 @@ class Validator:
         self.new_views: dict[tuple[int, int], dict[bytes, NewView]] = {}
         self.timer = False
         """Whether a request or new-view timer has expired since the validator last left a view."""
-        self.vouched: set[int] = set()
+        self.self_executed: set[int] = set()
         """Sequences executed locally, for which the validator's own CHECKPOINT counts."""
         self.booted = False
         self.stopped = False
@@ -161,7 +161,7 @@ class Validator:
             self.booted = True
             return
         self.place = self.stable = self.executed = None
-        if not self.executed_most:
+        if not self.max_executed:
             self.executed = 0  # what else its disk may hold it executes again first
         self.owes.clear()
         self.accepted.clear()
@@ -190,11 +190,11 @@ class Facts:
         self.signed: Final = signed
         self.status_us: Final = status_us
         self.validators: Final = {name: Validator(name) for name in honest}
-        self.meant: Final[dict[str, set[Statement]]] = {name: set() for name in self.validators}
+        self.justified: Final[dict[str, set[Statement]]] = {name: set() for name in self.validators}
         """Honest signer -> the statements that its steps so far justify."""
         self.eras: Final = [Era(0, 1, tuple(members))]
         byzantine = sum(name not in self.validators for name in self.eras[0].members)
-        self.overrun: Final = byzantine >= self.eras[0].weak_quorum
+        self.beyond_f: Final = byzantine >= self.eras[0].weak_quorum
         """Whether more than f validators are Byzantine, so that chains may fork (rule 34)."""
         self.scheduled: int | None = None
         """The current epoch's last sequence B, once a reconfiguration is ordered (rule 27)."""
@@ -208,7 +208,7 @@ class Facts:
         """(client, number) -> (sequence, index) where the request took effect."""
         self.sent: Final[defaultdict[tuple[str, Statement], set[bytes]]] = defaultdict(set)
         """(honest signer, COMMIT) -> the signatures with which the COMMIT was sent."""
-        self.sound: Final[set[bytes]] = set()
+        self.validated: Final[set[bytes]] = set()
         """Digests of VIEW-CHANGEs already found valid."""
         self.submitted: Final[set[bytes]] = set()
         self.replies: Final[defaultdict[tuple[str, int, bytes], set[str]]] = defaultdict(set)
@@ -231,8 +231,8 @@ class Facts:
     def real(self, signer: str, statement: Statement) -> bool:
         """Whether ``signer`` can have signed ``statement``: always if it is Byzantine, otherwise
         only if its steps justify the statement (rule 2)."""
-        meant = self.meant.get(signer)
-        return meant is None or statement in meant
+        justified = self.justified.get(signer)
+        return justified is None or statement in justified
 
     def certifiers(
         self, node: Validator, votes: Iterable[Vote], statement: Statement, era: Era
@@ -243,11 +243,11 @@ class Facts:
         for signer, voted, signature in votes:
             if voted != statement or signer not in era.names:
                 continue
-            meant = self.meant.get(signer)
-            if meant is None:
+            justified = self.justified.get(signer)
+            if justified is None:
                 real = self.signed(signer, statement, signature)
             else:
-                real = statement in meant and (
+                real = statement in justified and (
                     signer == node.name or signature in self.sent.get((signer, statement), ())
                 )
             if real:
@@ -261,6 +261,6 @@ class Facts:
             return set()
         name = validator.name
         backers = validator.heard.get(statement, set()) & era.names
-        if name in era.names and statement in self.meant[name]:
+        if name in era.names and statement in self.justified[name]:
             backers.add(name)
         return backers

@@ -39,11 +39,11 @@ class Signatures:
         self._known: Final[dict[tuple[str, Statement, bytes], bool]] = {}
         """Cached verification results."""
 
-    def begins(self, epoch: int, keys: Mapping[str, bytes]) -> None:
+    def add_epoch(self, epoch: int, keys: Mapping[str, bytes]) -> None:
         """Register the members' public keys for ``epoch``, unless already known (rule 27)."""
         self._keys.setdefault(epoch, keys)
 
-    def hold(self, signer: str, statement: Statement, signature: bytes) -> bool:
+    def verifies(self, signer: str, statement: Statement, signature: bytes) -> bool:
         """Whether ``signature`` is valid under the signer's key in the statement's epoch."""
         key = self._keys.get(statement[1], {}).get(signer)
         if key is None:

@@ -11,12 +11,12 @@ from chainsim.specification.chain import (
     UNUSED,
     Block,
     boundary,
-    may_believe,
     may_change_epoch,
+    may_confirm,
     may_end_epoch,
     may_execute,
+    may_install,
     may_stabilise,
-    may_take_over,
     result_fault,
 )
 from chainsim.specification.duties import EXECUTE, discharge
@@ -41,7 +41,7 @@ from chainsim.specification.views import (
     new_view_fault,
     view_change_fault,
 )
-from chainsim.specification.votes import guard_key, may_accept, may_commit, may_prepare, may_say
+from chainsim.specification.votes import guard_key, may_accept, may_commit, may_prepare, may_send
 
 GUARDED: Final = frozenset((PROPOSAL, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW))
 """Message types of which an honest validator signs one digest per slot (rule 24)."""
@@ -50,7 +50,7 @@ DEADLINES: Final = ("request", "new-view")
 
 
 class Specification:
-    """Validates steps: each method returns the violated rule, or records its step and returns ""."""
+    """Validates steps: each method returns the broken rule, or records its step and returns ""."""
 
     def __init__(self, facts: Facts) -> None:
         self.facts: Final = facts
@@ -69,7 +69,7 @@ class Specification:
         node.place = (era.epoch, view, True)
         node.accepted[era.epoch, view, sequence] = digest
         kind = PROPOSAL if node.name == era.primary(view) else PREPARE
-        facts.meant[node.name].add((kind, era.epoch, view, sequence, digest))
+        facts.justified[node.name].add((kind, era.epoch, view, sequence, digest))
         return ""
 
     def prepares(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
@@ -77,7 +77,7 @@ class Specification:
         fault = may_prepare(self.facts, node, view, sequence, digest)
         if not fault:
             epoch = self.facts.era_at(sequence).epoch
-            self.facts.meant[node.name].add((COMMIT, epoch, view, sequence, digest))
+            self.facts.justified[node.name].add((COMMIT, epoch, view, sequence, digest))
         return fault
 
     def commits(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
@@ -100,12 +100,12 @@ class Specification:
         """Validate that ``node`` enters ``view``."""
         fault, ways = may_enter(self.facts, node, view)
         node.resuming = False
-        for way in ways:
-            here = (way.epoch, way.view)
+        for entry in ways:
+            here = (entry.epoch, entry.view)
             node.entered.add(here)
-            if way.order is not None:
-                node.prescribed.setdefault(here, []).append(way.order)
-        if len({way.epoch for way in ways}) == 1:
+            if entry.order is not None:
+                node.prescribed.setdefault(here, []).append(entry.order)
+        if len({entry.epoch for entry in ways}) == 1:
             node.place = (ways[0].epoch, view, True)
         return fault
 
@@ -116,10 +116,10 @@ class Specification:
         if fault:
             return fault
         node.stable = sequence
-        node.stable_most = max(node.stable_most, sequence)
-        if sequence in node.vouched:
+        node.max_stable = max(node.max_stable, sequence)
+        if sequence in node.self_executed:
             epoch = facts.era_at(sequence).epoch
-            facts.meant[node.name].add((CHECKPOINT, epoch, 0, sequence, digest))
+            facts.justified[node.name].add((CHECKPOINT, epoch, 0, sequence, digest))
         return ""
 
     def changes_epoch(self, node: Validator, sequence: int) -> str:
@@ -133,7 +133,7 @@ class Specification:
         node.timer = False
         early, node.early = node.early, []
         for message in early:
-            self.hears_view_change(node, message)
+            self.receives_view_change(node, message)
         return ""
 
     def executes(self, node: Validator, block: Block, replayed: bool) -> str:
@@ -143,8 +143,8 @@ class Specification:
         if fault:
             return fault
         node.executed = block.sequence
-        node.executed_most = max(node.executed_most, block.sequence)
-        node.vouched.add(block.sequence)
+        node.max_executed = max(node.max_executed, block.sequence)
+        node.self_executed.add(block.sequence)
         found = (block.header, block.state, block.replies)
         facts.results.setdefault((block.parent, block.batch), found)
         facts.states.setdefault(block.header, (block.state, block.replies))
@@ -173,14 +173,14 @@ class Specification:
             facts.eras.append(Era(facts.eras[-1].epoch + 1, sequence + 1, members))
         return fault
 
-    def takes_over(
+    def installs(
         self, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
     ) -> str:
         """Validate that ``node`` installs a fetched state."""
-        fault = may_take_over(self.facts, node, sequence, header, roots)
+        fault = may_install(self.facts, node, sequence, header, roots)
         if not fault:
             node.executed = sequence
-            node.executed_most = max(node.executed_most, sequence)
+            node.max_executed = max(node.max_executed, sequence)
         return fault
 
     def timer(self, node: Validator, key: str) -> None:
@@ -197,18 +197,18 @@ class Specification:
         """Rules 11 and 33: a validator may halt only after losing its disk (rule 25), or if more
         than f validators are Byzantine."""
         node.stopped = True
-        if self.facts.overrun or "amnesia" in cause:
+        if self.facts.beyond_f or "amnesia" in cause:
             return ""
-        return f"rules 11 and 33: stopped, though nothing valid can contradict it: {cause}"
+        return f"rules 11 and 33: halted with at most f Byzantine validators: {cause}"
 
-    def believes(self, client: str, number: int, result: bytes) -> str:
+    def confirms(self, client: str, number: int, result: bytes) -> str:
         """Validate that a client accepts a result as final."""
         answered = self.facts.replies.get((client, number, result), ())
-        return may_believe(self.facts, answered, number)
+        return may_confirm(self.facts, answered, number)
 
     # Sent messages
 
-    def says(
+    def sends(
         self, node: Validator, kind: str, epoch: int, view: int, sequence: int, digest: bytes
     ) -> str:
         """Validate that ``node`` sends a signed message."""
@@ -218,14 +218,14 @@ class Specification:
         node.resuming = node.resuming and kind in (PREPARE, COMMIT, CHECKPOINT)
         key = guard_key(kind, epoch, view, sequence)
         known = node.signed_digests.get(key)
-        fault = may_say(facts, node, (kind, epoch, view, sequence, digest), known)
+        fault = may_send(facts, node, (kind, epoch, view, sequence, digest), known)
         if fault:
             return fault
         if known is None:
             node.signed_digests[key] = digest
         if kind == CHECKPOINT:
             facts.checkpoints.setdefault(sequence, digest)
-            facts.meant[node.name].add((kind, epoch, 0, sequence, digest))
+            facts.justified[node.name].add((kind, epoch, 0, sequence, digest))
         elif kind == COMMIT:
             here = (epoch, view, digest)
             if here[:2] >= node.committed_out.get(sequence, here)[:2]:
@@ -241,7 +241,7 @@ class Specification:
         fault = may_send_view_change(self.facts, node, message)
         if not fault:
             self._validated.add(message.name)
-            self.facts.sound.add(message.name)
+            self.facts.validated.add(message.name)
             node.view_changes[message.sender, message.name] = message
         return fault
 
@@ -258,8 +258,8 @@ class Specification:
             node.prescribed.setdefault((message.epoch, message.view), []).append(order)
         # Otherwise a crash kept its VIEW-CHANGE from being sent; receivers validate both later.
         self._validated.add(message.name)
-        meant = self.facts.meant[node.name]
-        meant.update((PROPOSAL, message.epoch, v, n, d) for _, v, n, d in message.proposals)
+        justified = self.facts.justified[node.name]
+        justified.update((PROPOSAL, message.epoch, v, n, d) for _, v, n, d in message.proposals)
         return ""
 
     def _contradicted_order(
@@ -273,36 +273,36 @@ class Specification:
 
     # Received messages
 
-    def hears(self, node: Validator, signer: str, statement: Statement) -> None:
+    def receives(self, node: Validator, signer: str, statement: Statement) -> None:
         """Record a received vote or proposal, possibly embedded in another message."""
         if signer != node.name and self.facts.real(signer, statement):
             node.heard[statement].add(signer)
 
-    def hears_view_change(self, node: Validator, message: ViewChange) -> None:
+    def receives_view_change(self, node: Validator, message: ViewChange) -> None:
         """Record a received VIEW-CHANGE, unless it is forged."""
         if message.sender == node.name or not self._is_authentic(message, VIEW_CHANGE):
             return
         node.view_changes[message.sender, message.name] = message
         epoch = self.facts.era_at(message.stable).epoch
         for signer, sequence, digest in message.proof:
-            self.hears(node, signer, (CHECKPOINT, epoch, 0, sequence, digest))
+            self.receives(node, signer, (CHECKPOINT, epoch, 0, sequence, digest))
         if self.facts.era(message.epoch) is None:
             node.early.append(message)
             return
         if view_change_fault(self.facts, message):
             return
-        self.facts.sound.add(message.name)
+        self.facts.validated.add(message.name)
         wanted = node.wanted.setdefault(message.epoch, {})
         wanted[message.sender] = max(wanted.get(message.sender, 0), message.view)
 
-    def hears_new_view(self, node: Validator, message: NewView) -> None:
+    def receives_new_view(self, node: Validator, message: NewView) -> None:
         """Record a received NEW-VIEW, unless it is forged."""
         if message.sender == node.name or not self._is_authentic(message, NEW_VIEW):
             return
         here = (message.epoch, message.view)
         node.new_views.setdefault(here, {})[message.name] = message
         for proposer, view, sequence, digest in message.proposals:
-            self.hears(node, proposer, (PROPOSAL, message.epoch, view, sequence, digest))
+            self.receives(node, proposer, (PROPOSAL, message.epoch, view, sequence, digest))
 
     def _is_authentic(self, message: ViewChange | NewView, kind: str) -> bool:
         signer = self.facts.validators.get(message.sender)

@@ -43,7 +43,7 @@ def may_leave(facts: Facts, node: Validator, view: int) -> str:
             return ""
     return (
         f"rules 18 to 20: left for view {view}, though no timer ran out, fewer than f+1 others "
-        "want it, and no NEW-VIEW was a lie"
+        "want it, and no NEW-VIEW was invalid"
     )
 
 
@@ -52,7 +52,7 @@ def certificate_fault(facts: Facts, era: Era, entry: Certificate) -> str:
     where = (era.epoch, entry.view, entry.sequence, entry.digest)
     primary = era.primary(entry.view)
     if entry.proposer != primary or not facts.real(primary, (PROPOSAL, *where)):
-        return f"{primary}, the primary of view {entry.view}, proposed no such thing"
+        return f"{primary}, the primary of view {entry.view}, never proposed it"
     vote = (PREPARE, *where)
     backups = {
         name
@@ -66,7 +66,7 @@ def certificate_fault(facts: Facts, era: Era, entry: Certificate) -> str:
 
 def view_change_fault(facts: Facts, message: ViewChange) -> str:
     """Rule 13: a VIEW-CHANGE must come from a member, with valid certificates and checkpoint."""
-    if message.name in facts.sound:
+    if message.name in facts.validated:
         return ""
     era = facts.era(message.epoch)
     if era is None or message.sender not in era.members:

@@ -5,7 +5,8 @@ Each rule returns the reason why a step is forbidden, or "" if it is allowed.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from typing import Final
 
 from chainsim.specification.facts import (
     CHECKPOINT,
@@ -18,6 +19,23 @@ from chainsim.specification.facts import (
     Statement,
     Validator,
 )
+
+MESSAGES_PER_SLOT: Final = 3
+"""Messages per sender and sequence number: a proposal, a PREPARE and a COMMIT (rule 32)."""
+
+_BUFFERS: Final[dict[str, tuple[str, Callable[[int], int]]]] = {
+    "slots": ("sequence numbers in its log, above h", lambda window: window),
+    "future": (
+        "votes and proposals of one sender for later",
+        # One window of a later view, and the window after it.
+        lambda window: MESSAGES_PER_SLOT * 2 * window,
+    ),
+    "early": (
+        "votes and proposals of one sender for the next epoch",
+        lambda window: MESSAGES_PER_SLOT * window,
+    ),
+}
+"""Buffer name -> (description, capacity as a function of the window L)."""
 
 
 def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
@@ -33,8 +51,8 @@ def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: 
         return f"rule 3: accepted in view {view}, which it never entered"
     if here < node.left:
         return f"rule 12: accepted in view {view} after its VIEW-CHANGE for {node.left[1]}"
-    if sequence > node.stable_most + facts.window:
-        return f"rule 3: accepted above H = {node.stable_most + facts.window}"
+    if sequence > node.max_stable + facts.window:
+        return f"rule 3: accepted above H = {node.max_stable + facts.window}"
     if facts.scheduled is not None and sequence > facts.scheduled:
         return f"rule 27: accepted above B = {facts.scheduled}"
     if node.stable is not None and sequence <= node.stable:
@@ -77,7 +95,7 @@ def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     """Rule 5: committing needs a prepared batch and Q COMMITs of distinct members."""
     era = facts.era_at(sequence)
     statement = (COMMIT, era.epoch, view, sequence, digest)
-    if statement not in facts.meant[node.name]:
+    if statement not in facts.justified[node.name]:
         return f"rule 5: committed at ({view}, {sequence}) what it hadn't prepared"
     voters = facts.backers(node, statement)
     if len(voters) < era.quorum:
@@ -88,7 +106,7 @@ def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     return ""
 
 
-def may_say(facts: Facts, node: Validator, statement: Statement, known: bytes | None) -> str:
+def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes | None) -> str:
     """Rules 4, 5, 9, 12 and 24: a vote must follow from its signer's steps, be for no view that the
     signer has left, and match ``known``, the digest signed earlier for that slot."""
     kind, epoch, view, sequence, digest = statement
@@ -102,7 +120,7 @@ def may_say(facts: Facts, node: Validator, statement: Statement, known: bytes | 
         return _may_checkpoint(facts, node, sequence, digest)
     if (epoch, view) < node.left:
         return f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
-    if statement not in facts.meant[node.name]:
+    if statement not in facts.justified[node.name]:
         led = {PROPOSAL: "propose", PREPARE: "accept", COMMIT: "prepare"}[kind]
         return f"rules 4 and 5: {kind} at ({view}, {sequence}) for what it didn't {led}"
     return ""
@@ -120,8 +138,18 @@ def guard_key(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int
 def _may_checkpoint(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
     if sequence % facts.interval:
         return f"rule 9: a CHECKPOINT at {sequence}, which {facts.interval} doesn't divide"
-    if sequence > node.executed_most:
-        return f"rule 9: a CHECKPOINT at {sequence}, executed only {node.executed_most}"
-    if not facts.overrun and facts.checkpoints.get(sequence, digest) != digest:
+    if sequence > node.max_executed:
+        return f"rule 9: a CHECKPOINT at {sequence}, executed only {node.max_executed}"
+    if not facts.beyond_f and facts.checkpoints.get(sequence, digest) != digest:
         return f"rule 9: its CHECKPOINT at {sequence} differs from another honest validator's"
     return ""
+
+
+def may_keep(facts: Facts, table: str, peak: int) -> str:
+    """Rules 3, 10 and 32: a buffer's peak size must not exceed its capacity. The log covers (h, h +
+    L]; early messages are capped per sender, so that a flood cannot displace others."""
+    what, capacity = _BUFFERS[table]
+    limit = capacity(facts.window)
+    if peak <= limit:
+        return ""
+    return f"rule 32: kept {peak} {what}; {limit} are allowed"

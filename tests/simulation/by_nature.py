@@ -9,7 +9,7 @@ from typing import Final
 
 EVERYWHERE: Final = {
     "min_height": "blocks are decided one after another, so there are fewer of them",
-    "max_view_changes": "who is down, late or lying costs a round at each of its turns to propose",
+    "max_view_changes": "a faulty or slow validator costs a round at each of its turns to propose",
     "metric view": "rounds begin at 0 again with each block",
 }
 """Expectation -> the reason why QBFT may miss it in any scenario."""
@@ -17,7 +17,7 @@ EVERYWHERE: Final = {
 ONE_BY_ONE: Final = "more is offered than blocks of two transactions hold, one after another"
 
 SOMEWHERE: Final = {
-    "colluders-fork": {"culprits": "nobody hears both stories; `chainsim forensics` convicts both"},
+    "colluders-fork": {"culprits": "no node sees both votes; `chainsim forensics` convicts both"},
     "delayed-proposals": dict.fromkeys(
         ("liveness", "metric beside_finality_p99_ppm", "metric throughput", "metric finality_max"),
         ONE_BY_ONE,
@@ -28,7 +28,7 @@ SOMEWHERE: Final = {
     ),
     "lone-prepared-is-discarded": {"sometimes": "there are no gaps to fill with null requests"},
     "ministry-censors-bids": {"sometimes": "the next proposer takes what the ministry leaves out"},
-    "state-transfer-source-lies": {"sometimes": "nobody falls behind by a window of blocks"},
+    "state-transfer-source-lies": {"sometimes": "no node falls behind by a window of blocks"},
     "wrong-allotment": dict.fromkeys(
         ("sometimes", "receipts AUCTION_ALLOT E_SIG"), "others propose the allotment in their turns"
     ),

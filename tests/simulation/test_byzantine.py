@@ -20,7 +20,7 @@ from tests.simulation.runs import Run
 from tests.simulation.weakened import Patch
 
 
-def hostile(behaviour: str, node: str = "v0", more: str = "") -> str:
+def byzantine(behaviour: str, node: str = "v0", more: str = "") -> str:
     return f'\n[[faults]]\nkind = "byzantine"\nnode = "{node}"\nbehaviour = "{behaviour}"\n{more}\n'
 
 
@@ -62,7 +62,7 @@ stop = "1500ms"
 LATER_NEEDED = f"""
 {CRASHED_PRIMARY}
 {ALL_DAY.replace("59s", "12s")}
-{hostile("silent", "v3", 'at = "5s"')}
+{byzantine("silent", "v3", 'at = "5s"')}
 [[faults]]
 kind = "crash"
 node = "v5"
@@ -97,7 +97,7 @@ def test_the_correct_protocol_survives_each_behaviour_combined_with_a_crash(
     behaviour: str, node: str, n: int, seed: int
 ) -> None:
     crash = CRASH.format(node="v1" if node == "v0" else "v0")
-    run = Run(hostile(behaviour, node, "chance = 0.5") + crash, n=n, seed=seed)
+    run = Run(byzantine(behaviour, node, "chance = 0.5") + crash, n=n, seed=seed)
     assert run.result.exit_code == ExitCode.OK, run.why()
     assert set(run.proven()) <= {node}
     assert run.result.metrics["transactions_final"] == 40
@@ -126,7 +126,7 @@ def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour:
     node, more, kind = PROVEN[behaviour]
     more += f"\n{SILENT_PRIMARY if behaviour == 'bogus-view-change' else ''}"
     expect = f'[expect]\nculprits = ["{node}"]\n'
-    run = Run(hostile(behaviour, node, more) + expect, seed=2)
+    run = Run(byzantine(behaviour, node, more) + expect, seed=2)
     assert kind in run.proven()[node]
     assert set(run.proven()) == {node}
     assert run.result.exit_code == ExitCode.OK, run.why()
@@ -147,11 +147,11 @@ def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour:
 )
 def test_behaviours_without_conflicting_signatures_yield_no_evidence(behaviour: str) -> None:
     node = "v0" if BEHAVIOURS[behaviour].AS_PRIMARY else "v2"
-    assert Run(hostile(behaviour, node, "chance = 1.0")).proven() == {}
+    assert Run(byzantine(behaviour, node, "chance = 1.0")).proven() == {}
 
 
 def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:
-    run = Run(hostile("twins", "v0", 'groups = [["v1"], ["v2", "v3"]]'))
+    run = Run(byzantine("twins", "v0", 'groups = [["v1"], ["v2", "v3"]]'))
     signed: dict[tuple[object, ...], set[bytes]] = {}
     for record in run.signed("v0"):
         key = record.type, record.view, record.sequence
@@ -162,10 +162,10 @@ def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:
 
 
 def test_a_delaying_primary_is_replaced_only_if_it_exceeds_the_time_out() -> None:
-    just_under = Run(hostile("delay-proposals")).result
+    just_under = Run(byzantine("delay-proposals")).result
     assert just_under.metrics["view_changes"] == 0
     assert just_under.metrics["finality_p50"] > 375_000, "three quarters of 500 ms"
-    beyond = Run(hostile("delay-proposals", more='delay = "2s"')).result
+    beyond = Run(byzantine("delay-proposals", more='delay = "2s"')).result
     assert beyond.metrics["view_changes"] > 0
     assert beyond.metrics["finality_max"] < 2_000_000
     assert {just_under.exit_code, beyond.exit_code} == {ExitCode.OK}
@@ -193,96 +193,100 @@ class Damage(msgspec.Struct, frozen=True):
 
 
 DAMAGE = {
-    "silent": Damage(patient_backups, hostile("silent"), "liveness"),
+    "silent": Damage(patient_backups, byzantine("silent"), "liveness"),
     "withhold": Damage(
         weakened.everybody_must_vote,
-        hostile("withhold", "v2", 'types = ["prepare", "commit", "certified-batch"]'),
+        byzantine("withhold", "v2", 'types = ["prepare", "commit", "certified-batch"]'),
         "liveness",
     ),
-    "equivocate": Damage(votes.quorum_2f, hostile("equivocate"), "agreement"),
+    "equivocate": Damage(votes.quorum_2f, byzantine("equivocate"), "agreement"),
     "equivocate, order": Damage(
         without("the order of requests isn't part of a batch's digest"),
-        hostile("equivocate", more='changes = ["order"]'),
+        byzantine("equivocate", more='changes = ["order"]'),
         "agreement",
         besides=CROWD,
     ),
     "equivocate, time": Damage(
         without("the block time isn't part of a batch's digest"),
-        hostile("equivocate", more='changes = ["time"]'),
+        byzantine("equivocate", more='changes = ["time"]'),
         "agreement",
     ),
     "conflicting-votes": Damage(
-        votes.digest_not_compared, hostile("conflicting-votes", "v2"), "chain-integrity"
+        votes.digest_not_compared, byzantine("conflicting-votes", "v2"), "chain-integrity"
     ),
     "stale-replay": Damage(
-        weakened.no_filter_of_repeats, hostile("stale-replay", "v0", "chance = 1.0"), "exactly-once"
+        weakened.no_filter_of_repeats,
+        byzantine("stale-replay", "v0", "chance = 1.0"),
+        "exactly-once",
     ),
     "bogus-view-change": Damage(
         weakened.proofs_unchecked,
-        hostile("bogus-view-change", "v0", "chance = 0.0"),
+        byzantine("bogus-view-change", "v0", "chance = 0.0"),
         "liveness",
         seed=5,
         besides=SILENT_PRIMARY,
     ),
     "bogus-new-view": Damage(
-        selection_believed, hostile("bogus-new-view", "v1"), "liveness", besides=CRASHED_PRIMARY
+        selection_believed, byzantine("bogus-new-view", "v1"), "liveness", besides=CRASHED_PRIMARY
     ),
     "bogus-checkpoint": Damage(
         weakened.proofs_of_states_unchecked,
-        hostile("bogus-checkpoint", "v2", "chance = 1.0"),
+        byzantine("bogus-checkpoint", "v2", "chance = 1.0"),
         "liveness",
     ),
     "random-mutation": Damage(
-        votes.digest_not_compared, hostile("random-mutation"), "agreement", seed=3
+        votes.digest_not_compared, byzantine("random-mutation"), "agreement", seed=3
     ),
     "mutate-round": Damage(
         votes.digest_not_compared,
-        hostile(
+        byzantine(
             "mutate-round", "v0", 'types = ["pre-prepare"]\nreceivers = ["v1"]\nfield = "batch"'
         ),
         "agreement",
     ),
-    "future-flood": Damage(log.future_unbounded, hostile("future-flood", "v2"), "bounded-memory"),
-    "twins": Damage(votes.quorum_2f, hostile("twins"), "agreement"),
+    "future-flood": Damage(log.future_unbounded, byzantine("future-flood", "v2"), "bounded-memory"),
+    "twins": Damage(votes.quorum_2f, byzantine("twins"), "agreement"),
     "wrong-field": Damage(
         without("a vote's epoch isn't checked"),
-        hostile("wrong-field", "v2", 'changes = ["commit.epoch=next"]'),
+        byzantine("wrong-field", "v2", 'changes = ["commit.epoch=next"]'),
         "chain-integrity",
     ),
     "usurp-view": Damage(
         without("a NEW-VIEW may name VIEW-CHANGEs for another view"),
-        hostile("usurp-view", "v3", 'receivers = ["v6"]'),
+        byzantine("usurp-view", "v3", 'receivers = ["v6"]'),
         "liveness",
         besides=LATER_NEEDED,
         seed=3,
         n=7,
     ),
-    "wrong-digest": Damage(weakened.digest_believed, hostile("wrong-digest"), "agreement"),
+    "wrong-digest": Damage(weakened.digest_believed, byzantine("wrong-digest"), "agreement"),
     "delay-proposals": Damage(
-        patient_backups, hostile("delay-proposals", more='delay = "80s"'), "liveness"
+        patient_backups, byzantine("delay-proposals", more='delay = "80s"'), "liveness"
     ),
     "censor": Damage(
         weakened.one_deadline_for_all,
-        hostile("censor", more='clients = ["dealer-a"]'),
+        byzantine("censor", more='clients = ["dealer-a"]'),
         "liveness",
         besides=ALL_DAY.replace("59s", "25s"),
     ),
     "reorder-transactions": Damage(
         weakened.no_window,
-        hostile("reorder-transactions"),
+        byzantine("reorder-transactions"),
         "E_NONCE",
         besides=CROWD,
         settings=IN_ORDER,
     ),
     "false-reply": Damage(
-        client_and_disk.one_reply, hostile("false-reply", "v2"), "client-history"
+        client_and_disk.one_reply, byzantine("false-reply", "v2"), "client-history"
     ),
     "bad-block-time": Damage(
-        weakened.time_may_fall, hostile("bad-block-time", more='delay = "100ms"'), "chain-integrity"
+        weakened.time_may_fall,
+        byzantine("bad-block-time", more='delay = "100ms"'),
+        "chain-integrity",
     ),
     "bad-block-time, ahead": Damage(
         weakened.clock_not_asked,
-        hostile("bad-block-time", more='chance = 0.0\ndelay = "2s"'),
+        byzantine("bad-block-time", more='chance = 0.0\ndelay = "2s"'),
         "chain-integrity",
     ),
     "collude": Damage(
@@ -296,7 +300,7 @@ DAMAGE = {
 
 ELSEWHERE = {
     "accomplice": (
-        "more than f validators are hostile",
+        "more than f validators are Byzantine",
         "agreement",
         "tests/simulation/test_forensics.py",
     ),
@@ -313,7 +317,7 @@ ELSEWHERE = {
     "wrong-allotment": (
         weakened.own_key_will_do.__doc__,
         "validity",
-        "tests/simulation/test_liar_scenarios.py",
+        "tests/simulation/test_byzantine_scenarios.py",
     ),
 }
 """Behaviours tested in other files: (removed defence, resulting failure, file)."""

@@ -42,11 +42,11 @@ def colluders(n: int) -> tuple[list[str], str]:
 kind = "byzantine"
 node = "v0"
 behaviour = "equivocate"
-groups = [{names(liars[1:], left)}, {names(liars[1:], right)}]
+groups = [{names(culprits[1:], left)}, {names(culprits[1:], right)}]
 
 [[faults]]
 kind = "byzantine"
-nodes = {names(liars[1:])}
+nodes = {names(culprits[1:])}
 behaviour = "accomplice"
 """
     return culprits, text
@@ -58,7 +58,7 @@ def coalition(n: int) -> tuple[list[str], str]:
     text = f"""
 [[faults]]
 kind = "byzantine"
-nodes = {names(liars)}
+nodes = {names(culprits)}
 behaviour = "collude"
 """
     return culprits, text
@@ -73,24 +73,24 @@ def forgetful(n: int) -> tuple[list[str], str]:
     text = f"""
 [[faults]]
 kind = "lost-fsync"
-nodes = {names(liars)}
+nodes = {names(culprits)}
 at = "0s"
 
 [[faults]]
 kind = "partition"
-groups = [{names(left, liars)}, {names(right)}]
+groups = [{names(left, culprits)}, {names(right)}]
 at = "700ms"
 until = "1500ms"
 
 [[faults]]
 kind = "crash"
-nodes = {names(liars)}
+nodes = {names(culprits)}
 at = "1500ms"
 for = "100ms"
 
 [[faults]]
 kind = "partition"
-groups = [{names(left)}, {names(right, liars)}]
+groups = [{names(left)}, {names(right, culprits)}]
 at = "1500ms"
 until = "20s"
 """
@@ -121,7 +121,7 @@ def test_rule_34_a_fork_convicts_more_than_f_validators_and_no_honest_one(
     forks = found.findings.forks
     assert forks
     shared = any(fork.first.view == fork.second.view for fork in forks)
-    if protocol == "qbft" and shared:  # rounds begin anew at each height: with luck, both in one
+    if protocol == "qbft" and shared:  # rounds restart at each height: with luck, both in one
         kind = "conflicting-commit"
     else:
         assert any((fork.first.view == fork.second.view) == one_view for fork in forks)

@@ -121,7 +121,7 @@ def test_rule_29_an_observer_that_skips_balance_proofs_fails_the_safety_check(
     broken = [check for check in result.checks if not check.ok and check.kind == "safety"]
     assert [check.name for check in broken] == ["light-observers"]
     assert result.exit_code == ExitCode.SAFETY
-    assert "believes that dealer-" in broken[0].detail
+    assert "accepted that dealer-" in broken[0].detail
 
 
 def test_rule_29_an_observer_that_skips_reconciliation_misses_withheld_receipts(

@@ -29,7 +29,7 @@ class Reminders:
         self._statuses: Final[dict[str, Status]] = {}
         """Each validator's latest STATUS, except those that peers may drop as replays."""
         self._clocks_us: Final = dict.fromkeys(facts.validators, 0)
-        """Each validator's highest clock reading: a step back prolongs its rate limits."""
+        """Each validator's highest clock reading: a step back must not count as elapsed time."""
         self._keys: Final = {p.id: p.public_key for p in genesis.parties} if genesis else {}
         """Parties' keys that every validator accepts: in the genesis, and never replaced."""
 

@@ -18,7 +18,6 @@ from chainsim.checks.conformance.translation import (
 )
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.specification import Facts, Specification
-from chainsim.specification.bounds import may_keep
 from chainsim.specification.facts import (
     CHECKPOINT,
     COMMIT,
@@ -30,6 +29,7 @@ from chainsim.specification.facts import (
 )
 from chainsim.specification.signatures import Signatures
 from chainsim.specification.steps import GUARDED
+from chainsim.specification.votes import may_keep
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Accused,
@@ -79,14 +79,14 @@ class FollowsSpecification(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._signatures: Final = Signatures(context.chain, context.verifier.verify)
-        self._signatures.begins(0, {m.id: m.public_key for m in context.committee.members})
+        self._signatures.add_epoch(0, {m.id: m.public_key for m in context.committee.members})
         self._facts: Final = Facts(
             context.committee.ids,
             context.honest,
             context.parameters.checkpoint_interval,
             context.parameters.window,
             NULL_DIGEST,
-            self._signatures.hold,
+            self._signatures.verifies,
             context.parameters.status_interval_us,
         )
         self._specification: Final = Specification(self._facts)
@@ -170,7 +170,7 @@ class FollowsSpecification(Check):
     def _read_late(self, node: Validator, arrivals: Iterable[Arrived]) -> None:
         for arrival in arrivals:
             if self._tracked:
-                self._hears(node, arrival)
+                self._receives(node, arrival)
 
     def _arrived(self, record: Arrived) -> None:
         tracked = self._tracked.get(record.node)
@@ -181,7 +181,7 @@ class FollowsSpecification(Check):
         elif tracked.order.waiting:
             tracked.order.waiting.append(record)
         else:
-            self._hears(tracked.node, record)
+            self._receives(tracked.node, record)
 
     # State transitions
 
@@ -225,7 +225,7 @@ class FollowsSpecification(Check):
             self._reminders.executed(block)
         if translation.successors and not fault:
             epoch = self._facts.era_at(translation.sequence + 1).epoch
-            self._signatures.begins(epoch, successors(block))
+            self._signatures.add_epoch(epoch, successors(block))
         self._judge(record, translation.sequence, fault)
         self._published(tracked)
 
@@ -234,9 +234,7 @@ class FollowsSpecification(Check):
         if tracked is not None:
             roots = (record.state_root, record.reply_root)
             state = (record.sequence, record.header_hash, roots)
-            self._judge(
-                record, record.sequence, self._specification.takes_over(tracked.node, *state)
-            )
+            self._judge(record, record.sequence, self._specification.installs(tracked.node, *state))
             self._published(tracked)
 
     def _changed(self, record: NodeChanged) -> None:
@@ -270,7 +268,7 @@ class FollowsSpecification(Check):
 
     def _confirmed(self, record: Confirmed) -> None:
         if record.node in self._clients:
-            fault = self._specification.believes(record.node, record.number, record.result)
+            fault = self._specification.confirms(record.node, record.number, record.result)
             self._judge(record, 0, fault)
 
     # Messages
@@ -278,7 +276,7 @@ class FollowsSpecification(Check):
     def _signed(self, record: Signed) -> None:
         tracked = self._tracked.get(record.node)
         if tracked is not None:
-            fault = self._specification.says(
+            fault = self._specification.sends(
                 tracked.node, record.type, record.epoch, record.view, record.sequence, record.digest
             )
             self._judge(record, record.sequence, fault)
@@ -305,22 +303,22 @@ class FollowsSpecification(Check):
             order = self._translated.new_view(message)
             self._judge(record, 0, self._specification.sends_new_view(node, order))
 
-    def _hears(self, node: Validator, record: Arrived) -> None:
+    def _receives(self, node: Validator, record: Arrived) -> None:
         rules, message = self._specification, cast("Any", record.message)
         kind = message.TYPE
         if kind in _VOTES:
-            rules.hears(node, message.sender, statement(message))
+            rules.receives(node, message.sender, statement(message))
             return
         if kind == CHECKPOINT:
-            rules.hears(node, message.sender, checkpoint_statement(message))
+            rules.receives(node, message.sender, checkpoint_statement(message))
         elif kind == "state-proof":
             for certified in message.states:
                 for vote in certified.proof:
-                    rules.hears(node, vote.sender, checkpoint_statement(vote))
+                    rules.receives(node, vote.sender, checkpoint_statement(vote))
         elif kind == NEW_VIEW:
-            rules.hears_new_view(node, self._translated.new_view(message))
+            rules.receives_new_view(node, self._translated.new_view(message))
         elif kind == VIEW_CHANGE:
-            rules.hears_view_change(node, self._translated.view_change(message))
+            rules.receives_view_change(node, self._translated.view_change(message))
         if not self.findings and (missed := self._reminders.processed(node, record)):
             self.fail(record.at_us, record.node, 0, missed, _rule(missed))
 

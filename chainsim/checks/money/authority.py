@@ -101,10 +101,10 @@ class Authority(ChainProperty):
             if receipt.type == EPOCH_END:
                 members = [name for name, _ in receipt.data if name != "epoch"]
                 if len(members) < min(MIN_VALIDATORS, len(self._members)):
-                    what = f"{receipt.type} of block {receipt.height}: fewer than {MIN_VALIDATORS} remain"
-                    self.fail_at(record, what)
+                    where = f"{receipt.type} of block {receipt.height}"
+                    self.fail_at(record, f"{where}: fewer than {MIN_VALIDATORS} remain")
                 self._members, self._changing = members, False
-                return  # what is queued comes after the next block
+                return  # queued removals start after the next block
             if receipt.type == VALIDATOR_REMOVAL:
                 self._changing = True
                 for problem in self._removal_problems(receipt):
@@ -118,8 +118,8 @@ class Authority(ChainProperty):
             return
         for id_ in [id_ for id_ in self._revoked if id_ in self._members]:
             del self._revoked[id_]
-            what = f"{id_} keeps its seat in the committee, though its licence is revoked"
-            self.fail_at(record, f"{what} and nothing delays that")
+            what = f"{id_} remains a validator, though its licence is revoked"
+            self.fail_at(record, f"{what} and its removal is possible")
 
     def _problems(self, request: Request, receipt: Receipt, body: Body) -> Iterator[str]:
         sender = self._parties.get(request.sender)
@@ -140,7 +140,7 @@ class Authority(ChainProperty):
             case KeyRecover(party=party) if sender.role in CUSTODIANS:
                 client = self._parties.get(party)
                 if client is None or client.custodian != request.sender:
-                    yield f"{party} is no client of its"
+                    yield f"{party} is not a client of the sender"
         if row["co_signers"] and not self._is_cosigned(row["co_signers"], request, body):
             yield f"{row['co_signers']} didn't co-sign"
 
@@ -151,7 +151,7 @@ class Authority(ChainProperty):
             if party is None or party.licence != "REVOKED":
                 yield f"{id_} has no licence that was revoked"
             if id_ not in self._members:
-                yield f"{id_} has no seat"
+                yield f"{id_} is not a validator"
             if len(self._members) <= MIN_VALIDATORS:
                 yield f"fewer than {MIN_VALIDATORS} would remain"
 

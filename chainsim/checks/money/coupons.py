@@ -64,4 +64,4 @@ class Coupons(ChainProperty):
         return "" if self._paid else "no coupon was paid"
 
     def held(self) -> str:
-        return f"{self._payments} payments of {len(self._paid)} coupons, nobody twice"
+        return f"{self._payments} payments of {len(self._paid)} coupons, none repeated"

@@ -198,7 +198,7 @@ class DeliveryVersusPayment(ChainProperty):
         return found
 
     def _end_all(self, record: Executed, receipt: Receipt, ended: Iterable[str]) -> None:
-        """Check that an order releases exactly the reservations of the instructions in ``ended``."""
+        """Check that an order releases exactly the reservations of the trades in ``ended``."""
         expected = self._release(ended)
         if _reservations(receipt.postings) != _reservations(expected):
             self.fail_at(

@@ -246,12 +246,12 @@ class Entitlements(ChainProperty):
             else:
                 if book.got[account] != due and not book.is_issuers(account, self._owners):
                     wrong[account] = book.got[account] - due
-                    book.got[account] = due  # said once
+                    book.got[account] = due  # report each error once
         if wrong:
             account, excess = min(wrong.items())
             what = f"{abs(excess)} too {'much' if excess > 0 else 'little'}"
             others = f" ({len(wrong)} accounts are wrong)" if len(wrong) > 1 else ""
-            yield AMOUNT, f"{account} has got {what} of the coupons of {book.series.id}{others}"
+            yield AMOUNT, f"{account} received {what} of the coupons of {book.series.id}{others}"
 
     def empty(self) -> str:
         recorded = any(book.coupons for book in self._books.values())

@@ -89,7 +89,7 @@ class Restraints(ChainProperty):
         if order in self._full_freezes:
             self._full_freezes.remove(order)
         else:
-            self._wrong(record, receipt, "lifts an order that nobody gave")
+            self._wrong(record, receipt, "lifts an order that was never given")
 
     def _judge(self, record: Executed, receipt: Receipt, body: Body | None) -> None:
         changes: dict[tuple[str, str], int] = {}
@@ -146,7 +146,7 @@ class Restraints(ChainProperty):
 
     def held(self) -> str:
         held = f"{self._unfrozen} unfrozen by order, {self._inflows} inflows to licensed firms"
-        return held + (f", {self._restrained} frozen whole or barred" if self._restrained else "")
+        return held + (f", {self._restrained} fully frozen or barred" if self._restrained else "")
 
 
 def _pays_with(body: Body | None, asset: str) -> bool:

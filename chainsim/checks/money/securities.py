@@ -111,4 +111,4 @@ class Securities(ChainProperty):
         return "" if self._series else "no series of securities exists"
 
     def held(self) -> str:
-        return f"{len(self._series)} series, {len(self._redeemed)} of them redeemed whole"
+        return f"{len(self._series)} series, {len(self._redeemed)} of them fully redeemed"

@@ -29,7 +29,7 @@ class Accusations(Check):
         if not isinstance(record, Accused):
             return
         if record.node not in self.context.honest:
-            return  # what a hostile node claims is no proof
+            return  # a Byzantine node's accusation proves nothing
         self._culprits[record.culprit] = None
         if record.culprit in self.context.honest:
             self.fail(
@@ -57,5 +57,5 @@ class Accusations(Check):
 
     def held(self) -> str:
         if not self._culprits:
-            return "nobody was accused"
-        return f"only hostile validators were accused: {', '.join(self._culprits)}"
+            return "no validator was accused"
+        return f"only Byzantine validators were accused: {', '.join(self._culprits)}"

@@ -95,6 +95,6 @@ def _violated_rules(one: View | None, other: View | None) -> str:
     if one is None or other is None:
         return ""
     if one == other:
-        return "; one view had two quorums (PBFT rules 1 to 5, or 23 if somebody restarted)"
+        return "; one view had two quorums (PBFT rules 1 to 5, or 23 after a restart)"
     earlier, later = sorted((one, other))
     return f"; view {later} began without what view {earlier} decided (PBFT rules 12 to 15)"

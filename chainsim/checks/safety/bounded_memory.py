@@ -56,7 +56,7 @@ class BoundedMemory(Check):
                     )
 
     def empty(self) -> str:
-        return "" if self._validators else "nobody kept a message"
+        return "" if self._validators else "no message was buffered"
 
     def held(self) -> str:
-        return f"{self._validators} validators kept at most {self._fullest} % of what they may"
+        return f"{self._validators} validators used at most {self._fullest} % of their buffers"

@@ -61,9 +61,9 @@ class ChainIntegrity(Check):
             problem = f"its header is {header.height} {short(header.hash)}, not what it reports"
         elif header.state_root != record.state_root:
             held = short(record.state_root)
-            problem = f"took over a state {held} under a header for {short(header.state_root)}"
+            problem = f"installed state {held} under a header for {short(header.state_root)}"
         elif before is not None and before.height >= header.height:
-            problem = f"went back from height {before.height} to a state of others"
+            problem = f"went back from height {before.height} to a fetched state"
         if problem:
             self.fail_at(record, problem)
 
@@ -92,11 +92,11 @@ class ChainIntegrity(Check):
         return ""
 
     def _date_problem(self, record: Executed, header: Header) -> str:
-        """Rule 8: a block time may be ahead by twice the drift bound: clock error plus tolerance."""
+        """Rule 8: a block time may lead by twice the drift bound: clock error plus tolerance."""
         latest_us = record.at_us + 2 * self.context.parameters.clock_drift_us
         if header.time_us <= latest_us:
             return ""
-        return f"block time {header.time_us} while it is {record.at_us}: later than any may be"
+        return f"block time {header.time_us} at time {record.at_us} exceeds the drift bound"
 
     def _content_problem(self, block: Block) -> str:
         header, requests, receipts = block.header, block.batch.requests, block.receipts
@@ -130,7 +130,7 @@ class ChainIntegrity(Check):
             elif vote.digest != header.batch_digest:
                 wrong.append(f"{vote.sender}'s is for batch {short(vote.digest)}")
             elif vote.epoch != committee.epoch or vote.sender not in committee:
-                wrong.append(f"{vote.sender} has no seat in epoch {committee.epoch}")
+                wrong.append(f"{vote.sender} is not a member in epoch {committee.epoch}")
             elif not self.context.verifier.verify(
                 committee.public_key(vote.sender), vote.signing_bytes, vote.signature
             ):

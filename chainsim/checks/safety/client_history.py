@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.numbers import Numbers
-from chainsim.checks.results import ChainProperty, Outcome, outcome_of
+from chainsim.checks.results import ChainProperty, Numbers, Outcome, outcome_of
 from chainsim.trace.records import Executed, Final, Record, Submitted
 from consensus.types import NodeId, Sequence
 from nodes.block import Block

@@ -83,7 +83,7 @@ class Durability(Check):
                 )
 
     def forget(self, last: Sequence) -> None:
-        """Prune heights up to ``last``, except the latest acknowledged, which implies the others."""
+        """Prune heights up to ``last``, except the latest acknowledged, which implies the rest."""
         latest = max(self._acknowledged, default=0)
         for height in [known for known in self._acknowledged if known <= last and known < latest]:
             del self._acknowledged[height], self._holders[height]
@@ -106,7 +106,7 @@ class Durability(Check):
                 )
 
     def _reaches(self, node: NodeId, height: Sequence, end: RunEnd) -> bool:
-        """Whether ``node`` has ``height`` at the end; a crashed node counts with its last height."""
+        """Whether ``node`` has ``height`` at the end; a crashed node keeps its last height."""
         status = end.nodes.get(node)
         if status is not None and status.up:
             return status.executed >= height

@@ -9,8 +9,7 @@ from collections import defaultdict
 from typing import Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.numbers import Numbers
-from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, body_in
+from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers, body_in
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.block import Block

@@ -65,23 +65,23 @@ class LightObservers(Check):
             return ""
         believed = ", ".join(str(amount) for amount in record.amounts)
         true = ", ".join(str(amount) for amount in held)
-        return f"believes that {record.account} holds {believed} {record.asset}; it is {true}"
+        return f"accepted that {record.account} holds {believed} {record.asset}; it is {true}"
 
     def _block_problem(self, record: Proven) -> str:
         header = self._headers.get(record.sequence)
         if header is None:
-            return f"believes header {short(record.digest)}; nobody honest executed that block"
+            return f"accepted header {short(record.digest)}; no honest validator executed it"
         if header != record.digest:
-            return f"believes header {short(record.digest)}; it is {short(header)}"
+            return f"accepted header {short(record.digest)}; it is {short(header)}"
         return ""
 
     def _receipt_problem(self, record: Proven) -> str:
         receipt = self._receipts.get(record.digest)
         if receipt is None or receipt.height != record.sequence:
-            return f"believes receipt {short(record.digest)}, which nobody honest made"
+            return f"accepted receipt {short(record.digest)}, which no honest validator made"
         concerned = [receipt.client, *(posting.account for posting in receipt.postings)]
         if record.account not in concerned:
-            return f"believes that receipt {short(record.digest)} is of {record.account}"
+            return f"accepted that receipt {short(record.digest)} is of {record.account}"
         return ""
 
     def _balance(self, key: BalanceKey, height: Sequence) -> int:

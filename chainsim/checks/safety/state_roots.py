@@ -52,7 +52,7 @@ class StateRoots(Check):
         if batch and other and batch != other:
             return "they executed different batches there"
         taken = [
-            f"; {node} had taken over the state at {self._transferred[node]} from others (PBFT rule 22)"
+            f"; {node} fetched the state at {self._transferred[node]} from others (PBFT rule 22)"
             for node in nodes
             if node in self._transferred
         ]

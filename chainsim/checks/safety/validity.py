@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.numbers import Numbers
-from chainsim.checks.results import ENVELOPE_CODES, ChainProperty
+from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers
 from chainsim.trace.records import Executed, Record, Submitted
 from consensus.messages import Request
 from consensus.types import Digest

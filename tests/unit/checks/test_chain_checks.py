@@ -39,7 +39,7 @@ def third(story: Story, **changes: Any) -> Block:
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "message"),
     [
         ({}, ""),
         ({"parent": OTHER}, "names parent"),

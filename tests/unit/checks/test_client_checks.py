@@ -32,11 +32,11 @@ def is_final(height: int) -> Any:
 
 
 @pytest.mark.parametrize(
-    ("result", "words"),
+    ("result", "message"),
     [
         (encode(("E_ROLE", 2, 0, "")), "but the chain says"),
         (encode(("OK", 2, 0, "changed")), "but the chain says"),
-        (encode(("OK", 1, 0, "")), "the chain holds nothing of it"),  # confirmed to somebody else
+        (encode(("OK", 1, 0, "")), "the chain holds nothing of it"),  # another client's receipt
         (encode(("OK", 9, 0, "")), "the chain holds nothing"),
         (b"\xc1", "can't be read"),
         (encode(("OK", 2)), "can't be read"),

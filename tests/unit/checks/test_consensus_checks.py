@@ -146,7 +146,7 @@ def test_a_state_root_finding_names_differing_batches_or_a_state_transfer() -> N
     for records, message in (
         (same, "the same batches were executed to different states"),
         (other, "they executed different batches there"),
-        (taken, "v2 had taken over the state at 1 from others (PBFT rule 22)"),
+        (taken, "v2 fetched the state at 1 from others (PBFT rule 22)"),
     ):
         result = judge("equal-state-roots", story.context(), records, story.end(10_000))
         assert any(message in finding.what for finding in result.findings), message
@@ -218,7 +218,7 @@ def test_an_accused_honest_validator_is_a_violation() -> None:
     rightly = judge("no-honest-accused", context, story.records, story.end(10_000))
     assert rightly.ok
     assert "v3" in rightly.detail
-    context = story.context(honest=frozenset(NAMES) - {"v0"})  # a liar's word
+    context = story.context(honest=frozenset(NAMES) - {"v0"})  # a Byzantine accuser
     assert judge("no-honest-accused", context, story.records, story.end(10_000)).ok
 
 

@@ -43,7 +43,7 @@ def verdict_after(check: str, change: Callable[[list[Posting]], list[Posting]]) 
 @pytest.mark.parametrize(
     ("check", "detail"),
     [
-        ("coupons", "3 payments of 1 coupons, nobody twice"),
+        ("coupons", "3 payments of 1 coupons, none repeated"),
         ("entitlements", "1 of 1 due coupons paid in full, 0 market claims"),
     ],
 )
@@ -86,10 +86,10 @@ def out_of_the_freeze(postings: list[Posting]) -> list[Posting]:
 
 
 @pytest.mark.parametrize(
-    ("check", "change", "words"),
+    ("check", "change", "message"),
     [
-        ("entitlements", one_paisa_more, "exchange-a/main has got 1 too much"),
-        ("entitlements", one_left_out, "exchange-b/main has got 105000000 too little"),
+        ("entitlements", one_paisa_more, "exchange-a/main received 1 too much"),
+        ("entitlements", one_left_out, "exchange-b/main received 105000000 too little"),
         ("entitlements", out_of_the_freeze, "frozen, and 0 is right"),
         ("coupons", one_again, "pays dealer-1/main again"),
         ("coupons", wrong_payer, "took"),

@@ -136,7 +136,7 @@ class TestAuthority:
             replace(p, custodian="dealer-1") if p.id == "ali" else p for p in GENESIS.parties
         )
         result = desk.verdict("authority", replace(GENESIS, parties=parties))
-        assert "ali is no client of its" in result.detail
+        assert "ali is not a client of the sender" in result.detail
 
     def test_after_key_recovery_only_the_new_key_passes_authority(self) -> None:
         desk = traced(recover_key)
@@ -179,7 +179,7 @@ class TestRemovals:
         [
             ("exchange-b", "exchange-b has no licence that was revoked"),
             ("node-1", "node-1 has no licence that was revoked"),
-            ("nobody", "nobody has no seat"),
+            ("nobody", "nobody is not a validator"),
         ],
     )
     def test_removing_a_validator_without_a_revoked_licence_violates_authority(
@@ -202,7 +202,7 @@ class TestRemovals:
         block = replace(record.block, system_receipts=())
         desk.trace[-1] = replace(record, block=block)
         found = [f.what for f in desk.verdict("authority", SIX).findings]
-        assert any("exchange-a keeps its seat" in what for what in found), found
+        assert any("exchange-a remains a validator" in what for what in found), found
 
     def test_a_removal_that_leaves_fewer_than_four_validators_violates_authority(self) -> None:
         seats = SIX.validators[1:5]
@@ -301,7 +301,7 @@ class TestRestraints:
         desk.ok("pvara", "FREEZE", party="ali", order="court 7")
         desk.ok("pvara", "UNFREEZE", party="ali", order="court 7")
         desk.falsify("UNFREEZE", lambda receipt: changed(receipt, client="sbp"))
-        assert "lifts an order that nobody gave" in desk.verdict("restraints").detail
+        assert "lifts an order that was never given" in desk.verdict("restraints").detail
 
     def test_an_inflow_to_a_client_of_a_suspended_firm_violates_restraints(self) -> None:
         desk = TracedDesk()
@@ -448,7 +448,7 @@ class TestSecurities:
 
 class TestReplay:
     @pytest.mark.parametrize(
-        ("changes", "words"),
+        ("changes", "message"),
         [
             ({"postings": (Posting("a", "PKR", "free", 1),)}, "receipts"),
             ({"code": "E_FUNDS"}, "receipts"),

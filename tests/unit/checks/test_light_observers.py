@@ -70,10 +70,10 @@ def test_the_check_subscribes_to_nothing_without_light_observers() -> None:
 
 
 WRONG: list[tuple[str, int, dict[str, Any]]] = [
-    ("believes header 65656565", 0, {"digest": b"e" * 32}),
-    ("nobody honest executed that block", 0, {"sequence": 3}),
-    ("which nobody honest made", 1, {"digest": b"e" * 32}),
-    ("which nobody honest made", 1, {"sequence": 2}),
+    ("accepted header 65656565", 0, {"digest": b"e" * 32}),
+    ("no honest validator executed it", 0, {"sequence": 3}),
+    ("which no honest validator made", 1, {"digest": b"e" * 32}),
+    ("which no honest validator made", 1, {"sequence": 2}),
     ("is of bob/cash", 1, {"account": "bob/cash"}),
     ("holds 91, 0, 0 PKR; it is 90, 0, 0", 3, {"amounts": (91, 0, 0)}),
     ("holds 90, 0, 0 PKR; it is 70, 0, 0", 3, {"sequence": 2}),
@@ -82,7 +82,7 @@ WRONG: list[tuple[str, int, dict[str, Any]]] = [
 ]
 
 
-@pytest.mark.parametrize(("words", "which", "changes"), WRONG)
+@pytest.mark.parametrize(("message", "which", "changes"), WRONG)
 def test_rule_29_a_proof_that_differs_from_the_chain_is_a_violation(
     message: str, which: int, changes: dict[str, Any]
 ) -> None:

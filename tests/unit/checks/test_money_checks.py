@@ -99,7 +99,7 @@ def test_a_mint_and_a_settled_dvp_pass() -> None:
 
 
 @pytest.mark.parametrize(
-    ("act", "words"),
+    ("act", "message"),
     [
         (MINT, ""),
         (Act("alice", 1, MINT.body, postings=MINT.postings), "posts 50 of PKR but minted 0"),

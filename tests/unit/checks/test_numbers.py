@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from chainsim.checks.numbers import Numbers
+from chainsim.checks.results import Numbers
 
 
 @given(st.lists(st.integers(-2, 30) | st.just(1 << 70), max_size=60))

@@ -20,7 +20,7 @@ from scenarios.rng import PPM, Stream
 from tests.mutants import votes
 from tests.simulation import weakened
 from tests.simulation.runs import Run
-from tests.simulation.test_byzantine import CRASHED_PRIMARY, hostile
+from tests.simulation.test_byzantine import CRASHED_PRIMARY, byzantine
 
 Patch = AbstractContextManager[None]
 
@@ -147,7 +147,7 @@ ALONE: dict[str, tuple[Callable[[], Patch], NodeId, str]] = {
 @pytest.mark.parametrize("mutation", ALONE)
 def test_alone_it_does_harm_where_its_guard_is_broken(mutation: str) -> None:
     guard, node, besides = ALONE[mutation]
-    fault = hostile("random-mutation", node, "chance = 1.0") + besides
+    fault = byzantine("random-mutation", node, "chance = 1.0") + besides
     with guard(), only(mutation):
         broken = (name for seed in (1, 2, 3) for name in Run(fault, seed=seed).broken())
         assert any(name in ("agreement", "true-votes", "chain-integrity") for name in broken)
@@ -156,6 +156,6 @@ def test_alone_it_does_harm_where_its_guard_is_broken(mutation: str) -> None:
 @pytest.mark.parametrize("mutation", ALONE)
 def test_alone_it_does_none_where_it_is_not(mutation: str) -> None:
     _, node, besides = ALONE[mutation]
-    fault = hostile("random-mutation", node, "chance = 1.0") + besides
+    fault = byzantine("random-mutation", node, "chance = 1.0") + besides
     with only(mutation):
         assert Run(fault, seed=2).broken() == []

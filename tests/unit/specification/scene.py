@@ -24,9 +24,9 @@ Kind = str
 class Scene:
     """Feeds scripted steps to the specification and returns its verdicts."""
 
-    def __init__(self, n: int = 4, hostile: Iterable[str] = (), status_us: int = 0) -> None:
+    def __init__(self, n: int = 4, byzantine: Iterable[str] = (), status_us: int = 0) -> None:
         self.names = tuple(f"r{i}" for i in range(n))
-        bad = set(hostile)
+        bad = set(byzantine)
         self.honest = tuple(name for name in self.names if name not in bad)
         self.facts = Facts(self.names, self.honest, K, L, NULL, status_us=status_us)
         self.rules = Specification(self.facts)
@@ -48,12 +48,12 @@ class Scene:
         fault = ""
         if primary in self.honest:
             fault = self.rules.accepts(self[primary], view, sequence, digest)
-            fault = fault or self.says(primary, "pre-prepare", view, sequence, digest)
+            fault = fault or self.sends(primary, "pre-prepare", view, sequence, digest)
         self.heard(primary, "pre-prepare", view, sequence, digest, to)
         return fault
 
-    def says(self, name: str, kind: Kind, view: int, sequence: int, digest: bytes) -> str:
-        fault = self.rules.says(self[name], kind, 0, view, sequence, digest)
+    def sends(self, name: str, kind: Kind, view: int, sequence: int, digest: bytes) -> str:
+        fault = self.rules.sends(self[name], kind, 0, view, sequence, digest)
         if kind == "commit" and not fault:
             self.facts.sent.setdefault((name, (kind, 0, view, sequence, digest)), set()).add(b"")
         return fault
@@ -69,13 +69,13 @@ class Scene:
     ) -> None:
         statement: Statement = (kind, 0, view, sequence, digest)
         for name in tuple(by) or self.honest:
-            self.rules.hears(self[name], signer, statement)
+            self.rules.receives(self[name], signer, statement)
 
     def votes(self, kind: Kind, view: int, sequence: int, digest: bytes, *signers: str) -> str:
         """Send a vote from each of ``signers`` to all honest validators."""
         for signer in signers:
             if signer in self.honest:
-                fault = self.says(signer, kind, view, sequence, digest)
+                fault = self.sends(signer, kind, view, sequence, digest)
                 if fault:
                     return fault
             self.heard(signer, kind, view, sequence, digest)
@@ -134,7 +134,7 @@ class Scene:
         """Send a CHECKPOINT from each of ``signers`` to all honest validators."""
         for signer in signers:
             if signer in self.honest:
-                fault = self.rules.says(self[signer], "checkpoint", 0, 0, sequence, digest)
+                fault = self.rules.sends(self[signer], "checkpoint", 0, 0, sequence, digest)
                 assert fault == ""
             self.heard(signer, "checkpoint", 0, sequence, digest)
 
@@ -152,10 +152,10 @@ class Scene:
         if name in self.honest:
             self.rules.timer(self[name], "request")
             assert self.rules.leaves(self[name], view) == ""
-            assert self.rules.says(self[name], "view-change", 0, view, 0, message.name) == ""
+            assert self.rules.sends(self[name], "view-change", 0, view, 0, message.name) == ""
             assert self.rules.sends_view_change(self[name], message) == ""
         for other in self.honest:
-            self.rules.hears_view_change(self[other], message)
+            self.rules.receives_view_change(self[other], message)
         return message
 
     def view_change(
@@ -172,6 +172,6 @@ class Scene:
         named = tuple((change.sender, change.name) for change in changes)
         return NewView(primary, f"NEW-VIEW {view} {order}".encode(), 0, view, named, proposals)
 
-    def hears_new_view(self, message: NewView) -> None:
+    def receives_new_view(self, message: NewView) -> None:
         for name in self.honest:
-            self.rules.hears_new_view(self[name], message)
+            self.rules.receives_new_view(self[name], message)

@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.checks import CheckResult
 from chainsim.checks.conformance.specification import FollowsSpecification
-from chainsim.specification.bounds import may_keep
+from chainsim.specification.votes import may_keep
 from tests.unit.checks.story import NAMES, Story
 from tests.unit.specification.scene import L, Scene
 
@@ -24,11 +24,11 @@ def test_rule_32_a_buffer_passes_at_its_capacity_and_fails_above_it(table: str, 
     assert fault.endswith(f"; {room} are allowed")
 
 
-def judged(held: dict[str, int], *, hostile: str = "", up: bool = True) -> CheckResult:
+def judged(held: dict[str, int], *, byzantine: str = "", up: bool = True) -> CheckResult:
     """The verdict on an empty run in which v1 reports the peak buffer sizes ``held``."""
     story = Story()
     status = msgspec.structs.replace(story.end(5).nodes["v1"], held=held, up=up)
-    check = FollowsSpecification(story.context(honest=frozenset(NAMES) - {hostile}))
+    check = FollowsSpecification(story.context(honest=frozenset(NAMES) - {byzantine}))
     return check.finish(story.end(9, v1=status))
 
 
@@ -41,4 +41,4 @@ def test_an_honest_validators_overfull_buffer_is_reported_at_the_end_of_the_run(
     assert "rule 32" in finding.what
     assert "for later" in finding.what
     assert not judged({"slots": WINDOW + 1}, up=False).ok, "a crash is no excuse"
-    assert judged({"slots": WINDOW + 1}, hostile="v1").ok
+    assert judged({"slots": WINDOW + 1}, byzantine="v1").ok

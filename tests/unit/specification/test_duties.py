@@ -135,7 +135,7 @@ def test_rule_14_requires_the_primary_to_open_a_view_that_a_quorum_requests(rest
     [
         pytest.param(lambda s: s["r1"].entered.add((0, 2)), id="later view"),
         pytest.param(lambda s: s.facts.eras.append(Era(1, 9, s.names)), id="later epoch"),
-        pytest.param(lambda s: s.says("r1", "new-view", 1, 0, b"n"), id="already sent"),
+        pytest.param(lambda s: s.sends("r1", "new-view", 1, 0, b"n"), id="already sent"),
         pytest.param(lambda s: s["r1"].wanted.update({0: {"r2": 2}}), id="peer moved on"),
     ],
 )

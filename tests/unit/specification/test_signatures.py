@@ -27,7 +27,7 @@ def test_the_specification_encodes_each_vote_to_the_same_bytes_as_validators(sch
     made = SCHEMES[scheme]()
     signer = made.signer(bytes(32))
     book = Signatures(CHAIN, made.verifier().verify)
-    book.begins(3, {"r1": signer.public_key})
+    book.add_epoch(3, {"r1": signer.public_key})
     votes = (
         PrePrepare(CHAIN, 3, "r1", view=2, sequence=70_000, digest=A, batch=NULL_BATCH),
         Prepare(CHAIN, 3, "r1", view=2, sequence=70_000, digest=A),
@@ -38,32 +38,32 @@ def test_the_specification_encodes_each_vote_to_the_same_bytes_as_validators(sch
         view = 0 if vote.TYPE == "checkpoint" else 2
         said = (vote.TYPE, 3, view, 70_000, A)
         assert signed(CHAIN, "r1", said) == vote.signing_bytes
-        assert book.hold("r1", said, seal(vote, signer).signature)
+        assert book.verifies("r1", said, seal(vote, signer).signature)
         for kind in {other.TYPE for other in votes} - {vote.TYPE}:
-            assert not book.hold("r1", (kind, *said[1:]), seal(vote, signer).signature)
+            assert not book.verifies("r1", (kind, *said[1:]), seal(vote, signer).signature)
 
 
 def test_a_signature_holds_for_one_statement_one_signer_and_one_epoch() -> None:
     made = SCHEMES["fast"]()
     mine, others = made.signer(bytes(32)), made.signer(b"1" * 32)
     book = Signatures(CHAIN, made.verifier().verify)
-    book.begins(0, {"r1": mine.public_key, "r2": others.public_key})
-    book.begins(1, {"r1": others.public_key})
-    book.begins(1, {"r1": mine.public_key})
+    book.add_epoch(0, {"r1": mine.public_key, "r2": others.public_key})
+    book.add_epoch(1, {"r1": others.public_key})
+    book.add_epoch(1, {"r1": mine.public_key})
     said: Statement = ("commit", 0, 0, 1, A)
     signature = mine.sign(signed(CHAIN, "r1", said))
-    assert book.hold("r1", said, signature)
-    assert not book.hold("r2", said, signature)
-    assert not book.hold("r1", ("commit", 0, 0, 1, B), signature)
-    assert not book.hold("r1", said, others.sign(signed(CHAIN, "r1", said)))
-    assert not book.hold("a stranger", said, signature)
+    assert book.verifies("r1", said, signature)
+    assert not book.verifies("r2", said, signature)
+    assert not book.verifies("r1", ("commit", 0, 0, 1, B), signature)
+    assert not book.verifies("r1", said, others.sign(signed(CHAIN, "r1", said)))
+    assert not book.verifies("a stranger", said, signature)
     later: Statement = ("commit", 1, 0, 9, A)
-    assert not book.hold("r1", later, mine.sign(signed(CHAIN, "r1", later))), "the key before"
-    assert book.hold("r1", later, others.sign(signed(CHAIN, "r1", later)))
+    assert not book.verifies("r1", later, mine.sign(signed(CHAIN, "r1", later))), "the key before"
+    assert book.verifies("r1", later, others.sign(signed(CHAIN, "r1", later)))
 
 
 def test_rule_2_a_byzantine_vote_with_an_invalid_signature_does_not_count() -> None:
-    scene = Scene(hostile=["r3"])
+    scene = Scene(byzantine=["r3"])
     junk: set[str] = set()
     scene.facts = Facts(scene.names, scene.honest, K, L, NULL, lambda who, *_: who not in junk)
     scene.rules = type(scene.rules)(scene.facts)

@@ -15,16 +15,16 @@ def test_a_view_change_that_carries_a_prepared_batch_is_accepted() -> None:
     assert scene.rules.enters(scene["r1"], 1) == ""
     message = scene.new_view(1, changes, A)
     assert scene.rules.accepts(scene["r1"], 1, 1, A) == ""
-    assert scene.rules.says(scene["r1"], "new-view", 0, 1, 0, message.name) == ""
+    assert scene.rules.sends(scene["r1"], "new-view", 0, 1, 0, message.name) == ""
     assert scene.rules.sends_new_view(scene["r1"], message) == ""
-    scene.hears_new_view(message)
+    scene.receives_new_view(message)
     for name in ("r0", "r2", "r3"):
         assert scene.rules.enters(scene[name], 1) == ""
         assert scene.rules.accepts(scene[name], 1, 1, A) == ""
 
 
 def test_rules_18_to_20_leaving_a_view_without_a_time_out_needs_f_plus_1_others() -> None:
-    scene = Scene(hostile=["r3"])
+    scene = Scene(byzantine=["r3"])
     assert scene.rules.leaves(scene["r1"], 1).startswith("rules 18 to 20")
     scene.leaves("r3", 1)
     assert scene.rules.leaves(scene["r1"], 1).startswith("rules 18 to 20")
@@ -46,11 +46,11 @@ def test_rule_20_a_timer_leads_to_the_next_view_only() -> None:
 
 
 def test_rule_15_a_restarted_validator_may_leave_after_an_invalid_new_view() -> None:
-    scene = Scene(hostile=["r1"])
+    scene = Scene(byzantine=["r1"])
     scene["r2"].restarted()
     scene["r2"].restarted()
     assert scene.rules.leaves(scene["r2"], 2).startswith("rules 18 to 20")
-    scene.hears_new_view(scene.new_view(1, []))
+    scene.receives_new_view(scene.new_view(1, []))
     assert scene.rules.leaves(scene["r2"], 3).startswith("rules 18 to 20")
     assert scene.rules.leaves(scene["r2"], 2) == ""
 
@@ -64,8 +64,8 @@ def test_rule_23_a_restarted_validator_may_re_enter_its_view_after_a_checkpoint(
     assert scene.rules.enters(scene["r1"], 1) == ""
     assert scene.rules.accepts(scene["r1"], 1, 1, A) == ""
     message = scene.new_view(1, changes, A, B)
-    assert scene.rules.says(scene["r1"], "new-view", 0, 1, 0, message.name) == ""
-    scene.hears_new_view(message)
+    assert scene.rules.sends(scene["r1"], "new-view", 0, 1, 0, message.name) == ""
+    scene.receives_new_view(message)
     node = scene["r2"]
     assert scene.rules.enters(node, 1) == ""
     assert scene.rules.enters(node, 1).startswith("rule 15: entered view 1 while in view 1")
@@ -82,7 +82,7 @@ def test_rule_12_voting_in_a_view_after_leaving_it_is_rejected() -> None:
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
     scene.leaves("r1", 1)
-    assert scene.says("r1", "prepare", 0, 1, A).startswith("rule 12")
+    assert scene.sends("r1", "prepare", 0, 1, A).startswith("rule 12")
     assert scene.rules.accepts(scene["r1"], 0, 1, A).startswith("rule 3")
     scene["r1"].restarted()
     scene["r1"].restarted()
@@ -100,7 +100,7 @@ def test_rule_13_a_view_change_that_omits_a_committed_batch_is_rejected() -> Non
 
 
 def test_rule_13_a_view_change_with_an_invalid_certificate_is_rejected() -> None:
-    scene = Scene(hostile=["r0"])
+    scene = Scene(byzantine=["r0"])
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
     real = scene.certificate(0, 1, A, "r1", "r2")
@@ -110,7 +110,7 @@ def test_rule_13_a_view_change_with_an_invalid_certificate_is_rejected() -> None
     for wrong in (
         scene.certificate(0, 1, A, "r1", "r1"),  # one signer, twice
         scene.certificate(0, 1, A, "r0", "r1"),  # the primary's own
-        scene.certificate(0, 1, B),  # of nobody
+        scene.certificate(0, 1, B),  # never proposed
         scene.certificate(0, 5, A),  # beyond the window
         scene.certificate(1, 1, A),  # of the view that it is for
     ):
@@ -118,7 +118,7 @@ def test_rule_13_a_view_change_with_an_invalid_certificate_is_rejected() -> None
 
 
 def test_rule_13_a_checkpoint_proof_needs_a_quorum() -> None:
-    scene = Scene(hostile=["r3"])
+    scene = Scene(byzantine=["r3"])
     scene.decided(0, 1, A)
     scene.decided(0, 2, A)
     scene.vouched(2, "r0", "r1")
@@ -129,7 +129,7 @@ def test_rule_13_a_checkpoint_proof_needs_a_quorum() -> None:
 
 
 def test_rule_14_a_new_view_must_re_propose_prepared_batches_and_fill_gaps_with_null() -> None:
-    scene = Scene(hostile=["r0"])
+    scene = Scene(byzantine=["r0"])
     scene.proposes(0, 3, A)
     for name in ("r1", "r2"):
         assert scene.rules.accepts(scene[name], 0, 3, A) == ""
@@ -143,31 +143,31 @@ def test_rule_14_a_new_view_must_re_propose_prepared_batches_and_fill_gaps_with_
 
 
 def test_rule_15_entering_a_new_view_that_contradicts_its_view_changes_is_rejected() -> None:
-    scene = Scene(hostile=["r1"])
+    scene = Scene(byzantine=["r1"])
     scene.prepared(0, 1, A)
     entry = scene.certificate(0, 1, A, "r2", "r3")
     changes = [scene.leaves(n, 1, entry) for n in ("r0", "r2", "r3")]
-    scene.hears_new_view(scene.new_view(1, changes, B))
+    scene.receives_new_view(scene.new_view(1, changes, B))
     assert scene.rules.enters(scene["r2"], 1).startswith("rule 14: O holds another digest")
-    scene.hears_new_view(scene.new_view(1, [*changes[:2], changes[0]], A))
+    scene.receives_new_view(scene.new_view(1, [*changes[:2], changes[0]], A))
     assert scene.rules.enters(scene["r2"], 1).startswith("rule 1")
-    scene.hears_new_view(scene.new_view(1, changes, A))
+    scene.receives_new_view(scene.new_view(1, changes, A))
     assert scene.rules.enters(scene["r2"], 1) == ""
     scene.proposes(1, 1, B)
     assert scene.rules.accepts(scene["r2"], 1, 1, B).startswith("rule 15")
 
 
 def test_rule_15_a_new_view_needs_a_quorum_of_distinct_senders() -> None:
-    scene = Scene(hostile=["r1"])
+    scene = Scene(byzantine=["r1"])
     changes = [scene.leaves("r2", 1), scene.leaves("r3", 1)]
-    scene.hears_new_view(scene.new_view(1, [*changes, changes[0]]))
+    scene.receives_new_view(scene.new_view(1, [*changes, changes[0]]))
     assert "V holds 2 senders" in scene.rules.enters(scene["r2"], 1)
 
 
 def test_rule_15_entering_a_view_below_an_own_view_change_is_rejected() -> None:
-    scene = Scene(hostile=["r1"])
+    scene = Scene(byzantine=["r1"])
     changes = [scene.leaves(n, 1) for n in ("r0", "r2", "r3")]
-    scene.hears_new_view(scene.new_view(1, changes))
+    scene.receives_new_view(scene.new_view(1, changes))
     scene.leaves("r2", 2)
     assert scene.rules.enters(scene["r2"], 1).startswith("rule 15")
     scene["r2"].restarted()
@@ -178,7 +178,7 @@ def test_rule_15_entering_a_view_below_an_own_view_change_is_rejected() -> None:
 
 def test_rule_33_halting_is_rejected_with_at_most_f_byzantine_validators() -> None:
     cause = "NEW-VIEW for 1 contradicts what was executed"
-    scene, overrun = Scene(hostile=["r1"]), Scene(hostile=["r1", "r2"])
+    scene, overrun = Scene(byzantine=["r1"]), Scene(byzantine=["r1", "r2"])
     assert scene.rules.halts(scene["r0"], cause).startswith("rules 11 and 33")
     assert overrun.rules.halts(overrun["r0"], cause) == ""
 
@@ -215,7 +215,7 @@ def test_rule_27_sequences_after_the_boundary_belong_to_the_next_committee() -> 
     assert scene.facts.era_at(3).quorum == 4
     assert scene.rules.changes_epoch(scene["r0"], 2) == ""
     assert scene.rules.changes_epoch(scene["r1"], 2).endswith("executed 1")
-    late = scene.rules.says(scene["r0"], "prepare", 0, 0, 3, A)
+    late = scene.rules.sends(scene["r0"], "prepare", 0, 0, 3, A)
     assert late.startswith("rule 27: prepare at 3 under epoch 0")
     assert scene.facts.scheduled is None
     scene.facts.scheduled = 6
@@ -223,10 +223,10 @@ def test_rule_27_sequences_after_the_boundary_belong_to_the_next_committee() -> 
 
 
 def test_rule_19_an_early_view_change_counts_once_its_epoch_begins() -> None:
-    scene = Scene(hostile=["r3"])
+    scene = Scene(byzantine=["r3"])
     node = scene["r0"]
     early = scene.view_change("r3", 1)._replace(epoch=1)
-    scene.rules.hears_view_change(node, early)
+    scene.rules.receives_view_change(node, early)
     scene.facts.scheduled = 2
     scene.decided(0, 1, A)
     scene.prepared(0, 2, A)
@@ -247,16 +247,16 @@ def test_rule_23_a_restarted_validator_may_re_enter_a_partly_stored_view_once() 
     message = scene.new_view(1, changes, A, A)
     for sequence in (1, 2):
         assert scene.rules.accepts(scene["r1"], 1, sequence, A) == ""
-    assert scene.rules.says(scene["r1"], "new-view", 0, 1, 0, message.name) == ""
+    assert scene.rules.sends(scene["r1"], "new-view", 0, 1, 0, message.name) == ""
     assert scene.rules.sends_new_view(scene["r1"], message) == ""
-    scene.hears_new_view(message)
+    scene.receives_new_view(message)
     r2 = scene["r2"]
     assert scene.rules.enters(r2, 1) == ""
     assert scene.rules.enters(r2, 1).startswith("rule 15: entered view 1 while in view 1")
     r2.restarted()  # the first time it starts at all
     r2.restarted()
     assert scene.rules.accepts(r2, 1, 1, A) == ""
-    assert scene.rules.says(r2, "prepare", 0, 1, 1, A) == ""
+    assert scene.rules.sends(r2, "prepare", 0, 1, 1, A) == ""
     assert scene.rules.enters(r2, 1) == ""
     assert scene.rules.accepts(r2, 1, 2, A) == ""
     assert scene.rules.enters(r2, 1).startswith("rule 15: entered view 1 while in view 1")

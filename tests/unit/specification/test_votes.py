@@ -40,7 +40,7 @@ def test_rule_03_accepting_needs_a_proposal_received_from_the_primary() -> None:
 
 
 def test_rule_03_accepting_a_second_digest_for_one_slot_is_rejected() -> None:
-    scene = Scene(hostile=["r0"])
+    scene = Scene(byzantine=["r0"])
     scene.proposes(0, 1, A)
     scene.proposes(0, 1, B)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
@@ -49,7 +49,7 @@ def test_rule_03_accepting_a_second_digest_for_one_slot_is_rejected() -> None:
 
 
 def test_rule_03_accepting_outside_the_window_or_view_is_rejected() -> None:
-    scene = Scene(hostile=["r0"])
+    scene = Scene(byzantine=["r0"])
     scene.proposes(0, 5, A)
     assert "above H = 4" in scene.rules.accepts(scene["r1"], 0, 5, A)
     scene.proposes(1, 1, A)
@@ -57,17 +57,17 @@ def test_rule_03_accepting_outside_the_window_or_view_is_rejected() -> None:
 
 
 def test_rule_03_a_restarted_validator_may_switch_digests_only_before_it_has_voted() -> None:
-    scene = Scene(hostile=["r0"])
+    scene = Scene(byzantine=["r0"])
     scene["r1"].restarted()  # its first start
     scene.proposes(0, 1, A)
     scene.proposes(0, 1, B)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
     scene["r1"].restarted()
     assert scene.rules.accepts(scene["r1"], 0, 1, B) == ""
-    assert scene.says("r1", "prepare", 0, 1, B) == ""
+    assert scene.sends("r1", "prepare", 0, 1, B) == ""
     scene["r1"].restarted()
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
-    assert scene.says("r1", "prepare", 0, 1, A).startswith("rule 24")
+    assert scene.sends("r1", "prepare", 0, 1, A).startswith("rule 24")
 
 
 @pytest.mark.parametrize(("n", "backups"), [(4, 2), (5, 3), (6, 3), (7, 4)])
@@ -88,7 +88,7 @@ def test_rule_04_prepared_takes_q_minus_1_distinct_backups(n: int, backups: int)
 
 
 def test_rule_04_the_primarys_prepare_never_counts() -> None:
-    scene = Scene(hostile=["r0"])
+    scene = Scene(byzantine=["r0"])
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
     scene.votes("prepare", 0, 1, A, "r0", "r1")
@@ -96,7 +96,7 @@ def test_rule_04_the_primarys_prepare_never_counts() -> None:
 
 
 def test_rule_02_a_forged_vote_of_an_honest_one_counts_for_nothing() -> None:
-    scene = Scene(hostile=["r0"])
+    scene = Scene(byzantine=["r0"])
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
     scene.heard("r2", "prepare", 0, 1, A)  # r2 never accepted it
@@ -104,11 +104,11 @@ def test_rule_02_a_forged_vote_of_an_honest_one_counts_for_nothing() -> None:
 
 
 def test_rule_05_commit_takes_a_prepared_certificate_and_q_commits() -> None:
-    scene = Scene(hostile=["r3"])
+    scene = Scene(byzantine=["r3"])
     scene.proposes(0, 1, A)
     for name in ("r1", "r2"):
         assert scene.rules.accepts(scene[name], 0, 1, A) == ""
-    assert scene.says("r1", "commit", 0, 1, A).startswith("rules 4 and 5")
+    assert scene.sends("r1", "commit", 0, 1, A).startswith("rules 4 and 5")
     scene.votes("prepare", 0, 1, A, "r1", "r2")
     assert scene.rules.prepares(scene["r1"], 0, 1, A) == ""
     scene.heard("r2", "commit", 0, 1, A)  # it isn't prepared there
@@ -136,11 +136,11 @@ def test_rule_07_a_different_result_for_the_same_batch_is_rejected() -> None:
 def test_rules_09_and_10_premature_conflicting_or_unproven_checkpoints_are_rejected() -> None:
     scene = Scene()
     scene.decided(0, 1, A)
-    assert scene.says("r0", "checkpoint", 0, 1, b"cp").startswith("rule 9")
-    assert "executed only 1" in scene.says("r0", "checkpoint", 0, 2, b"cp")
+    assert scene.sends("r0", "checkpoint", 0, 1, b"cp").startswith("rule 9")
+    assert "executed only 1" in scene.sends("r0", "checkpoint", 0, 2, b"cp")
     scene.decided(0, 2, A)
     scene.vouched(2, "r1")
-    assert "differs" in scene.says("r0", "checkpoint", 0, 2, b"another")
+    assert "differs" in scene.sends("r0", "checkpoint", 0, 2, b"another")
     assert "with 2 CHECKPOINTs" in scene.rules.stabilises(scene["r0"], 2, b"cp")
     scene.vouched(2, "r2")
     assert scene.rules.stabilises(scene["r0"], 2, b"cp") == ""
@@ -151,16 +151,16 @@ def test_rule_22_installing_a_state_that_no_validator_executed_is_rejected() -> 
     scene = Scene()
     scene.prepared(0, 1, A)
     assert scene.executes("r0", 1, A) == ""
-    assert scene.rules.takes_over(scene["r1"], 1, b"h1", (b"s1", b"r1")) == ""
-    assert scene.rules.takes_over(scene["r2"], 1, b"h1", (b"s1", b"?")).startswith("rule 22")
-    assert scene.rules.takes_over(scene["r3"], 1, b"h?", (b"s1", b"r1")).startswith("rule 22")
+    assert scene.rules.installs(scene["r1"], 1, b"h1", (b"s1", b"r1")) == ""
+    assert scene.rules.installs(scene["r2"], 1, b"h1", (b"s1", b"?")).startswith("rule 22")
+    assert scene.rules.installs(scene["r3"], 1, b"h?", (b"s1", b"r1")).startswith("rule 22")
 
 
 def test_rule_24_signing_a_second_digest_for_one_slot_is_rejected() -> None:
     scene = Scene()
     scene.prepared(0, 1, A)
     for kind in ("pre-prepare", "commit"):
-        assert scene.says("r0", kind, 0, 1, B).startswith("rule 24")
+        assert scene.sends("r0", kind, 0, 1, B).startswith("rule 24")
 
 
 def test_rules_03_and_30_requests_are_signed_and_take_effect_once() -> None:
@@ -180,20 +180,20 @@ def test_rule_31_a_client_needs_f_plus_1_matching_replies_from_members() -> None
     scene = Scene()
     answers = scene.facts.replies.setdefault(("alice", 1, b"OK"), set())
     answers.update(("r0", "a stranger"))
-    assert scene.rules.believes("alice", 1, b"OK").startswith("rule 31")
+    assert scene.rules.confirms("alice", 1, b"OK").startswith("rule 31")
     answers.add("r1")
-    assert scene.rules.believes("alice", 1, b"OK") == ""
-    assert scene.rules.believes("alice", 1, b"no").startswith("rule 31")
+    assert scene.rules.confirms("alice", 1, b"OK") == ""
+    assert scene.rules.confirms("alice", 1, b"no").startswith("rule 31")
 
 
 def test_rule_33_accusing_an_honest_validator_is_rejected() -> None:
-    scene = Scene(hostile=["r3"])
+    scene = Scene(byzantine=["r3"])
     assert scene.rules.accuses("r3") == ""
     assert scene.rules.accuses("r2").startswith("rule 33")
 
 
 def test_rule_5_an_honest_vote_counts_only_with_the_signature_that_was_sent() -> None:
-    scene = Scene(hostile=["r3"])
+    scene = Scene(byzantine=["r3"])
     scene.prepared(0, 1, A)
     vote = ("commit", 0, 0, 1, A)
     scene.facts.sent["r1", vote] = {b"sound"}
