@@ -78,7 +78,7 @@ def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]
     for pair in latency.pairs:
         place = (pair.from_, pair.to)
         if place in times:
-            raise UnitError(f"{pair.from_} to {pair.to} stands there twice")
+            raise UnitError(f"{pair.from_} to {pair.to} is listed twice")
         times[place] = microseconds(pair.ms * share)
     return _filled(times)
 

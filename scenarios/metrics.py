@@ -66,15 +66,15 @@ METRICS: Final[dict[str, Metric]] = {
         "median time from when a transaction was due to its result; unlike `finality_p50` it "
         "includes time in which the client's machine was down, and leaves out open transactions",
     ),
-    "submit_to_final_p99": Metric(DURATION, "its 99th percentile"),
+    "submit_to_final_p99": Metric(DURATION, "99th percentile of the time from due to result"),
     "receipts_proven": Metric(NUMBER, "receipts proven to light observers"),
     "balances_proven": Metric(NUMBER, "balances proven to light observers"),
     "proven_height": Metric(NUMBER, "the height up to which every light observer has proof"),
     "finality_p50": Metric(
         DURATION, "median time from when a transaction was due to f+1 equal replies"
     ),
-    "finality_p99": Metric(DURATION, "its 99th percentile"),
-    "finality_max": Metric(DURATION, "the longest such time"),
+    "finality_p99": Metric(DURATION, "99th percentile of the time to finality"),
+    "finality_max": Metric(DURATION, "the longest time to finality"),
     "virtual_time": Metric(DURATION, "when the run ended"),
     "throughput": Metric(
         RATE,
@@ -83,8 +83,12 @@ METRICS: Final[dict[str, Metric]] = {
     "beside_throughput_ppm": Metric(
         NUMBER, "with `beside`: throughput, in millionths of the undisturbed run's"
     ),
-    "beside_finality_p50_ppm": Metric(NUMBER, "with `beside`: median finality, likewise"),
-    "beside_finality_p99_ppm": Metric(NUMBER, "with `beside`: its 99th percentile, likewise"),
+    "beside_finality_p50_ppm": Metric(
+        NUMBER, "with `beside`: median finality, in millionths of the baseline"
+    ),
+    "beside_finality_p99_ppm": Metric(
+        NUMBER, "with `beside`: p99 finality, in millionths of the baseline"
+    ),
     "transactions_offered": Metric(
         NUMBER, "transactions that were due by the plan of the workload"
     ),

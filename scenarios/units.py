@@ -73,11 +73,11 @@ _EXACT: Final = Context(prec=100, traps=[Inexact, InvalidOperation, Overflow])
 
 def _whole(number: Decimal, scale: int, finest: str) -> int:
     if number.copy_abs() > _LARGEST:  # abs() would round, and overflow
-        raise UnitError("too large to be meant")
+        raise UnitError("the value is too large")
     try:
         return int(_EXACT.to_integral_exact(_EXACT.multiply(number, Decimal(scale))))
     except Inexact as error:
-        raise UnitError(f"finer than {finest}, which is as fine as it gets") from error
+        raise UnitError(f"finer than {finest}, the maximum precision") from error
 
 
 def _match(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[Decimal, str]:
@@ -203,7 +203,7 @@ def ten_thousandths(value: str | int | Decimal) -> int:
     except InvalidOperation as error:
         raise UnitError("wanted a number") from error
     if not number.is_finite() or number.copy_abs() > 10**12:
-        raise UnitError("wanted a number of sensible size")
+        raise UnitError("wanted a finite number of at most 10^12")
     scaled = number.scaleb(4)
     if scaled != scaled.to_integral_value():
         raise UnitError("wanted at most four decimals")

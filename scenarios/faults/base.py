@@ -112,11 +112,11 @@ class Fault(
 
     def _check_every(self) -> None:
         if self.at is None:
-            raise ValueError("every goes with at, not with when")
+            raise ValueError("every requires at and cannot be used with when")
         if not self.every:
             raise ValueError("every must be above zero")
         if self.length_us() is None:
-            raise ValueError("every needs for: how long it lasts each time")
+            raise ValueError("every requires for, the duration of each repetition")
         if (self.length_us() or 0) >= self.every:
             raise ValueError("for must be shorter than every")
 

@@ -78,17 +78,15 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
 
     def check(self) -> None:
         if self.behaviour not in NAMES:
-            raise ValueError(
-                f'no behaviour is called "{self.behaviour}"; one of {", ".join(NAMES)}'
-            )
+            raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {", ".join(NAMES)}')
         self._check_groups()
         if self.behaviour == COALITION and len(self.nodes) < 2:
-            raise ValueError("who colludes? name two members or more in nodes")
+            raise ValueError("collude needs at least two validators in nodes")
         if self.delay == 0:
             raise ValueError("delay must be above zero")
         for kind in self.transactions:
             if kind not in BODIES:
-                raise ValueError(f'no transaction is a "{kind}"{did_you_mean(kind, BODIES)}')
+                raise ValueError(f'unknown transaction "{kind}"{did_you_mean(kind, BODIES)}')
         self._check_changes()
 
         if self.field not in MUTABLE:
@@ -117,7 +115,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         needs = BEHAVIOURS[self.behaviour].NEEDS if self.behaviour in BEHAVIOURS else ()
         if not set(needs) <= set(protocol.messages):
             missing = ", ".join(kind.TYPE for kind in needs)
-            raise ValueError(f"{self.behaviour} lies in {missing}, which this protocol hasn't")
+            raise ValueError(f"{self.behaviour} needs {missing}, which this protocol lacks")
         protocol.check_types(self.types)
         if self.behaviour == ONE_FIELD and self.changes:
             _check_known(self.changes, changes_in(protocol))

@@ -24,7 +24,7 @@ class Crash(NodeFault, frozen=True, kw_only=True, tag="crash"):
 
     def check(self) -> None:
         if self.rejoins and self.mode != "amnesia":
-            raise ValueError("rejoins goes with mode = amnesia")
+            raise ValueError("rejoins requires mode = amnesia")
 
     def makes_hostile(self) -> bool:
         return self.mode == "amnesia"

@@ -15,7 +15,7 @@ class LateStart(NodeFault, frozen=True, kw_only=True, tag="late-start"):
 
     def check(self) -> None:
         if self.for_ is not None or self.until is not None or self.every is not None:
-            raise ValueError("a late start has at or when: the moment when it starts")
+            raise ValueError("late-start takes only at or when, the moment when it starts")
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (Down(nodes=self.selectors(), mode="durable"),)

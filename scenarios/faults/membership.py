@@ -33,11 +33,11 @@ class MembershipFault(NodeFault, frozen=True, kw_only=True):
 
     def check(self) -> None:
         if self.at is None or self.for_ is not None or self.until is not None:
-            raise ValueError("a change of the committee is ordered at one moment: at, nothing else")
+            raise ValueError("a reconfiguration requires at and takes no other timing field")
         if self.every is not None:
-            raise ValueError("a change of the committee is ordered once: at, not every")
+            raise ValueError("a reconfiguration cannot repeat: remove every")
         if self.node is None:
-            raise ValueError("a change of the committee is about one node")
+            raise ValueError("a reconfiguration takes one node, not nodes")
 
     @property
     def about(self) -> str:

@@ -21,9 +21,9 @@ class ProactiveRecovery(Fault, frozen=True, kw_only=True, tag="proactive-recover
 
     def check(self) -> None:
         if self.at is None or self.every is None:
-            raise ValueError("proactive recovery has at and every: its first turn and the interval")
+            raise ValueError("proactive-recovery requires at (first reboot) and every (interval)")
         if self.for_ is not None:
-            raise ValueError("a turn of proactive recovery is one moment: it has no for")
+            raise ValueError("proactive-recovery has no duration: remove for")
 
     def selectors(self) -> tuple[str, ...]:
         return ()

@@ -25,9 +25,9 @@ class Restart(NodeFault, frozen=True, kw_only=True, tag="restart"):
 
     def check(self) -> None:
         if self.for_ is not None:
-            raise ValueError("a restart has downtime, not for")
+            raise ValueError("restart takes downtime, not for")
         if self.until is not None and self.every is None:
-            raise ValueError("a restart has downtime, not until (unless with every)")
+            raise ValueError("restart takes downtime, not until (unless with every)")
         if not self.downtime:
             raise ValueError("downtime must be above zero")
 

@@ -25,11 +25,11 @@ class RevokeLicence(NodeFault, frozen=True, kw_only=True, tag="revoke-licence"):
 
     def check(self) -> None:
         if self.at is None or self.for_ is not None or self.until is not None:
-            raise ValueError("a licence is revoked at one moment: at, nothing else")
+            raise ValueError("revoke-licence requires at and takes no other timing field")
         if self.every is not None:
-            raise ValueError("a licence is revoked once: at, not every")
+            raise ValueError("revoke-licence cannot repeat: remove every")
         if self.node is None:
-            raise ValueError("a licence is one firm's: node, not nodes")
+            raise ValueError("revoke-licence takes one node, not nodes")
         if self.notice > self.at:
             raise ValueError("the suspension would come before the run: at is less than notice")
 

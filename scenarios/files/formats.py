@@ -176,4 +176,4 @@ def _date(text: str, year: int, month: int, day: int) -> date:
     try:
         return date(year, month, day)
     except ValueError:
-        raise Unclear(f'"{text}" is no day of the calendar') from None
+        raise Unclear(f'"{text}" is not a valid date') from None

@@ -115,7 +115,7 @@ def _repeated(event: _Event) -> Iterator[_Event]:
         except ValueError:  # 29 February
             continue
         if "T" in until and abs(start - last).days <= 1:
-            text = "an event repeats until a time of day, which is another day elsewhere: "
+            text = "an event repeats until a time of day, whose date depends on the time zone: "
             raise FileError(f"{text}write UNTIL as a date", event.rule_line)
         if start > last or not left:
             return

@@ -69,7 +69,7 @@ def file_bytes(path: Path) -> bytes:
     """Read a file. Raises ``FileError`` if it is unreadable or too large."""
     try:
         if not path.is_file():
-            raise FileError("is no file" if path.exists() else "there is no such file")
+            raise FileError("is not a file" if path.exists() else "there is no such file")
         size = path.stat().st_size
         if size > MAX_BYTES:
             raise FileError(f"{size:,} bytes is too large (at most {MAX_BYTES:,})")
@@ -114,7 +114,7 @@ def decoded(data: bytes, encoding: str | None = None) -> str:
         pass
     text = _guessed(data)
     if text is None:
-        raise FileError('is in no encoding that can be told; say it: encoding = "cp1252"')
+        raise FileError('has an unknown encoding; set one, like encoding = "cp1252"')
     return text
 
 

@@ -62,10 +62,10 @@ def client_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioEr
         if name not in known:  # unknown names are reported by selector validation
             if name in ledger_ids or name == "primary" or ":" in name:
                 hint = did_you_mean(name, known)
-                yield ScenarioError(path, f'"{name}" is no client of a party of genesis{hint}')
+                yield ScenarioError(path, f'"{name}" is not the client of a genesis party{hint}')
         elif len(purse_of(known[name], genesis).others) < fault.NEEDS_MONEY:
             message = f'"{known[name]}" has no account with a balance'
-            yield ScenarioError(path, f"{message}, or too few others hold the same to be paid")
+            yield ScenarioError(path, f"{message}, or too few other parties hold that asset")
     for path, fault in entries("faults", scenario.faults, ClientFault):
         for place, name in entries(f"{path}.receivers", fault.receivers, str):
             if name in known and name not in ledger_ids:
@@ -80,15 +80,15 @@ def busy_problems(scenario: Scenario, plan: Iterable[Submission]) -> Iterator[Sc
     busy: dict[str, str] = {}
     for submission in plan:
         busy.setdefault(submission.party, submission.path.rstrip("."))
-    for path, desk in entries("workload", scenario.workload, EvidenceDesk):
-        if isinstance(desk.from_, str):  # it plans nothing
-            busy.setdefault(desk.from_, path)
+    for path, workload in entries("workload", scenario.workload, EvidenceDesk):
+        if isinstance(workload.from_, str):  # it plans nothing
+            busy.setdefault(workload.from_, path)
     known = client_parties(scenario)
     for path, _, name in named:
         party = known.get(name, "")
         if party in busy:
             message = f'"{party}" sends honest transactions too ({busy[party]})'
-            yield ScenarioError(path, f"{message}; a party that attacks does nothing else")
+            yield ScenarioError(path, f"{message}; an attacking party cannot have a workload")
 
 
 def _named(scenario: Scenario) -> Iterator[tuple[str, ClientFault, str]]:

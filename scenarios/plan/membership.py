@@ -68,9 +68,9 @@ def _in_order(scenario: Scenario) -> list[tuple[str, MembershipFault]]:
 class Council:
     """Builds proactive recovery's key rotations: ``secretary`` proposes, other members co-sign."""
 
-    def __init__(self, secretary: str, desk: NodeId) -> None:
+    def __init__(self, secretary: str, client: NodeId) -> None:
         self._secretary: Final = secretary
-        self._desk: Final = desk
+        self._client: Final = client
 
     def __call__(
         self, validator: NodeId, public_key: bytes, committee: Committee
@@ -78,7 +78,7 @@ class Council:
         """Return (sending client node, encoded transaction, co-signers) for a key rotation."""
         body = ValidatorUpdate(change="rotate", validator=validator, public_key=public_key)
         others = tuple(id_ for id_ in committee.ids if id_ != self._secretary)
-        return self._desk, Transaction(body).encode(), others
+        return self._client, Transaction(body).encode(), others
 
 
 def council_secretary(scenario: Scenario, plan: Iterable[Submission]) -> str:

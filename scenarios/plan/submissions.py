@@ -68,7 +68,7 @@ def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[Scenar
     licensors = _licensors(genesis)
     for path, fault in entries("faults", scenario.faults, RevokeLicence):
         if isinstance(fault.node, str) and fault.firm not in firms:
-            message = f'"{fault.node}" is no exchange of genesis'
+            message = f'"{fault.node}" is not an exchange in genesis'
             yield ScenarioError(f"{path}.node", f"{message}{did_you_mean(fault.firm, firms)}")
         if fault.by is None:
             if not licensors:

@@ -34,9 +34,9 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             allowed = f"{n} validators tolerate {f}"
             if change:
                 allowed = f"the {n} validators that {change} leaves tolerate {f}"
-            remedy = 'a control run with more says expect.safety = "violated", or "ignore"'
-            message = f"{count} validators may be hostile by now"
-            message += " (lying, forgetting what they said, or with a clock beyond the drift bound)"
+            remedy = 'for a control run, set expect.safety = "violated", or "ignore"'
+            message = f"{count} validators may be Byzantine with this fault"
+            message += " (misbehaving, losing synced data, or with a clock beyond the drift bound)"
             yield ScenarioError(path, f"{message}, but {allowed}; {remedy}")
             return
 

@@ -52,7 +52,7 @@ def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
             plain = ":" not in selector and selector != "primary"
             if plain and selector not in ids:
                 field = "node" if fault.node is not None else "nodes"
-                message = f'"{selector}" is no validator: only they can be byzantine'
+                message = f'"{selector}" is not a validator, so it cannot be byzantine'
                 yield ScenarioError(f"{path}.{field}", message)
 
 
@@ -89,7 +89,7 @@ def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(f"{path}.node", message)
         elif about not in observers:
             hint = did_you_mean(about, observers)
-            message = f'"{about}" is no observer: [[observers]] names who can be added{hint}'
+            message = f'"{about}" is not in [[observers]], so it cannot be added{hint}'
             yield ScenarioError(f"{path}.node", message)
         else:
             members.append(about)
@@ -100,5 +100,5 @@ def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:
     recovering = [p for p, f in entries("faults", scenario.faults, ProactiveRecovery) if whole(f)]
     rotating = [p for p, f in entries("faults", scenario.faults, RotateKey) if whole(f)]
     if recovering and rotating:
-        message = f"{recovering[0]} brings new keys already; leave one of them out"
+        message = f"{recovering[0]} already rotates keys; remove one of the two faults"
         yield ScenarioError(rotating[0], message)

@@ -73,4 +73,8 @@ def _replica_problem(name: str, genesis: Genesis, keys: Keys, tuning: Any) -> st
         trace = error.__traceback__
         called = trace is not None and trace.tb_next is not None
         return "" if called else f"it takes no Environment ({error})"
-    return "" if callable(getattr(replica, "handle", None)) else "what it makes handles no events"
+    return (
+        ""
+        if callable(getattr(replica, "handle", None))
+        else "the object it returns has no handle()"
+    )

@@ -78,7 +78,7 @@ def _with_stand_ins(scenario: Scenario) -> Scenario:
 
 def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.validators == ():
-        yield ScenarioError("validators", "wanted at least one; four tolerate one hostile")
+        yield ScenarioError("validators", "wanted at least one; four tolerate one fault")
     seen: dict[str, str] = {}
     nodes = chain(
         entries("validators", scenario.validators, Validator),
@@ -90,9 +90,7 @@ def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
         if validator.id in seen:
             yield ScenarioError(f"{path}.id", f'"{validator.id}" is already {seen[validator.id]}')
         if validator.id in ("primary", "random", "role", "city"):
-            yield ScenarioError(
-                f"{path}.id", f'"{validator.id}" has a meaning of its own in faults'
-            )
+            yield ScenarioError(f"{path}.id", f'"{validator.id}" is reserved for fault selectors')
         seen.setdefault(validator.id, path)
 
 
@@ -162,7 +160,7 @@ def _latency(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError("network.latency", str(error))
         else:
             if missing:
-                yield ScenarioError("network.latency", f"no time for {format_pairs(missing)}")
+                yield ScenarioError("network.latency", f"no latency for {format_pairs(missing)}")
             if not latency.pairs:
                 yield ScenarioError("network.latency.pairs", "wanted at least one")
     for low, high in (("low", "high"), ("median", "p99")):
@@ -207,7 +205,7 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
 
 def _random_problem(count: str, n: int) -> str:
     if count == "f":
-        return "" if max_faulty(n) else f"{n} validators tolerate no fault, so f picks nobody"
+        return "" if max_faulty(n) else f"{n} validators tolerate no fault, so f selects no node"
     return "" if int(count) <= n else f"wanted at most {n}, the number of validators"
 
 
@@ -285,8 +283,8 @@ def _recovery_proposer(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
     """Report proactive recovery without an idle validator party to propose key rotations."""
     for path, fault in entries("faults", scenario.faults, ProactiveRecovery):
         if whole(fault) and not council_secretary(scenario, submissions(scenario, genesis, keys)):
-            remedy = "add a validator, or let one's party send nothing in [[workload]]"
-            yield ScenarioError(path, f"the party of every validator is busy; {remedy}")
+            remedy = "add a validator, or remove one validator's party from [[workload]]"
+            yield ScenarioError(path, f"no validator's party is free to propose keys; {remedy}")
 
 
 def _evidence_senders(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
@@ -295,6 +293,8 @@ def _evidence_senders(scenario: Scenario, genesis: Genesis, keys: Keys) -> Itera
     busy = {item.party for item in submissions(scenario, genesis, keys)} if workloads else set()
     for path, workload in workloads:
         if workload.from_ in busy:
-            remedy = "name one that sends nothing else"
-            yield ScenarioError(f"{path}.from", f'"{workload.from_}" is busy; {remedy}')
+            remedy = "choose a party that sends nothing else"
+            yield ScenarioError(
+                f"{path}.from", f'"{workload.from_}" has another workload; {remedy}'
+            )
         busy.add(workload.from_)

@@ -99,7 +99,7 @@ class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
         stop = min(self.stop, context.duration_us)
         yield from steady_problems(self.rate, self.start, stop, each=3)
         if len(self.between) < 2:
-            yield ScenarioError("between", "wanted at least two houses")
+            yield ScenarioError("between", "wanted at least two parties")
         accounts = [account.id for account in context.genesis.accounts]
         for index, party in enumerate(self.between):
             if party in self.between[:index]:

@@ -63,7 +63,7 @@ def test_invalid_effect_names_the_custom_protocol_as_a_possible_cause(chainsim: 
     ("name", "why"),
     [
         ("os:system", "it takes no Environment"),
-        ("third_party:nothing", "what it makes handles no events"),
+        ("third_party:nothing", "the object it returns has no handle()"),
     ],
 )
 def test_scenario_naming_a_non_protocol_is_rejected(

@@ -102,7 +102,7 @@ def test_liars_use_its_messages_or_are_refused() -> None:
     told = {r.digest for r in c.records if isinstance(r, Signed) and r.type == "offer"}
     assert len(told) == 2, "two groups, two offers"
     c.check("agreement")
-    with pytest.raises(WrongUse, match="bogus-new-view lies in new-view, which this protocol hasn"):
+    with pytest.raises(WrongUse, match="bogus-new-view needs new-view, which this protocol lacks"):
         c.byzantine("r1", "bogus-new-view")
 
 

@@ -166,7 +166,7 @@ def test_harmless_amnesia_beyond_f_passes_only_with_safety_ignored() -> None:
     assert rows(result)["safety"] == (True, "ignore", "holds")
     assert result.exit_code == ExitCode.OK
     assert run(half, "expect.safety=violated").exit_code == ExitCode.EXPECTATION
-    with pytest.raises(ScenarioErrors, match="may be hostile"):
+    with pytest.raises(ScenarioErrors, match="may be Byzantine"):
         run(half)
 
 

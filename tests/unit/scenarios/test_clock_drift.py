@@ -53,5 +53,5 @@ def test_clock_beyond_the_drift_bound_from_the_majority_counts_as_byzantine(
 def test_fault_budget_error_names_the_clock_fault_that_exceeds_it() -> None:
     text = BASE.replace('safety = "ignore"', 'safety = "holds"') + skew('"v0"', "1ms")
     load_text(text + skew('"v0", "v1", "v2", "v3"', "-9s"))
-    with pytest.raises(ScenarioErrors, match=r"faults\[1\]: 2 validators may be hostile"):
+    with pytest.raises(ScenarioErrors, match=r"faults\[1\]: 2 validators may be Byzantine"):
         load_text(text + skew('"v2", "v3"', "-9s"))

@@ -66,7 +66,7 @@ def test_more_than_f_byzantine_validators_are_refused_outside_control_runs(
         load_text(text(*faults, n=n))
     (error,) = caught.value.errors
     assert error.path == f"faults[{len(faults) - 1}]"
-    assert f"{count} validators may be hostile" in error.message
+    assert f"{count} validators may be Byzantine" in error.message
     assert f"but {n} validators tolerate {(n - 1) // 3}" in error.message
     assert 'expect.safety = "violated"' in error.message
 
@@ -75,26 +75,26 @@ def test_only_validators_can_be_byzantine() -> None:
     with pytest.raises(ScenarioErrors) as caught:
         load_text(text(BYZANTINE + 'node = "dealer-a"'))
     assert [str(e.path) for e in caught.value.errors] == ["faults[0].node"]
-    assert "no validator" in caught.value.errors[0].message
+    assert "not a validator" in caught.value.errors[0].message
 
 
 @pytest.mark.parametrize(
     ("fault", "says"),
     [
-        (BYZANTINE.replace("silent", "silnt") + 'node = "v0"', 'no behaviour is called "silnt"'),
+        (BYZANTINE.replace("silent", "silnt") + 'node = "v0"', 'unknown behaviour "silnt"'),
         (BYZANTINE + 'node = "v0"\ngroups = [["v1"]]', "two groups"),
         (BYZANTINE + 'node = "v0"\nreceivers = ["v9"]', 'unknown validator "v9"'),
         (BYZANTINE + 'node = "v0"\ntypes = ["vote"]', 'no message has the type "vote"'),
         (CENSOR + 'clients = ["dealer-x"]', 'unknown party "dealer-x"; did you mean "dealer-'),
-        (CENSOR + 'transactions = ["BIDS"]', 'no transaction is a "BIDS"; did you mean "BID"?'),
-        (CENSOR.replace("censor", "collude"), "who colludes? name two members or more"),
+        (CENSOR + 'transactions = ["BIDS"]', 'unknown transaction "BIDS"; did you mean "BID"?'),
+        (CENSOR.replace("censor", "collude"), "collude needs at least two validators"),
         (CENSOR.replace("censor", "delay-proposals") + 'delay = "0s"', "delay must be above zero"),
         ('kind = "mangle"\nat = "1s"\ndrop = true\ndelay = "1s"', "exactly one of drop"),
         ('kind = "mangle"\nat = "1s"\ntype = "prepar"\ndrop = true', 'the type "prepar"'),
         ('kind = "mangle"\nat = "1s"\ntype = "prepare"\ncorrupt = "batch"', 'no field "batch"'),
         ('kind = "mangle"\nat = "1s"\nduplicate = 9', "1 to 8 copies"),
         ('kind = "late-start"\nat = "1s"\nfor = "1s"\nnode = "v0"', "moment when it starts"),
-        ('kind = "crash"\nat = "1s"\nrejoins = true\nnode = "v0"', "goes with mode = amnesia"),
+        ('kind = "crash"\nat = "1s"\nrejoins = true\nnode = "v0"', "requires mode = amnesia"),
     ],
 )
 def test_invalid_fault_options_are_reported(fault: str, says: str) -> None:
@@ -132,7 +132,7 @@ def test_fault_budget_applies_to_every_planned_committee() -> None:
         load_text(text(*TWO_BYZANTINE, removal("v0"), n=7))
     (error,) = caught.value.errors
     assert error.path == "faults[1]"
-    assert "2 validators may be hostile" in error.message
+    assert "2 validators may be Byzantine" in error.message
     assert "the 6 validators that faults[2] leaves tolerate 1" in error.message
     load_text(text(*TWO_BYZANTINE, removal("v0"), n=7, more='[expect]\nsafety = "violated"\n'))
 
@@ -140,7 +140,7 @@ def test_fault_budget_applies_to_every_planned_committee() -> None:
 def test_clock_beyond_the_drift_bound_counts_against_the_fault_budget() -> None:
     far, near = 'kind = "skew"\nby = "501ms"\n', 'kind = "skew"\nby = "500ms"\n'
     load_text(text(near + 'nodes = ["v0", "v1", "v2", "v3"]', far + 'node = "v0"'))
-    with pytest.raises(ScenarioErrors, match="2 validators may be hostile"):
+    with pytest.raises(ScenarioErrors, match="2 validators may be Byzantine"):
         load_text(text(BYZANTINE + 'node = "v0"', far + 'node = "v1"'))
     load_text(text(far + 'nodes = ["dealer-a", "dealer-b"]'))  # clients are no validators
 
@@ -151,5 +151,5 @@ def test_exceeded_fault_budget_is_a_cli_usage_error(command: str, tmp_path: Path
     file.write_text(text(BYZANTINE + 'nodes = ["v0", "v1"]'), encoding="utf-8")
     result = CliRunner().invoke(cli, [command, str(file)])
     assert result.exit_code == ExitCode.USAGE
-    assert 'says expect.safety = "violated"' in result.output
+    assert 'set expect.safety = "violated"' in result.output
     assert "Traceback" not in result.output

@@ -174,7 +174,7 @@ def test_oversized_missing_or_special_file_is_refused(
     write_workbook(tmp_path / "bids.csv", far=[*([[1] * 6] * 2), [7] * 6])
     assert "3 rows and 6 columns" in problem(tmp_path, (tmp_path / "bids.csv").read_bytes())
     for name in ("nothing.csv", "../", "/dev/zero"):
-        with pytest.raises(ScenarioErrors, match=r"no file|no such file"):
+        with pytest.raises(ScenarioErrors, match=r"not a file|no such file"):
             scenario(AUCTION.replace("FILE", f'"{name}"'), tmp_path)
 
 
@@ -236,7 +236,7 @@ def test_latency_file_parses_as_matrix_or_rows_and_must_be_complete(tmp_path: Pa
     assert one_way(rows, '"lines.csv"', ("lahore", "quetta")) == 12_750
     for content, latency, message in (
         (SQUARE, '"lines.csv"', "say how its times were measured"),
-        (rows + "quetta;dubai;9,5\n", '"lines.csv"', "no time for lahore - dubai"),
+        (rows + "quetta;dubai;9,5\n", '"lines.csv"', "no latency for lahore - dubai"),
         (rows, said, "its header says round-trip"),
     ):
         with pytest.raises(ScenarioErrors, match=message):
