@@ -1,1 +1,1 @@
-"""Examples that the manual explains, to run and to start from."""
+"""Example consensus protocols that the manual explains; use them as starting points."""

@@ -1,4 +1,4 @@
-"""A consensus protocol that declares its own messages: one leader collects everybody's votes.
+"""An example protocol with its own message types: a fixed leader collects all votes.
 
     leader -- offer --> all -- assent --> leader -- settled --> all
 
@@ -40,7 +40,7 @@ class Assent(Vote, frozen=True, dict=True, tag="assent"):
 
 
 class Assents(Certificate, frozen=True, dict=True):
-    """A quorum of them decides."""
+    """The commit certificate: a quorum of assents for one batch."""
 
     assents: tuple[Assent, ...]
 
@@ -50,7 +50,7 @@ class Assents(Certificate, frozen=True, dict=True):
 
 
 class Settled(Message, frozen=True, dict=True, tag="settled"):
-    """The leader shows that a batch is decided."""
+    """The leader's announcement of a decided batch, with its certificate."""
 
     TYPE: ClassVar[str] = "settled"
 
@@ -66,10 +66,10 @@ class Settled(Message, frozen=True, dict=True, tag="settled"):
 
 
 class Tuning(msgspec.Struct, frozen=True):
-    """What a scenario can set in ``[consensus.tuning]``."""
+    """This protocol's settings, read from ``[consensus.tuning]`` of a scenario."""
 
     gather_us: int = 50_000
-    """How long the leader waits for further requests before it makes an offer."""
+    """The time that the leader waits for more requests before it makes an offer."""
 
 
 class OneLeader:
@@ -99,7 +99,7 @@ class OneLeader:
         self.states: dict[tuple[int, bytes], set[str]] = {}
 
     def handle(self, event: Event) -> list[Effect]:
-        """Takes an event, says what to do."""
+        """Process one event and return the effects for the host to perform."""
         match event:
             case Boot(blocks=blocks):
                 self.executed = self.agreed = blocks[-1].sequence if blocks else 0
@@ -166,8 +166,8 @@ class OneLeader:
         self.agreed = offer.sequence
         what = (0, offer.sequence, offer.digest)
         assent = signed(Assent(self.env.chain, 0, self.env.id, *what), self.env.signer)
-        tell = self._count(assent) if self.leads else [Send(offer.sender, assent)]
-        return [Milestone("assented", *what), *tell]
+        effects = self._count(assent) if self.leads else [Send(offer.sender, assent)]
+        return [Milestone("assented", *what), *effects]
 
     def _count(self, assent: Assent) -> list[Effect]:
         offer = self.offer

@@ -1,7 +1,7 @@
-"""A consensus protocol in one page, and wrong: propose, vote, decide on a quorum of votes.
+"""A deliberately unsafe example protocol: propose, vote, and decide on a quorum of votes.
 
-When a leader takes too long, everybody moves on to the next view and *forgets what it voted for*.
-So the next leader may propose something else for a slot that somebody has decided.
+After a time-out, each replica enters the next view and *forgets its vote*. The next leader can
+therefore propose a different batch for a slot that another replica has already decided.
 """
 
 from consensus.effects import Broadcast, Deliver, Effect, Milestone, SetTimer
@@ -22,7 +22,7 @@ class TwoPhase:
         self.votes: dict[bytes, dict[str, Commit]] = {}
 
     def handle(self, event: Event) -> list[Effect]:
-        """Takes an event, says what to do."""
+        """Process one event and return the effects for the host to perform."""
         self.now_us = event.now_us
         match event:
             case Boot(blocks=blocks):

@@ -1,17 +1,17 @@
-"""Bounded exhaustive exploration: every order of events up to a bound, over the real replicas.
+"""Bounded model checking of the real replicas: explores every order of events up to a bound.
 
-A *state* consists of the replicas and everything that each has sent. The search is breadth first.
-Whatever was sent may arrive at any later time, any number of times, or never, so loss, delay,
-reordering and repetition need no model of their own. A hostile validator has no state: everything
-that it could sign within the bound may arrive anywhere at any time.
+A *state* consists of the replicas and all messages that they have sent. The search is breadth
+first. A sent message may arrive at any later time, any number of times, or never, which covers
+loss, delay, reordering and duplication. A Byzantine validator has no state: any message that it
+could sign within the bound may arrive anywhere at any time.
 
-- ``bound``: what is explored, and how far;
+- ``bound``: the limits of the search;
 - ``labels``: replicas and messages as values that can be compared, renamed and printed;
 - ``host``: a replica with its clock, timers and ledger, driven along a path of events;
 - ``actors``: the states of one replica and the transitions between them, each computed once;
-- ``search``: the states of the whole network, merged by symmetry, and the properties of each;
-- ``schedule``: the steps to a violation as a file that can be repeated.
+- ``search``: global states, merged by symmetry, and their invariants;
+- ``schedule``: a counterexample as a replayable file.
 
-Replicas are driven only through ``handle``. Two paths after which all fields of a replica are equal
-lead to one state. To extend a path, it is executed again from the start, so no replica is copied.
+Replicas are driven only through ``handle``. Two paths that leave all fields of a replica equal lead
+to one state. A path is extended by replaying it from the start, so no replica is copied.
 """

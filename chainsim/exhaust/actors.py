@@ -1,7 +1,7 @@
-"""The states of each single replica, and the events that lead from one to the next.
+"""The local states of each replica, and the transitions between them.
 
-What a replica does depends only on its own state and the event, so each pair of those is
-worked out once, however many states of all together it occurs in.
+A transition depends only on the replica's state and the event, so it is computed once and reused in
+every global state.
 """
 
 from __future__ import annotations
@@ -10,20 +10,20 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from chainsim.exhaust.bound import Bound, Setting, lies_of
+from chainsim.exhaust.bound import Bound, Setting, byzantine_messages
 from chainsim.exhaust.host import Facts, Host
 from chainsim.exhaust.labels import Label, Labels, is_vote, renamed
 from consensus.messages import Message, NewView, ViewChange
 
 WIDTH: Final = 24
-"""Bits for the number of a replica's state: sixteen millions each."""
+"""Bits per replica in a packed global state; allows 16 million local states."""
 
 Event = int | str
-"""The number of a message that arrives, or the name of a timer that runs out."""
+"""The index of a delivered message, or the name of an expiring timer."""
 
 
-class Mail:
-    """All messages that anybody may ever send within the bound, by number."""
+class MessageTable:
+    """A table that assigns an index to each distinct message of the search."""
 
     def __init__(self, labels: Labels) -> None:
         self._labels: Final = labels
@@ -33,7 +33,7 @@ class Mail:
         self.receivers: Final[list[tuple[str, ...]]] = []
 
     def number(self, message: Message, to: tuple[str, ...]) -> int:
-        """Of the message; those that say the same to the same are one."""
+        """Return the message's index; messages with equal labels and receivers share one."""
         label = self._labels.message(message)
         found = self._numbers.setdefault((label, to), len(self.messages))
         if found == len(self.messages):
@@ -49,36 +49,36 @@ class Mail:
 
 @dataclass(slots=True, eq=False, repr=False)
 class Local:
-    """One state of one replica: a way that leads to it, and what the search asks of it."""
+    """One state of one replica: a path that reaches it, and the values that the search reads."""
 
     number: int
     owner: int
     parent: Local | None
     events: tuple[Event, ...]
     outbox: dict[str, int]
-    """To whom -> messages, as bits."""
+    """For each receiver, a bit set of the indices of the messages sent to it."""
     facts: int
-    """The number of what it prepared and executed."""
+    """The index in ``Actors.facts`` of the digests that the replica prepared and executed."""
     forms: tuple[int, ...]
-    """By renaming: the number of what this state looks like under it, shifted to the place of its
-    new name. The sum over all replicas stands for the whole network."""
+    """For each symmetry renaming, the index of the renamed state, shifted to the position of its
+    new name. The sum over all replicas identifies the global state."""
     fault: str
     spent: bool
-    """No timer of it may run out any more within the bound."""
+    """Whether the replica has used all time-outs that the bound allows."""
     timers: tuple[str, ...]
     view: int
     waits: bool
-    """In a view change."""
+    """Whether the replica is in a view change."""
 
 
 class Actors:
-    """All honest replicas of a bound."""
+    """Computes and caches the local states and transitions of all honest replicas."""
 
     def __init__(self, bound: Bound, setting: Setting) -> None:
         self.bound: Final = bound
         self._setting: Final = setting
         self.labels: Final = Labels(setting.batches, proofs=bound.views > 1, votes=bound.plain)
-        self.mail: Final = Mail(self.labels)
+        self.mail: Final = MessageTable(self.labels)
         self.renamings: Final = bound.renamings
         self.locals: Final[list[Local]] = []
         self.facts: Final[list[Facts]] = []
@@ -88,9 +88,11 @@ class Actors:
         self._steps: Final[
             dict[tuple[int, tuple[Event, ...]], tuple[Local, tuple[Event, ...]]]
         ] = {}
-        """What events lead a state to, and those of them that were taken."""
+        """Cache of (state, offered events) -> (next state, consumed events)."""
         self._moves: Final[dict[tuple[int, int], tuple[Local, ...]]] = {}
-        self.lies: Final = _mask(self.mail.number(m, bound.honest) for m in lies_of(bound, setting))
+        self.byzantine: Final = _mask(
+            self.mail.number(m, bound.honest) for m in byzantine_messages(bound, setting)
+        )
         self.start: Final = tuple(
             self._intern(Host(bound, setting, name), None, ()) for name in bound.honest
         )
@@ -139,7 +141,7 @@ class Actors:
             yield self._forms.setdefault(key, len(self._forms)) << WIDTH * place
 
     def _host(self, local: Local) -> Host:
-        """The replica in this state: it is taken there from the start."""
+        """Rebuild a replica in state ``local`` by replaying its events from boot."""
         path: list[Event] = []
         at: Local | None = local
         while at is not None:
@@ -147,10 +149,10 @@ class Actors:
             at = at.parent
         host = Host(self.bound, self._setting, self.bound.honest[local.owner])
         for event in reversed(path):
-            self._take(host, event)
+            self._apply(host, event)
         return host
 
-    def _take(self, host: Host, event: Event) -> None:
+    def _apply(self, host: Host, event: Event) -> None:
         if isinstance(event, str):
             host.fire(event)
         else:
@@ -159,8 +161,7 @@ class Actors:
     # -- steps ------------------------------------------------------------------------------
 
     def moves(self, local: Local, arriving: int) -> tuple[Local, ...]:
-        """The states that one step leads to, where ``arriving`` are the messages, as bits, that
-        others sent it."""
+        """The successors of ``local``; ``arriving`` is the bit set of deliverable messages."""
         key = (local.number, arriving)
         found = self._moves.get(key)
         if found is None:
@@ -172,8 +173,8 @@ class Actors:
             found = self._moves[key] = tuple(after.values())
         return found
 
-    def way(self, local: Local, arriving: int, after: Local) -> tuple[Event, ...]:
-        """The events that lead from one state to another, of those that are possible here."""
+    def events_between(self, local: Local, arriving: int, after: Local) -> tuple[Event, ...]:
+        """Return the events of an enabled step that leads from ``local`` to ``after``."""
         for step in self._possible(local, arriving):
             reached, taken = self._step(local, step)
             if reached is after:
@@ -197,7 +198,7 @@ class Actors:
             before = host.progress
             taken: list[Event] = []
             for event in events:
-                self._take(host, event)
+                self._apply(host, event)
                 taken.append(event)
                 if not self.bound.plain and host.progress > before and self._is_vote(event):
                     break
@@ -210,9 +211,12 @@ class Actors:
         return not isinstance(event, str) and is_vote(self.mail.messages[event])
 
     def _thresholds(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
-        """Steps that change something. Votes for one thing arrive together, up to the one that
-        completes a quorum (and again, for who would count one twice); a VIEW-CHANGE where it is
-        counted; a NEW-VIEW with the VIEW-CHANGEs that it names."""
+        """Yield the steps of the reduced search, which skips deliveries that change nothing.
+
+        Matching votes arrive together until a quorum is complete, and then again, to expose double
+        counting. A VIEW-CHANGE arrives only where it is counted, and a NEW-VIEW arrives with the
+        VIEW-CHANGEs that it names.
+        """
         votes: dict[Label, list[int]] = {}
         changes: dict[Label, int] = {}
         for number in bits(arriving):
@@ -235,7 +239,7 @@ class Actors:
                 yield (number,)
 
     def _counts(self, local: Local, message: ViewChange) -> bool:
-        """Whether it may make f+1 that are joined, or a quorum for whoever leads that view."""
+        """Whether the VIEW-CHANGE counts towards f+1 to join, or the new primary's quorum."""
         if local.view < message.view:
             return True
         mine = self.bound.primary(message.view) == self.bound.honest[local.owner]
@@ -243,7 +247,7 @@ class Actors:
 
 
 def bits(mask: int) -> Iterator[int]:
-    """Places of the bits that are set, from the lowest."""
+    """Yield the positions of the set bits, lowest first."""
     while mask:
         low = mask & -mask
         yield low.bit_length() - 1

@@ -1,4 +1,4 @@
-"""The bound: views, time-outs, requests and equivocators."""
+"""The limits of an exhaustive search: views, time-outs, requests and equivocators."""
 
 from __future__ import annotations
 
@@ -25,43 +25,42 @@ CLIENT = "client"
 
 
 class NotExplorable(Exception):
-    """The scenario holds what this search knows nothing of; the message says what to leave out."""
+    """The scenario uses a feature that exhaustive search doesn't support."""
 
 
 class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
-    """All that is explored; a pure value."""
+    """The validators, limits and reductions that define one exhaustive search."""
 
     names: tuple[str, ...]
     """Validators in proposer order."""
     hostile: tuple[str, ...]
-    """Those that may say two things."""
+    """The Byzantine validators, which may equivocate."""
     views: int = 1
-    """Views 0 to this one less one."""
+    """The number of views explored, starting at view 0."""
     timeouts: int = 0
-    """Times that each replica's timers may run out."""
+    """The maximum number of timer expiries per replica."""
     requests: int = 1
     plain: bool = False
-    """Each delivery is a step of its own; else only where a threshold changes."""
+    """Whether each delivery is a separate step; otherwise votes arrive in groups."""
     symmetry: bool = True
-    """States that differ only in who is who count once."""
+    """Whether to merge states that differ only by a permutation of replica names."""
 
     @lazy
     def honest(self) -> tuple[str, ...]:
         return tuple(name for name in self.names if name not in self.hostile)
 
     def primary(self, view: int) -> str:
-        """Of a view."""
         return self.names[view % len(self.names)]
 
     @property
     def renamings(self) -> tuple[dict[str, str], ...]:
-        """Who may stand for whom: honest replicas that lead no view of the bound."""
+        """All permutations of the interchangeable replicas: honest ones that never lead."""
         leaders = {self.primary(view) for view in range(self.views)}
         alike = [name for name in self.honest if self.symmetry and name not in leaders]
         return tuple(dict(zip(alike, order, strict=True)) for order in permutations(alike))
 
     def words(self) -> str:
-        """The bound for people."""
+        """Describe the bound in one line for the terminal."""
         parts = [f"n = {len(self.names)}", plural(self.requests, "request")]
         parts.append("view 0" if self.views == 1 else f"views 0 to {self.views - 1}")
         parts.append(f"at most {plural(self.timeouts, 'time-out')} per replica")
@@ -71,7 +70,7 @@ class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 
 class Setting(msgspec.Struct, frozen=True):
-    """What replicas are made from, and what the hostile have signed."""
+    """The fixed inputs of a search: keys, committee, protocol, requests and batches."""
 
     chain: bytes
     committee: Committee
@@ -81,13 +80,13 @@ class Setting(msgspec.Struct, frozen=True):
     protocol: str
     requests: tuple[Request, ...]
     batches: tuple[Batch, ...]
-    """A, then B: what an equivocator may propose. An honest primary proposes A."""
+    """The batches A and B. An honest primary proposes A; an equivocator may propose both."""
 
 
 def bound_of(
     scenario: Scenario, *, views: int, timeouts: int, requests: int, plain: bool, symmetry: bool
 ) -> Bound:
-    """The bound that a scenario's committee and equivocators give. Raises ``NotExplorable``."""
+    """Build the bound from a scenario's validators and faults. Raises ``NotExplorable``."""
     names = tuple(validator.id for validator in scenario.validators)
     if scenario.consensus.protocol not in PROTOCOLS:
         raise NotExplorable(
@@ -97,15 +96,15 @@ def bound_of(
     for index, fault in enumerate(scenario.faults):
         if not isinstance(fault, ByzantineFault) or fault.behaviour != EQUIVOCATE:
             raise NotExplorable(
-                f"faults[{index}]: every order of deliveries is explored as it is; of faults only "
-                f'byzantine with behaviour = "{EQUIVOCATE}" means something here: leave it out'
+                f"faults[{index}]: the search covers all delivery orders, and supports only "
+                f'byzantine with behaviour = "{EQUIVOCATE}" as a fault: leave it out'
             )
         hostile += [name for name in fault.selectors() if name not in hostile]
     strangers = [name for name in hostile if name not in names]
     if strangers:
         raise NotExplorable(f"name the equivocators by their ids, not {', '.join(strangers)}")
     if requests > scenario.consensus.block_max_txs:
-        raise NotExplorable("all requests go into one batch: fewer, or a larger block_max_txs")
+        raise NotExplorable("all requests go into one batch: use fewer, or a larger block_max_txs")
     return Bound(
         names=names,
         hostile=tuple(hostile),
@@ -118,7 +117,7 @@ def bound_of(
 
 
 def setting_of(scenario: Scenario, bound: Bound) -> Setting:
-    """Keys are of the fast kind: signatures are checked, and not what is explored."""
+    """Build the keys, requests and batches of a search, with fast signatures."""
     keys = Keys(scenario.seed, "fast")
     genesis = make_genesis(scenario, keys)
     signer = keys.party(CLIENT)
@@ -143,9 +142,9 @@ def setting_of(scenario: Scenario, bound: Bound) -> Setting:
     )
 
 
-def lies_of(bound: Bound, setting: Setting) -> tuple[Message, ...]:
-    """All that equivocators may say within the bound: either batch, in any view and phase, and
-    wishes for another view that show nothing. They open no view."""
+def byzantine_messages(bound: Bound, setting: Setting) -> tuple[Message, ...]:
+    """All messages that equivocators may send within the bound: a proposal of either batch in view
+    0, votes for either in every view and phase, and empty view changes. No NEW-VIEW."""
     declared = declaration_of(setting.protocol)
     messages: list[Message] = []
     for name in bound.hostile:
@@ -153,7 +152,9 @@ def lies_of(bound: Bound, setting: Setting) -> tuple[Message, ...]:
         sign = partial(signed, signer=signer)
         for view in range(bound.views):
             if view:
-                messages.append(sign(_wish(declared.changes[0], (setting.chain, 0, name, view))))
+                messages.append(
+                    sign(_empty_view_change(declared.changes[0], (setting.chain, 0, name, view)))
+                )
             for batch in setting.batches:
                 where = (setting.chain, 0, name, view, 1, batch.digest)
                 if bound.primary(view) == name and view == 0:
@@ -162,7 +163,7 @@ def lies_of(bound: Bound, setting: Setting) -> tuple[Message, ...]:
     return tuple(messages)
 
 
-def _wish(kind: type[Any], head: tuple[Any, ...]) -> Message:
-    """To leave for a view, with nothing prepared."""
+def _empty_view_change(kind: type[Any], head: tuple[Any, ...]) -> Message:
+    """Build a view-change message that carries no prepared certificate."""
     made: Message = kind(*head, 0, (), ()) if kind is ViewChange else kind(*head, 1)
     return made

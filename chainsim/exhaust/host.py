@@ -1,4 +1,4 @@
-"""A replica with a clock, two timers and a ledger that is a running hash, driven by events."""
+"""Hosts one replica for the search, with a clock, timers and a running hash as its ledger."""
 
 from __future__ import annotations
 
@@ -26,23 +26,23 @@ from consensus.types import ZERO_DIGEST
 from nodes.mempool import Mempool
 
 DEADLINES: Final = ("request", "new-view")
-"""How the keys of timers begin that may run out."""
+"""The names of the timers that the search may fire."""
 
 Sent = tuple[Message, tuple[str, ...]]
-"""A message, and to whom."""
+"""A sent message and its receivers."""
 
 
 class Facts(NamedTuple):
-    """What others can hold a replica to."""
+    """The digests that one replica prepared and executed; compared between replicas for safety."""
 
     prepared: dict[tuple[int, int], bytes]
-    """(view, sequence) -> digest."""
+    """The prepared digest for each (view, sequence)."""
     executed: tuple[bytes, ...]
-    """Digests of batches, in order."""
+    """The digests of the executed batches, in order."""
 
 
 def clash(one: Facts, other: Facts) -> str:
-    """What doesn't hold between two honest replicas, or nothing."""
+    """Describe a safety violation between two honest replicas; empty if there is none."""
     for height, (here, there) in enumerate(zip(one.executed, other.executed, strict=False), 1):
         if here != there:
             return f"agreement: different batches are executed at {height}"
@@ -53,7 +53,7 @@ def clash(one: Facts, other: Facts) -> str:
 
 
 class Host:
-    """One honest replica, booted, with the requests that it starts with."""
+    """Boots one honest replica, feeds it events, and records its messages and decisions."""
 
     def __init__(self, bound: Bound, setting: Setting, name: str) -> None:
         self.name: Final = name
@@ -67,11 +67,10 @@ class Host:
             *declared.changes,
             Checkpoint,
         )
-        """Of which an honest replica says one thing under each key (rule 24)."""
+        """Message types that an honest replica signs at most once per slot (rule 24)."""
         self._carried: Final[tuple[type[Message], ...]] = (*self._guarded, FetchBatch, BatchReply)
-        """Messages that are explored. STATUS and its answers only repeat what is never lost here;
-        requests are everywhere from the start; a VIEW-CHANGE that is asked for is on its way
-        anyway."""
+        """Message types that the search delivers. Requests are preloaded, and STATUS and
+        retransmissions add nothing, because a sent message stays deliverable."""
         self.replica: Final[Any] = find_protocol(setting.protocol)(
             Environment(
                 id=name,
@@ -86,14 +85,14 @@ class Host:
         self.now_us = 0
         self.fired = 0
         self._order: Final = nodes.host.Host(nodes.host.Disk())
-        """No process ends here, so nothing waits for its disk."""
+        """Applies effects in order. Replicas never crash here, so no effect waits for the disk."""
         self.sent: list[Sent] = []
         self.prepared: dict[tuple[int, int], bytes] = {}
         self.executed: list[bytes] = []
         self.fault = ""
-        """What this replica alone did wrong."""
+        """A violation that shows in this replica alone; empty if there is none."""
         self.progress = 0
-        """Counts what others could see: milestones, and messages that left."""
+        """The number of observable steps so far: milestones and sent messages."""
         self._header = ZERO_DIGEST
         self._statements: dict[tuple[str, int, int], bytes] = {}
         self._handle(Boot(0))
@@ -103,12 +102,11 @@ class Host:
 
     @property
     def facts(self) -> Facts:
-        """What it has come to."""
         return Facts(self.prepared, tuple(self.executed))
 
     @property
     def timers(self) -> dict[str, int]:
-        """When the running ones of ``DEADLINES`` expire."""
+        """The expiry time of each running timer in ``DEADLINES``."""
         due_us = self._order.timers.due_us
         return {name: due_us[key] for name, key in self._deadlines.items()}
 
@@ -117,11 +115,10 @@ class Host:
         return {key[0]: key for key in self._order.timers.due_us if key[0] in DEADLINES}
 
     def receive(self, message: Message) -> None:
-        """A message arrives."""
         self._handle(Receive(self.now_us, message))
 
     def fire(self, timer: str) -> None:
-        """A timer runs out: its time has come."""
+        """Advance the clock to the timer's expiry, and fire the timer."""
         key = self._deadlines[timer]
         self.now_us = max(self.now_us, self._order.timers.due_us.pop(key))
         self.fired += 1
@@ -134,9 +131,9 @@ class Host:
     def _apply(self, effect: Effect) -> None:
         match effect:
             case Send(to, message):
-                self._say(message, (to,))
+                self._send(message, (to,))
             case Broadcast(to, message):
-                self._say(message, to)
+                self._send(message, to)
             case Milestone():
                 self._reached(effect)
             case Report(misbehaviour):
@@ -152,7 +149,7 @@ class Host:
         elif milestone.event == "halted":
             self.fault = f"{self.name} stops: {milestone.cause}"
 
-    def _say(self, message: Message, to: tuple[str, ...]) -> None:
+    def _send(self, message: Message, to: tuple[str, ...]) -> None:
         if not isinstance(message, self._carried):
             return
         self.progress += 1

@@ -1,7 +1,7 @@
-"""Replicas and messages as plain values, to compare, rename and print.
+"""Converts replicas and messages to plain values (labels), to compare, rename and print them.
 
-A message's label says what it says, not how it was signed. A replica's is all of its fields, but
-for those that are the same in every state, or that decide nothing.
+A message's label is its content without signatures. A replica's label covers all its fields, except
+those that are constant or don't affect its behaviour.
 """
 
 from __future__ import annotations
@@ -33,18 +33,18 @@ Label = tuple[Any, ...]
 
 
 def is_vote(message: Message) -> bool:
-    """Whether it only counts together with others of its kind."""
+    """Whether the message is a vote or checkpoint, which has an effect only in a quorum."""
     return isinstance(message, Vote | Checkpoint) and not isinstance(message, Proposal)
 
 
 SKIPPED: Final = frozenset(
     {
-        # The same in every state, or a way to another object that is looked at by itself.
+        # Constant, or a reference to an object that is labelled separately.
         "core", "chain", "id", "parameters", "store", "observers", "configurations", "committee",
         "directory", "others", "position", "votes", "route", "cap", "pool",
         # Left over from the last event.
         "out", "_signatures", "_verifications", "_delivery", "_kinds",
-        # Evidence, statistics, and limits of what is answered.
+        # Evidence, statistics and rate limits.
         "_reported", "_peak", "_early_peak", "_answers", "_followers", "_forwarded",
         # Keys.
         "_verify", "_own_keys", "_signer", "_keys", "_acceptable",
@@ -53,11 +53,11 @@ SKIPPED: Final = frozenset(
 
 
 class Labels:
-    """Makes labels; knows the digests that it has met by what they stand for."""
+    """Builds labels, replacing each known digest with the label of the hashed value."""
 
     def __init__(self, batches: Iterable[Batch], *, proofs: bool, votes: bool) -> None:
-        """``proofs``: who signed a certificate is part of it; ``votes``: so are votes that
-        haven't led to anything."""
+        """With ``proofs``, labels include the signers of certificates; with ``votes``, also votes
+        that have not formed a quorum."""
         self._proofs = proofs
         self._votes = votes
         self._digests: dict[bytes, Any] = {NULL_DIGEST: "null"}
@@ -65,11 +65,11 @@ class Labels:
             self._digests[batch.digest] = name
 
     def digest(self, digest: bytes) -> Any:
-        """What it is the digest of, if that is known."""
+        """Return the label of the hashed value, or a hex prefix if the digest is unknown."""
         return self._digests.get(digest) or digest.hex()[:16]
 
     def message(self, message: Message) -> Label:
-        """What a message says."""
+        """Return a message's content, without signatures, as a tuple."""
         kind, sender = message.TYPE, message.sender
         match message:
             case Vote():
@@ -97,14 +97,14 @@ class Labels:
         return (entry.view, entry.sequence, self.digest(entry.digest), signers)
 
     def replica(self, core: Any, pool: Any) -> Label:
-        """All that decides what a replica does next."""
+        """Return a label of all state that determines the replica's behaviour."""
         own = frozenset(
             (name, self.of(value)) for name, value in vars(core).items() if name not in SKIPPED
         )
         return (own, self.of(pool))
 
     def of(self, value: Any) -> Any:
-        """Any value that a replica holds."""
+        """Convert any field value of a replica to a hashable label, recursively."""
         if value is None or isinstance(value, (int, str)):
             return value
         if isinstance(value, bytes):
@@ -146,7 +146,7 @@ class Labels:
 
 
 def renamed(value: Any, names: Mapping[str, str]) -> Any:
-    """``value`` with other names in it."""
+    """Return the label ``value`` with replica names substituted according to ``names``."""
     if isinstance(value, str):
         return names.get(value, value)
     if isinstance(value, tuple):
@@ -157,7 +157,7 @@ def renamed(value: Any, names: Mapping[str, str]) -> Any:
 
 
 def words(label: Any) -> str:
-    """A label for people and for files; two labels read alike only if they are."""
+    """Format a label as text; different labels give different texts."""
     if isinstance(label, frozenset):
         return "{" + ", ".join(sorted(words(item) for item in label)) + "}"
     if isinstance(label, tuple):
@@ -166,6 +166,6 @@ def words(label: Any) -> str:
 
 
 def description(label: Label) -> str:
-    """A message in a schedule: ``PREPARE of r1: 0, 1, A``."""
+    """Format a message label for a schedule file: ``PREPARE of r1: 0, 1, A``."""
     kind, sender, *rest = label
     return f"{str(kind).upper()} of {sender}: {', '.join(words(item) for item in rest)}"

@@ -1,7 +1,7 @@
-"""The steps to a violation, as a file that can be repeated.
+"""Saves a counterexample as a schedule file, and replays it.
 
-It holds the scenario, the bound, and to whom what happens in which order; a message is named by
-what it says, as it must have been said before.
+The file contains the scenario, the bound and the events in order. A message is identified by its
+content, and must have been sent before it is delivered.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 
 from chainsim.exhaust.actors import Event
-from chainsim.exhaust.bound import Bound, Setting, lies_of, setting_of
+from chainsim.exhaust.bound import Bound, Setting, byzantine_messages, setting_of
 from chainsim.exhaust.host import Host, clash
 from chainsim.exhaust.labels import Labels, description
 from chainsim.exhaust.search import Counterexample, Search, is_dead
@@ -27,18 +27,18 @@ TIMER: Final = "timer "
 
 
 class BadSchedule(Refused):
-    """The file is no schedule, or holds a step that can't be taken; the message says which."""
+    """The file is not a valid schedule, or contains a step that is not enabled."""
 
 
 class Move(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """``to`` takes these events: messages by what they say, or ``timer NAME``."""
+    """One step: replica ``to`` handles ``events``, each a message description or ``timer NAME``."""
 
     to: str
     events: tuple[str, ...]
 
 
 class Schedule(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A violation and how to get there."""
+    """The contents of a schedule file: a violation and the steps that reach it."""
 
     check: str
     kind: str
@@ -46,11 +46,11 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     steps: tuple[Move, ...]
     bound: Bound
     scenario: str
-    """TOML."""
+    """The searched scenario as TOML text."""
 
 
 def schedule_of(search: Search, scenario: Scenario, found: Counterexample) -> Schedule:
-    """What was found, as it is written."""
+    """Convert a counterexample to a schedule that can be saved."""
     labels = search.actors.mail.labels
 
     def name(event: Event) -> str:
@@ -67,7 +67,7 @@ def schedule_of(search: Search, scenario: Scenario, found: Counterexample) -> Sc
 
 
 def write(folder: Path, name: str, schedule: Schedule) -> Path:
-    """Into ``exhaust-NAME.json``, or ``exhaust-NAME.2.json`` … Raises ``OSError``."""
+    """Save as ``exhaust-NAME.json``, numbered if that file exists. Raises ``OSError``."""
     folder.mkdir(parents=True, exist_ok=True)
     number = 1
     while True:
@@ -82,38 +82,38 @@ def write(folder: Path, name: str, schedule: Schedule) -> Path:
 
 
 def read(path: Path) -> Schedule:
-    """Raises ``BadSchedule``."""
+    """Load a schedule file. Raises ``BadSchedule``."""
     try:
         return msgspec.json.decode(path.read_bytes(), type=Schedule)
     except OSError as error:
         raise BadSchedule(f"can't read {path}: {error.strerror}") from None
     except (msgspec.DecodeError, msgspec.ValidationError) as error:
-        raise BadSchedule(f"{path} is no schedule of exhaust: {error}") from None
+        raise BadSchedule(f"{path} is not an exhaust schedule: {error}") from None
 
 
 def play(schedule: Schedule) -> Iterator[tuple[Move, str]]:
-    """Takes the steps on fresh replicas; after each, what doesn't hold (nothing if all does).
+    """Replay a schedule on fresh replicas; yield each step with its violation, or "".
 
-    Raises ``BadSchedule`` at a step that can't be taken.
+    Raises ``BadSchedule`` at a step that is not enabled.
     """
     try:
         scenario = load_text(schedule.scenario)
     except ScenarioErrors as error:
         raise BadSchedule(f"its scenario: {error}") from None
-    stage = _Stage(schedule.bound, setting_of(scenario, schedule.bound))
+    replay = _Replay(schedule.bound, setting_of(scenario, schedule.bound))
     last = len(schedule.steps)
-    for number, (step, fault) in enumerate(stage.play(schedule.steps), 1):
-        dead = number == last and schedule.kind == "liveness" and stage.is_dead()
+    for number, (step, fault) in enumerate(replay.play(schedule.steps), 1):
+        dead = number == last and schedule.kind == "liveness" and replay.is_dead()
         yield step, f"{schedule.check}: {schedule.detail}" if dead else fault
 
 
-class _Stage:
+class _Replay:
     def __init__(self, bound: Bound, setting: Setting) -> None:
         self._bound = bound
         self._labels = Labels(setting.batches, proofs=bound.views > 1, votes=bound.plain)
         self._hosts = {name: Host(bound, setting, name) for name in bound.honest}
         self._known: dict[tuple[str, str], Message] = {}
-        for message in lies_of(bound, setting):
+        for message in byzantine_messages(bound, setting):
             for name in bound.honest:
                 self._known[name, description(self._labels.message(message))] = message
         self._collect()
@@ -132,15 +132,15 @@ class _Stage:
             if host is None:
                 raise BadSchedule(f'step {number}: no honest replica is called "{step.to}"')
             for event in step.events:
-                self._take(number, host, event)
+                self._apply(number, host, event)
             self._collect()
             yield step, self._fault()
 
     def is_dead(self) -> bool:
-        """Whether they are stuck, if nothing more can arrive."""
+        """Whether the replicas are deadlocked, assuming that no more messages arrive."""
         return is_dead(self._bound, [(host.facts, host.timers) for host in self._hosts.values()])
 
-    def _take(self, number: int, host: Host, event: str) -> None:
+    def _apply(self, number: int, host: Host, event: str) -> None:
         if event.startswith(TIMER):
             timer = event.removeprefix(TIMER)
             if timer not in host.timers:
@@ -149,7 +149,7 @@ class _Stage:
             return
         message = self._known.get((host.name, event))
         if message is None:
-            raise BadSchedule(f"step {number}: nobody has sent {host.name} this: {event}")
+            raise BadSchedule(f"step {number}: no replica has sent this to {host.name}: {event}")
         host.receive(message)
 
     def _fault(self) -> str:

@@ -1,4 +1,4 @@
-"""Breadth-first search over the states of all replicas, with the properties of each state."""
+"""Breadth-first search over global states, checking each for safety and deadlock."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from chainsim.exhaust.bound import Bound, Setting
 from chainsim.exhaust.host import Facts, clash
 
 LOOK_EVERY: Final = 4096
-"""States between two looks at the clock and at memory."""
+"""The number of explored states between two checks of the time and memory limits."""
 
 
 class Stop(Enum):
-    """Why a search is over."""
+    """The reason why a search ended."""
 
     COMPLETE = "complete"
     VIOLATION = "violation"
@@ -31,41 +31,41 @@ class Stop(Enum):
 
 
 class Counterexample(msgspec.Struct, frozen=True):
-    """A state in which something doesn't hold, and the shortest way there."""
+    """A violated property, and a shortest sequence of steps that violates it."""
 
     check: str
     kind: str
-    """safety or liveness."""
+    """Either "safety" or "liveness"."""
     detail: str
     steps: tuple[tuple[str, tuple[Event, ...]], ...]
-    """To whom what happens."""
+    """Each step as (replica, the events that it handles)."""
 
 
 class Coverage(msgspec.Struct, frozen=True, kw_only=True):
-    """How far a search is."""
+    """The progress and result of a search."""
 
     stop: Stop | None
     states: int
-    """That were found, merged."""
+    """The number of distinct global states found, after symmetry reduction."""
     explored: int
-    """Whose successors are known."""
+    """The number of states whose successors were computed."""
     depth: int
-    """Every state that fewer steps lead to was explored."""
+    """All states reachable in fewer than this many steps were explored."""
     transitions: int
     locals: int
-    """States of single replicas."""
+    """The number of distinct states of single replicas."""
     wall_ns: int
     cpu_ns: int
     found: Counterexample | None = None
 
     @property
     def states_per_min(self) -> int:
-        """Per core: the search has one."""
+        """Explored states per minute of CPU time."""
         return self.explored * 60_000_000_000 // max(1, self.cpu_ns)
 
 
 class Search:
-    """One search; ``run`` it once."""
+    """An exhaustive search within one bound; call ``run`` only once."""
 
     def __init__(self, bound: Bound, setting: Setting) -> None:
         self._cpu_ns = wall_clock.cpu_ns()
@@ -74,9 +74,9 @@ class Search:
         self._locals: Final = self.actors.locals
         self._seen: Final[set[int]] = set()
         self._states: Final[list[int]] = []
-        """In the order in which they were found, packed."""
+        """Global states in discovery order, each packed into one integer."""
         self._parents: Final[list[int]] = []
-        self._fit: Final[dict[tuple[int, int], str]] = {}
+        self._clashes: Final[dict[tuple[int, int], str]] = {}
         self._explored = self._transitions = self._depth = 0
         self._wall_ns = wall_clock.now_ns()
 
@@ -87,8 +87,8 @@ class Search:
         memory_bytes: int | None = None,
         tell: Callable[[Coverage], None] | None = None,
     ) -> Coverage:
-        """Explores until all is explored, something is found, or a limit is reached. What
-        ``tell`` is told now and then; a ``KeyboardInterrupt`` ends the search, not the tale."""
+        """Search until completion, a violation or a limit. ``tell`` receives periodic progress. A
+        ``KeyboardInterrupt`` stops the search and returns the coverage so far."""
         try:
             return self._run(limit_s, memory_bytes, tell)
         except KeyboardInterrupt:
@@ -150,9 +150,9 @@ class Search:
         return None
 
     def _arriving(self, state: tuple[Local, ...], place: int) -> int:
-        """What may arrive at a replica: all that others ever sent it, and every lie."""
+        """Bit set of messages deliverable to a replica: those sent to it, and Byzantine ones."""
         name = self.bound.honest[place]
-        arriving = self.actors.lies
+        arriving = self.actors.byzantine
         for other in state:
             arriving |= other.outbox[name]
         return arriving
@@ -169,19 +169,21 @@ class Search:
             packed >>= WIDTH
         return tuple(reversed(found))
 
-    # -- what must hold -------------------------------------------------------------------------
+    # Invariants
 
     def _fault_of(self, state: tuple[Local, ...], changed: int) -> str:
-        """What doesn't hold between the replica that moved and the others."""
+        """Describe a safety violation that involves replica ``changed``; empty if there is none."""
         mine = state[changed]
         if mine.fault:
             return mine.fault
         for other in state:
             if other is not mine:
                 key = (mine.facts, other.facts)
-                fault = self._fit.get(key)
+                fault = self._clashes.get(key)
                 if fault is None:
-                    fault = self._fit[key] = clash(*(self.actors.facts[number] for number in key))
+                    fault = self._clashes[key] = clash(
+                        *(self.actors.facts[number] for number in key)
+                    )
                 if fault:
                     return f"{fault}: {self._name(mine)} and {self._name(other)}"
         return ""
@@ -189,25 +191,25 @@ class Search:
     def _name(self, local: Local) -> str:
         return self.bound.honest[local.owner]
 
-    # -- the tale -------------------------------------------------------------------------------
+    # Results
 
     def _found(self, kind: str, detail: str, at: int) -> Counterexample:
         check, _, rest = detail.partition(": ")
         if check not in ("agreement", "one-prepared-digest"):
             check, rest = ("one-replica" if kind == "safety" else "deadlock"), detail
-        return Counterexample(check, kind, rest, self._way_to(at))
+        return Counterexample(check, kind, rest, self._path_to(at))
 
-    def _way_to(self, at: int) -> tuple[tuple[str, tuple[Event, ...]], ...]:
-        way = []
+    def _path_to(self, at: int) -> tuple[tuple[str, tuple[Event, ...]], ...]:
+        path = []
         while self._parents[at] >= 0:
             before = self._unpacked(self._states[self._parents[at]])
             after = self._unpacked(self._states[at])
             for place, (one, other) in enumerate(zip(before, after, strict=True)):
                 if one is not other:
-                    events = self.actors.way(one, self._arriving(before, place), other)
-                    way.append((self._name(other), events))
+                    events = self.actors.events_between(one, self._arriving(before, place), other)
+                    path.append((self._name(other), events))
             at = self._parents[at]
-        return tuple(reversed(way))
+        return tuple(reversed(path))
 
     def _coverage(self, stop: Stop | None, found: Counterexample | None = None) -> Coverage:
         return Coverage(
@@ -224,10 +226,12 @@ class Search:
 
 
 def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> bool:
-    """Of replicas for which all has arrived, each with its running timers: whether they are
-    stuck. Where no time-out disturbed them, all must have executed. After one, who lags behind
-    somebody is helped by STATUS, which isn't explored: but somebody must have executed, or a timer
-    must run. A hostile primary may be silent."""
+    """Whether replicas that have received all messages are deadlocked.
+
+    Without time-outs, all must have executed. With time-outs, one execution or one running timer
+    suffices, because STATUS, which isn't explored, lets the others catch up. Always false with
+    Byzantine validators, since a Byzantine primary may stay silent.
+    """
     if bound.hostile:
         return False
     if not bound.timeouts:
@@ -236,7 +240,7 @@ def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> 
 
 
 def _forms(state: tuple[Local, ...]) -> list[int]:
-    """By renaming. The least is equal for states that differ only in who is who."""
+    """The state's key under each renaming; symmetric states have the same minimum."""
     return list(map(sum, zip(*(local.forms for local in state), strict=True)))
 
 
@@ -248,6 +252,6 @@ def _packed(numbers: Iterable[int]) -> int:
 
 
 def memory_used() -> int:
-    """The most that this process had in memory, in bytes."""
-    most = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    return most if sys.platform == "darwin" else most * 1024
+    """The peak resident memory of this process, in bytes."""
+    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    return peak if sys.platform == "darwin" else peak * 1024

@@ -50,7 +50,7 @@ def make_scenario(
     settings: Iterable[str],
     protocol: str | ProtocolFactory | None,
 ) -> Scenario:
-    """The scenario that a cluster starts from. Raises ``WrongUse``."""
+    """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
     changes = list(settings)
     if protocol is not None:
         changes.append(f'consensus.protocol="{protocol_name(protocol)}"')
@@ -75,9 +75,9 @@ def _text(n: int) -> str:
 
 
 def protocol_name(protocol: str | ProtocolFactory) -> str:
-    """What a scenario calls a protocol: of one's own ``"package.module:Name"``.
+    """Return a protocol's name for scenario files; ``"package.module:Name"`` for a factory.
 
-    Raises ``WrongUse`` for what can't be imported by such a name, as a replay has to.
+    Raises ``WrongUse`` if the factory can't be imported by name, which a replay requires.
     """
     if isinstance(protocol, str):
         return protocol

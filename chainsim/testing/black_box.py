@@ -1,9 +1,8 @@
-"""Records what a test was doing, in case something kills it.
+"""A flight recorder that preserves a test's run if the test process is killed.
 
-The cluster that a test works with lies in one open file, and each verb is added before it takes
-effect, which takes some microseconds. Who is killed can't say anything any more. So a shell waits
-for the end of the process, whatever it is (a signal, ``os._exit``, a crash of the interpreter),
-and has this module read the file: it leaves a run's folder, and says how to replay it.
+Each cluster operation is appended to a memory-mapped file before it takes effect. A watchdog shell
+waits for the process to end (by a signal, ``os._exit`` or a crash), and then calls ``recover``,
+which turns the file into a run folder and prints the replay command.
 """
 
 from __future__ import annotations
@@ -35,59 +34,58 @@ if TYPE_CHECKING:
     from chainsim.testing.control import Cluster
 
 PREFIX: Final = ".test-run-"
-"""Of the file's name in the folder of runs. It is locked as long as its process lives."""
+"""The name prefix of the recorder's file, which is locked while its process lives."""
 STOP: Final = b"\0"
-"""Behind the last entry; an entry is a pickle, which never begins so."""
-ROOM: Final = 1 << 16
-"""Bytes that the file has from the beginning. It is written as memory, which takes no call of the
-system, and outlives the process."""
-READ: Final = "import sys; from chainsim.testing import black_box; black_box.tell(sys.argv[1])"
+"""Marks the end of the entries; each is a pickle, which never starts with this byte."""
+INITIAL_SIZE: Final = 1 << 16
+"""The file's initial size in bytes. Mapped writes need no system call, and survive a kill."""
+READ: Final = "import sys; from chainsim.testing import black_box; black_box.recover(sys.argv[1])"
 WAIT: Final = 'read -r _; test -s "$1" && exec "$2" -c "$3" "$1"'
-"""The pipe has an end when the process has."""
+"""The watchdog script: ``read`` returns when the test process ends and its pipe closes."""
 
 
-class _Begun(NamedTuple):
-    """The first entry."""
+class _Header(NamedTuple):
+    """The first entry of the file: the test and its initial scenario."""
 
     test: str
     seed: int
     base: bytes
-    """The scenario that it began with, under seed 0, as a pickle of its own."""
+    """The pickled initial scenario, with the seed set to 0."""
     code: str
 
 
-class _Verb(NamedTuple):
-    """Every further one: up to when time was to pass, and what is new."""
+class _Operation(NamedTuple):
+    """The entry for one cluster operation: its target time, new submissions and changed faults."""
 
     until_us: int
     steps: list[tuple[Any, ...]]
-    """Their fields only: a struct takes ten times as long to pickle."""
+    """New script steps as tuples, which pickle ten times faster than structs."""
     faults: tuple[Fault, ...] | None
 
 
 class BlackBox:
-    """The file, and the shell that waits."""
+    """The recorder's memory-mapped file and its watchdog shell."""
 
     def __init__(self, runs: Path) -> None:
-        """Raises ``OSError``."""
+        """Create the file in ``runs`` and start the watchdog. Raises ``OSError``."""
         self._made = not runs.exists()
         runs.mkdir(exist_ok=True)
         self._path: Final = runs.resolve() / f"{PREFIX}{os.getpid()}"
         self._file: Final = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_TRUNC, 0o600)
         fcntl.flock(self._file, fcntl.LOCK_EX)
-        os.pwrite(self._file, STOP * ROOM, 0)  # real room: else a full disk is a SIGBUS later
-        self._memory: Final = mmap.mmap(self._file, ROOM)
+        os.pwrite(self._file, STOP * INITIAL_SIZE, 0)  # a sparse file risks SIGBUS on a full disk
+        self._memory = mmap.mmap(self._file, INITIAL_SIZE)
         self.shell: Final = subprocess.Popen(
             ["/bin/sh", "-c", WAIT, "sh", self._path, sys.executable, READ],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
-            start_new_session=True,  # a signal to all of a terminal must not reach it
+            start_new_session=True,  # out of reach of the terminal's signals
         )
         self.test = ""
-        """Under way; empty between tests."""
+        """The id of the running test; empty between tests."""
         self.cluster: Cluster | None = None
-        """The last one that the test used."""
+        """The cluster that the running test used last."""
         self._recording: Recording | None = None
         self._steps = 0
         self._faults: tuple[Fault, ...] = ()
@@ -95,7 +93,7 @@ class BlackBox:
         self._known = b"", b""
 
     def keep(self, cluster: Cluster, recording: Recording, until_us: int) -> None:
-        """What is about to happen: time passes up to ``until_us``."""
+        """Record the changes of ``recording`` before the cluster runs to ``until_us``."""
         if recording is not self._recording:
             self.cluster, self._recording = cluster, recording
             self._steps, self._faults, self._end = 0, (), 0
@@ -109,8 +107,7 @@ class BlackBox:
         self._steps, self._faults = len(recording.steps), faults
 
     def _pickled(self, base: Scenario) -> bytes:
-        """Tests of one suite, and all examples of a property, begin alike; to see that is ten times
-        as quick as to pickle once more."""
+        """Pickle a scenario, reusing the previous result if the scenario is equal."""
         base = replace(base, seed=0)
         key = encode(base)
         if key != self._known[0]:
@@ -123,30 +120,32 @@ class BlackBox:
         while end >= len(self._memory):
             size = len(self._memory)
             os.pwrite(self._file, STOP * size, size)
-            self._memory.resize(2 * size)
+            larger = mmap.mmap(self._file, 2 * size)  # macOS has no mmap.resize
+            self._memory.close()
+            self._memory = larger
         self._memory[self._end : end + 1] = data + STOP
         self._end = end
 
     def begin(self, test: str) -> None:
-        """A test begins, or none (``""``): what was kept is forgotten."""
+        """Start recording ``test`` (empty for none), and discard the previous entries."""
         self.test = test
         if self._recording is not None:
             self.cluster = self._recording = None
             self._memory[:1] = STOP
 
     def close(self) -> None:
-        """The process ends in good order; of a test that is under way even so, it tells."""
+        """Remove the file and stop the watchdog; first save the run of an unfinished test."""
         if self.test and self._recording is not None:
             fcntl.flock(self._file, fcntl.LOCK_UN)
-            tell(self._path)
+            recover(self._path)
         self._path.unlink(missing_ok=True)
-        self.let_go()
+        self.release()
         self.shell.wait()
         if self._made:
             with suppress(OSError):  # there are runs in it
                 self._path.parent.rmdir()
 
-    def let_go(self) -> None:
+    def release(self) -> None:
         """Closes the file and the pipe."""
         self._memory.close()
         os.close(self._file)
@@ -158,14 +157,14 @@ _open: BlackBox | None = None
 
 
 def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> bool:
-    """Names the test that is under way; true if that opened the box, with the standard error of
-    ``uncaptured``. Where there can't be one, there is none."""
+    """Set the running test, and return whether this call opened the recorder. The watchdog inherits
+    the standard error of ``uncaptured``. An ``OSError`` leaves recording off."""
     global _open  # noqa: PLW0603 - a process has one, like its standard error
     opens = _open is None and test != ""
     if opens:
         with suppress(OSError), uncaptured():
             for left in sorted(run_folder.RUNS.glob(f"{PREFIX}*")):
-                tell(left)  # of one that was killed together with its shell
+                recover(left)  # left by a process that was killed with its watchdog
             _open = BlackBox(run_folder.RUNS)
     if _open is not None:
         _open.begin(test)
@@ -173,12 +172,12 @@ def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> 
 
 
 def last_used() -> list[Cluster]:
-    """The cluster that the test under way used last, if any."""
+    """The cluster that the running test used last, as a list of at most one."""
     return [_open.cluster] if _open is not None and _open.cluster is not None else []
 
 
 def close() -> None:
-    """See ``BlackBox.close``."""
+    """Close this process's recorder, if it is open."""
     global _open
     box, _open = _open, None
     if box is not None:
@@ -186,11 +185,11 @@ def close() -> None:
 
 
 def _forked() -> None:
-    """A child without the file: it must not write there, nor outlive its parent with the pipe."""
+    """In a forked child, release the parent's file and pipe, so that the watchdog still fires."""
     global _open
     box, _open = _open, None
     if box is not None:
-        box.let_go()
+        box.release()
         box.shell.returncode = 0  # the parent's child, not this one's
 
 
@@ -198,7 +197,7 @@ os.register_at_fork(after_in_child=_forked)
 
 
 def keep(cluster: Cluster, recording: Recording, until_us: int) -> None:
-    """See ``BlackBox.keep``; nothing outside pytest, nor once the disk is full."""
+    """Record a cluster operation; does nothing outside pytest, or once the disk is full."""
     if _open is not None:
         try:
             _open.keep(cluster, recording, until_us)
@@ -207,9 +206,9 @@ def keep(cluster: Cluster, recording: Recording, until_us: int) -> None:
             close()
 
 
-def tell(path: str | Path) -> None:
-    """Leaves the run that a file speaks of, and says on standard error how to replay it. Once, and
-    only when the file's process is dead."""
+def recover(path: str | Path) -> None:
+    """Turn a dead process's recorder file into a run folder, and print the replay command to
+    standard error. Does nothing if the file is locked or gone."""
     with suppress(OSError), Path(path).open("rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         Path(path).unlink()
@@ -217,19 +216,19 @@ def tell(path: str | Path) -> None:
         while file.peek(1)[:1] not in (STOP, b""):
             entries.append(pickle.load(file))
         if entries:
-            begun, verbs = _Begun(*entries[0]), [_Verb(*entry) for entry in entries[1:]]
-            notice = kept_runs.cut_short(_scenario(begun, verbs), begun.code)
-            print(f"\n{begun.test} didn't end.\n{notice}", file=sys.stderr, flush=True)  # noqa: T201
+            header, operations = _Header(*entries[0]), [_Operation(*entry) for entry in entries[1:]]
+            notice = kept_runs.cut_short(_scenario(header, operations), header.code)
+            print(f"\n{header.test} didn't end.\n{notice}", file=sys.stderr, flush=True)  # noqa: T201
 
 
-def _scenario(begun: _Begun, verbs: list[_Verb]) -> Scenario:
-    """All that was done, up to where the last verb wanted to get."""
-    base: Scenario = replace(pickle.loads(begun.base), seed=begun.seed)
+def _scenario(header: _Header, operations: list[_Operation]) -> Scenario:
+    """Rebuild the recorded scenario, ending at the target time of the last operation."""
+    base: Scenario = replace(pickle.loads(header.base), seed=header.seed)
     recording = Recording(base)
-    for verb in verbs:
-        fields = (dict(zip(Step.__struct_fields__, each, strict=True)) for each in verb.steps)
+    for operation in operations:
+        fields = (dict(zip(Step.__struct_fields__, each, strict=True)) for each in operation.steps)
         recording.steps.extend(Step(**each) for each in fields)
-        if verb.faults is not None:
-            recording.faults[:] = verb.faults
+        if operation.faults is not None:
+            recording.faults[:] = operation.faults
     planned = [submission for submission, _ in build(base, Recorder()).plan]
-    return recording.up_to(verbs[-1].until_us, planned)
+    return recording.up_to(operations[-1].until_us, planned)

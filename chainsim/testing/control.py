@@ -1,7 +1,7 @@
-"""``Cluster``: a network under a test's control, on the real simulation.
+"""``Cluster``: a simulated network that a test controls step by step.
 
-Each verb happens at once and takes a microsecond of virtual time of its own, so what a test
-says first happens first. Time passes in ``run_for``, ``run_until`` and ``settle``.
+Each operation takes effect at once and uses one microsecond of virtual time, so operations happen
+in the order of the calls. ``run_for``, ``run_until`` and ``settle`` advance time.
 """
 
 from __future__ import annotations
@@ -37,15 +37,15 @@ Duration = str | int
 
 
 class Cluster(Readings):
-    """Made by ``chainsim.testing.cluster``. Nothing has run yet; the nodes boot at time 0."""
+    """A simulated network under a test's control; create one with ``chainsim.testing.cluster``."""
 
     def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
         self._recording: Final = Recording(scenario)
         self._messages: Final = messages
         self._over = False
-        """Whether the run came to its end."""
+        """Whether ``run`` has run the scenario to its end."""
         self.cut_short = False
-        """Whether something from without ended a verb: a time-out, Ctrl-C."""
+        """Whether a test time-out or Ctrl-C interrupted an operation."""
         self._now_us = -1
         self._watch: Callable[[Record], bool] | None = None
         self._build()
@@ -56,12 +56,12 @@ class Cluster(Readings):
     # -- work -------------------------------------------------------------------------
 
     def submit(self, *what: str | Order, client: str = "") -> None:
-        """Lets ``client`` (default: the first with cash) send each of ``what``.
+        """Submit each item from ``client`` (default: the first party with cash).
 
-        A word is sent as a transfer of cash (see ``chainsim.testing.orders``).
+        A string is sent as a cash transfer with that label (see ``chainsim.testing.orders``).
         """
         for order in self._labels.orders(what, client):
-            self._check_apart({order.client})
+            self._check_not_attackers({order.client})
             at_us = self._now_us + 1
             self._recording.steps.append(step(at_us, order.client, order.transaction))
             node = client_id(order.client, self.nodes)
@@ -71,7 +71,7 @@ class Cluster(Readings):
     # -- faults -----------------------------------------------------------------------
 
     def fault(self, kind: str, **fields: Any) -> Injected:
-        """Injects a fault by the names of scenario files: ``c.fault("link", to="r1", loss=0.5)``.
+        """Inject a fault, given as in scenario files: ``c.fault("link", to="r1", loss=0.5)``.
 
         Without ``at`` or ``when`` it begins now; without ``for_`` or ``until`` it lasts until
         it is healed. Raises ``WrongUse``.
@@ -80,47 +80,47 @@ class Cluster(Readings):
         return self._inject(read_fault(self._recording.base, kind, fields, at_us))
 
     def schedule(self, *faults: Fault) -> None:
-        """Adds faults as they are, with their own times; none of them in the past."""
+        """Add faults with their own start times, which must not be in the past."""
         for fault in faults:
             check_fault(self._recording.base, fault, self._now_us + 1)
         self._inject(*faults)
 
     def isolate(self, *nodes: str, **fields: Any) -> Injected:
-        """Pulls the network cables of ``nodes``."""
+        """Disconnect ``nodes`` from the network."""
         return self.fault("isolate", nodes=nodes, **fields)
 
     def partition(self, *groups: list[str] | tuple[str, ...], **fields: Any) -> Injected:
-        """Cuts between groups; validators in none form one more."""
+        """Cut the links between groups; unlisted validators form one more group."""
         return self.fault("partition", groups=groups, **fields)
 
     def crash(self, *nodes: str, **fields: Any) -> Injected:
-        """Kills processes: ``mode="amnesia"`` takes their disks too."""
+        """Kill the processes of ``nodes``; ``mode="amnesia"`` also erases their disks."""
         return self.fault("crash", nodes=nodes, **fields)
 
     def restart(self, *nodes: str, **fields: Any) -> Injected:
-        """Starts processes anew: at once if they are down, else after ``downtime``."""
+        """Restart ``nodes``: at once if they are down, otherwise after ``downtime``."""
         return self.fault("restart", nodes=nodes, **fields)
 
     def drop(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Loses messages of these types (``from_``, ``to``, ``view``, ``sequence``, ``nth`` …)."""
+        """Drop messages of ``types``; filter with ``from_``, ``to``, ``view``, ``nth`` etc."""
         return self.fault("mangle", type=types, drop=True, **fields)
 
     def delay(self, by: Duration, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Makes messages of these types take ``by`` longer; matched as in ``drop``."""
+        """Add the delay ``by`` to messages of ``types``; filters are as in ``drop``."""
         return self.fault("mangle", type=types, delay=_text(by), **fields)
 
     def mangle(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Does one of drop, delay, duplicate, replay and corrupt to messages that match."""
+        """Drop, delay, duplicate, replay or corrupt the matching messages."""
         return self.fault("mangle", type=types, **fields)
 
     def byzantine(self, node: str, behaviour: str, **fields: Any) -> Injected:
-        """Puts a validator into hostile hands, for good; the checks no longer count it honest."""
+        """Make a validator Byzantine; the checks exclude it for the entire run."""
         return self.fault("byzantine", node=node, behaviour=behaviour, **fields)
 
     def heal(self, *injected: Injected) -> None:
-        """Ends these faults, or all that a test began and that can end, crashes too.
+        """End the given faults, or by default all active ones, including crashes.
 
-        Hostile validators stay hostile. Triggered and repeated faults keep their own times.
+        Byzantine faults continue. Triggered and repeated faults keep their own timing.
         """
         faults = self._recording.faults
         indices = [each.index for each in injected] or range(len(faults))
@@ -130,7 +130,7 @@ class Cluster(Readings):
         if changes:
             for index, fault in changes.items():
                 faults[index] = fault
-            self._again()
+            self._rebuild()
             self._run(now_us)
 
     def _inject(self, *faults: Fault) -> Injected:
@@ -138,30 +138,30 @@ class Cluster(Readings):
         known = self._recording.faults
         known.extend(faults)
         try:
-            self._check_apart(self._recording.senders(self._planned))
+            self._check_not_attackers(self._recording.senders(self._planned))
         except WrongUse:
             del known[-len(faults) :]
             raise
         if any(fault.makes_hostile() or isinstance(fault, ClientFault) for fault in faults):
-            self._again()  # who is honest is told to the checks before a run
+            self._rebuild()  # the checks need the honest nodes before the run starts
         else:
             self._simulation.world.add_faults(faults)
         if any(fault.begins_us() == next_us for fault in faults):
             self._run(next_us)
         return Injected(self, len(known) - 1)
 
-    def _check_apart(self, senders: Set[str]) -> None:
-        """Raises ``WrongUse`` if a client both works and attacks."""
+    def _check_not_attackers(self, senders: Set[str]) -> None:
+        """Raise ``WrongUse`` if one of the honest ``senders`` is also an attacking client."""
         both = sorted(senders & hostile_parties(self._recording.whole()))
         if both:
             raise WrongUse(
-                f'"{both[0]}" attacks, and would work as well: take another party for one'
+                f'"{both[0]}" attacks, so it cannot also submit honest requests: use another party'
             )
 
     # -- time -------------------------------------------------------------------------
 
     def run_for(self, duration: Duration) -> None:
-        """Lets time pass."""
+        """Advance virtual time by ``duration``."""
         self._run(max(self._now_us, 0) + _us(duration))
 
     def run_until(
@@ -174,8 +174,8 @@ class Cluster(Readings):
         count: int = 1,
         within: Duration = "60s",
     ) -> None:
-        """Runs until ``event`` happens (for the ``count``-th time from now), to the end of that
-        microsecond. ``event`` may be a condition on the cluster, asked after each milestone.
+        """Run to the end of the microsecond in which ``event`` next occurs for the ``count``-th
+        time. ``event`` may be a predicate on the cluster, evaluated after each milestone.
 
         Raises ``NotReached`` after ``within``, ``WrongUse`` for unknown names.
         """
@@ -234,10 +234,10 @@ class Cluster(Readings):
         return self._simulation.finish("duration")
 
     def check(self, *names: str) -> RunResult:
-        """Raises ``CheckFailed`` if a property among ``names`` is broken.
+        """Raise ``CheckFailed`` if one of the checks ``names`` fails.
 
-        Without names: if any is, or an expectation of the scenario. A test may check, go on,
-        and check again.
+        Without names, all checks and the scenario's expectations apply. The run can continue
+        afterwards.
         """
         for name in names:
             if name not in CHECKS:
@@ -248,16 +248,16 @@ class Cluster(Readings):
             raise CheckFailed("\n".join(found), self)
         return result
 
-    # -- keeping ----------------------------------------------------------------------
+    # -- saving -----------------------------------------------------------------------
 
     @property
     def scenario(self) -> Scenario:
-        """What was done so far, as a scenario that ends here and repeats it."""
+        """A scenario that reproduces all operations so far, and ends at the current time."""
         return self._recording.up_to(self.now_us, self._planned)
 
     def reproduces(self) -> bool:
-        """Whether ``scenario`` gives this very run again: it does, unless the test changes the
-        code or the world by other ways than the kit's."""
+        """Whether running ``scenario`` gives this run's digest. It does, unless the test patched
+        the code or changed the simulation directly."""
         again = Cluster(self.scenario)
         if self._now_us >= 0:  # else nothing has run here either
             again._run(self.now_us)
@@ -269,7 +269,7 @@ class Cluster(Readings):
         """Writes ``scenario`` to a file for ``chainsim run``."""
         path.write_text(resolved_toml(self.scenario), encoding="utf-8")
 
-    # -- within -----------------------------------------------------------------------
+    # -- internals--------------------------------------------------------------------
 
     def _build(self) -> None:
         recorder = Recorder()
@@ -281,13 +281,13 @@ class Cluster(Readings):
             recorder.subscribe(kind, self._on_record)
         self._simulation = build(self._recording.whole(), recorder)
 
-    def _again(self) -> None:
-        """The past once more, under a scenario that has changed in what is to come."""
+    def _rebuild(self) -> None:
+        """Rebuild the simulation after a change to future faults, and replay it up to now."""
         before = self.digest
         self._build()
         if self._now_us >= 0:
             self._simulation.world.run(self._now_us)
-        assert self.digest == before, "one past, one digest"
+        assert self.digest == before, "the replay diverged"
 
     def _on_record(self, record: Record) -> None:
         self._history.add(record)

@@ -1,4 +1,4 @@
-"""The errors of the kit: mistakes of a test, and failures that it finds in a protocol."""
+"""Exceptions of the test kit: usage errors, and failures of the protocol under test."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ if TYPE_CHECKING:
 
 
 class WrongUse(ValueError):
-    """The test asks for something that makes no sense; says what, and the remedy."""
+    """A test called the kit with invalid arguments; the message gives the remedy."""
 
 
 class ClusterFailure(AssertionError):
-    """Base of findings. ``cluster`` is where it happened, so that a plugin can save the run."""
+    """Base class of protocol failures; carries the ``cluster``, so that its run can be saved."""
 
     def __init__(self, message: str, cluster: Cluster) -> None:
         super().__init__(message)
@@ -21,8 +21,8 @@ class ClusterFailure(AssertionError):
 
 
 class CheckFailed(ClusterFailure):
-    """A property doesn't hold; one line for each, with the time and node of its first breach."""
+    """Checks failed; the message has a line for each, with the time and node of the violation."""
 
 
 class NotReached(ClusterFailure):
-    """What ``run_until`` or ``settle`` waited for didn't happen; says where everybody stands."""
+    """``run_until`` or ``settle`` timed out; the message gives each validator's height and view."""

@@ -1,4 +1,4 @@
-"""What ``run_until`` can wait for."""
+"""The trace events that ``Cluster.run_until`` can wait for."""
 
 from __future__ import annotations
 
@@ -21,15 +21,16 @@ EVENTS: Final = (
     "up",
     "down",
 )
-"""Milestones of the protocol and, as in a fault's ``when``, executed, height, timer-fired and
-persisted; ``final``: a client has its answer; ``up`` and ``down``: a process.
+"""Event names for ``run_until``: those of a fault's ``when``, plus ``final`` (a client has its
+result), and ``up`` and ``down`` (a process starts or stops).
 
-They are met when the trace tells them: what a validator reached, once a power cut can't undo it.
-To strike before its fsync, give the scenario a fault with ``when``."""
+A validator's event is seen only once it is durable. To inject a fault before the fsync, use
+``when``.
+"""
 
 
 class Watch(msgspec.Struct):
-    """Counts records that match; true once none is ``left`` to wait for."""
+    """A predicate on trace records that becomes true after ``left`` matching records."""
 
     event: str
     node: NodeId | None

@@ -1,7 +1,4 @@
-"""Faults by name: the tables of a scenario file, as calls.
-
-There is one mechanism for faults, the scenario's; this only fills in when they begin.
-"""
+"""Builds and validates scenario faults from the keyword arguments of ``Cluster`` methods."""
 
 from __future__ import annotations
 
@@ -31,18 +28,18 @@ class Injected:
     def __init__(self, cluster: Cluster, index: int) -> None:
         self._cluster: Final = cluster
         self.index: Final = index
-        """Its number in the scenario, as in trace records."""
+        """The fault's index in the scenario, as in trace records."""
 
     def heal(self) -> None:
-        """Ends it now; nothing happens if it is over already."""
+        """End the fault now; does nothing if it has already ended."""
         self._cluster.heal(self)
 
 
 def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int) -> Fault:
-    """The fault of a table with ``kind`` and ``fields``; without a time it begins at ``now_us``.
+    """Build a fault from scenario-file fields; by default it begins at ``now_us``.
 
-    A trailing underscore is dropped (``from_``, ``for_``). Raises ``WrongUse`` for whatever the
-    loader of scenarios would refuse, with its words.
+    A trailing underscore is dropped (``from_``, ``for_``). Raises ``WrongUse`` with the scenario
+    loader's message if the fields are invalid.
     """
     table: dict[str, Any] = {"kind": kind}
     table |= {name.removesuffix("_"): _plain(value) for name, value in fields.items()}
@@ -59,8 +56,8 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
 
 
 def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
-    """Raises ``WrongUse`` for unknown nodes, for a fault that begins in the past, and for what
-    can't come while a run goes on."""
+    """Raise ``WrongUse`` if a fault names unknown nodes, begins in the past, or changes the
+    validator set."""
     if fault.kind in LASTING:
         raise WrongUse(
             f"{fault.kind} changes the committee by transactions that are planned before the "
@@ -76,10 +73,8 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
 
 
 def ended(fault: Fault, now_us: int) -> Fault | None:
-    """The fault as it is if it ends now; None if it doesn't go on, or can't end at will.
-
-    Hostile hands stay hostile: healing is about the network and its machines.
-    """
+    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine, or
+    keeps its own timing."""
     begins_us = fault.begins_us()
     if fault.kind == "byzantine" or fault.ENDS_THEN or fault.every is not None:
         return None
@@ -95,7 +90,7 @@ def ended(fault: Fault, now_us: int) -> Fault | None:
 
 
 def _plain(value: Any) -> Any:
-    """A value as a TOML file would give it."""
+    """Convert a Python value to the types that the TOML parser returns."""
     if isinstance(value, float):
         return Decimal(str(value))
     if isinstance(value, list | tuple):

@@ -1,4 +1,4 @@
-"""What the trace has shown so far: chains, final answers, codes."""
+"""Collects executed chains, final requests and receipt codes from the trace."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from consensus.types import NodeId, Sequence
 from nodes.block import Block
 
 Name = tuple[bytes, str, int]
-"""(operation, party, request number)"""
+"""Identifies a request: (operation, party, request number)."""
 
 
 class History:
-    """Grows record by record."""
+    """The trace records of a cluster, and the chains and request results derived from them."""
 
     def __init__(self) -> None:
         self.records: Final[list[Record]] = []
@@ -24,7 +24,7 @@ class History:
         self._operations: Final[dict[tuple[str, int], bytes]] = {}
 
     def add(self, record: Record) -> None:
-        """Takes one record, in trace order."""
+        """Add the next trace record."""
         self.records.append(record)
         if isinstance(record, Executed) and record.block is not None:
             self._executed(record.node, record.block)
@@ -36,7 +36,7 @@ class History:
             self._chains.pop(record.node, None)
 
     def chain(self, node: NodeId) -> tuple[Block, ...]:
-        """What a validator has executed since it started, its disk's blocks first."""
+        """The blocks that a validator executed since its last boot, including replayed ones."""
         blocks = self._chains.get(node, {})
         return tuple(blocks[height] for height in sorted(blocks))
 

@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from chainsim.testing.control import Cluster
 
 LONGEST_S: Final = 60.0
-"""What keeping the run of one cluster may take; what it got to is kept then."""
+"""The wall-clock limit for re-running a failed test's cluster; a longer run is saved in part."""
 
 
 def kept(cluster: Cluster) -> str:
-    """Runs what was done to a cluster again, recorded. Never raises: the test's own failure is
-    what must be seen."""
+    """Re-run a cluster into a run folder, and return the replay instructions. Never raises, so that
+    the test's own failure stays visible."""
     try:
         scenario = cluster.scenario
         code = code_of(scenario.consensus.protocol)
@@ -33,11 +33,11 @@ def kept(cluster: Cluster) -> str:
 
 
 def cut_short(scenario: Scenario, code: str) -> str:
-    """Keeps a scenario without running it: it may never end."""
+    """Save an interrupted test's scenario without running it, because it might hang."""
     with run_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
         (folder / run_folder.SCENARIO).write_text(resolved_toml(scenario), encoding="utf-8")
         kept = run_folder.finish(folder, f"{scenario.name}-{scenario.seed}-cut-short")
-    return f"{_line(kept, code)}\nSeed {scenario.seed}: cut short, so nothing was judged."
+    return f"{_replay_command(kept, code)}\nSeed {scenario.seed}: cut short, so nothing was judged."
 
 
 def _recorded(cluster: Cluster, code: str) -> str:
@@ -45,18 +45,19 @@ def _recorded(cluster: Cluster, code: str) -> str:
 
     start_ns = wall_clock.now_ns()
 
-    def patience(_progress: Progress) -> None:
+    def enforce_limit(_progress: Progress) -> None:
         if wall_clock.seconds_since(start_ns) > LONGEST_S:
             raise Interrupted
 
     try:
-        summary = run_recorded(cluster.scenario, run_folder.RUNS, "milestones", patience)
+        summary = run_recorded(cluster.scenario, run_folder.RUNS, "milestones", enforce_limit)
     except RunFailed as failure:
-        return f"{_line(failure.folder, code)}\nIt ends in {failure.__cause__!r}."
-    return f"{_line(summary.run_dir, code)}\n{_verdict(summary)}{_beware(cluster, summary)}"
+        return f"{_replay_command(failure.folder, code)}\nIt ends in {failure.__cause__!r}."
+    warning = _divergence_warning(cluster, summary)
+    return f"{_replay_command(summary.run_dir, code)}\n{_verdict(summary)}{warning}"
 
 
-def _line(folder: str | Path, code: str) -> str:
+def _replay_command(folder: str | Path, code: str) -> str:
     return f"{_path_of(code)}python -m chainsim replay {folder}"
 
 
@@ -66,21 +67,21 @@ def _verdict(summary: RunSummary) -> str:
     return head + (f"breaks {', '.join(broken)}." if broken else "no property is broken.")
 
 
-def _beware(cluster: Cluster, summary: RunSummary) -> str:
+def _divergence_warning(cluster: Cluster, summary: RunSummary) -> str:
     if summary.ended == "interrupted" or cluster.reproduces():
         return ""
-    return "\nBeware: the file gives another run, as the test changes more than the kit knows of."
+    return "\nWarning: the saved run differs, because the test made changes outside the kit."
 
 
 def code_of(protocol: str) -> str:
-    """The folder in which Python found the module of a protocol of one's own; else empty."""
+    """The import root of a custom protocol's module; empty for a built-in protocol."""
     module, colon, _ = protocol.partition(":")
     file = getattr(sys.modules.get(module), "__file__", None)
     return str(Path(file).parents[module.count(".")]) if colon and file is not None else ""
 
 
 def _path_of(code: str) -> str:
-    """``PYTHONPATH=… `` if the protocol's module lies elsewhere than here."""
+    """The ``PYTHONPATH=… `` prefix of the replay command; empty if none is needed."""
     folder, here = Path(code), Path.cwd()
     if not code or folder == here:
         return ""

@@ -1,8 +1,7 @@
-"""What ``submit`` takes, and the transaction that stands for a plain word.
+"""Converts the arguments of ``Cluster.submit`` to transactions.
 
-A word is ordered as a transfer of cash whose amount counts the submissions: so each is an
-operation of its own, the ledger executes it for real, and its checks of money hold beside those
-of consensus. The word itself is only the test's name for it; it never travels.
+A string becomes a cash transfer whose amount is a counter. Each is therefore a distinct operation
+that the ledger executes and the money checks cover. The string is only a label, and is never sent.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ class Order(msgspec.Struct, frozen=True):
 
 
 class Labels:
-    """Remembers what the test calls each operation."""
+    """Maps submitted operations to the labels that the test gave them."""
 
     def __init__(self, genesis: Genesis) -> None:
         self._genesis: Final = genesis
@@ -38,15 +37,14 @@ class Labels:
         self._count = 0
 
     def orders(self, what: Iterable[str | Order], client: str) -> list[Order]:
-        """The transactions to send. Raises ``WrongUse`` for what is none, and for a client that
-        can't."""
+        """Convert items to labelled orders. Raises ``WrongUse`` for an invalid item or client."""
         found = []
         for each in what:
             if not isinstance(each, str | Order):
                 raise WrongUse(
                     f"can't submit {each!r}: give a word, or Order(client, Transaction(body))"
                 )
-            order = self._word(client) if isinstance(each, str) else each
+            order = self._next_transfer(client) if isinstance(each, str) else each
             self.check(order.client)
             label = each if isinstance(each, str) else each.transaction.type
             self._names[order.transaction.encode()] = label
@@ -54,12 +52,12 @@ class Labels:
         return found
 
     def check(self, client: str) -> None:
-        """Raises ``WrongUse`` for a party that genesis doesn't know."""
+        """Raise ``WrongUse`` if ``client`` is not a party in genesis."""
         parties = [party.id for party in self._genesis.parties]
         if client not in parties:
             raise WrongUse(f'unknown client "{client}"{did_you_mean(client, parties)}')
 
-    def _word(self, client: str) -> Order:
+    def _next_transfer(self, client: str) -> Order:
         mine = [account for account in self._accounts if account.owner == client or not client]
         others = [account for account in self._accounts if account not in mine[:1]]
         if client and not mine:
@@ -73,5 +71,5 @@ class Labels:
         return Order(mine[0].owner, Transaction(body))
 
     def name(self, operation: bytes, party: str, number: int) -> str:
-        """The test's name of an operation; of a workload's the client and its number."""
+        """The test's label for an operation, or ``party#number`` if a workload sent it."""
         return self._names.get(operation) or f"{party}#{number}"

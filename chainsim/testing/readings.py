@@ -1,4 +1,4 @@
-"""What a test reads off a cluster: the trace, the counters, where everybody stands."""
+"""Read-only queries on a cluster: its trace, message counters and validator states."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from scenarios.errors import did_you_mean
 
 
 class Readings:
-    """The reading half of ``Cluster``: nothing here changes a run."""
+    """The read-only methods of ``Cluster``; none changes the run."""
 
     _simulation: Simulation
     _history: History
     _labels: Labels
     _now_us: int
-    """-1 before the first event."""
+    """The current virtual time; -1 before the first event."""
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -36,7 +36,7 @@ class Readings:
 
     @property
     def now_us(self) -> int:
-        """Virtual time."""
+        """The current virtual time in microseconds."""
         return max(self._now_us, 0)
 
     @property
@@ -46,12 +46,12 @@ class Readings:
 
     @property
     def views(self) -> dict[str, int]:
-        """The view of each validator that runs."""
+        """The current view of each running validator."""
         return {host.id: _status(host)[0] for host in self._running()}
 
     @property
     def heights(self) -> dict[str, int]:
-        """The height of each validator that runs."""
+        """The last executed height of each running validator."""
         return {host.id: _status(host)[2] for host in self._running()}
 
     @property
@@ -66,21 +66,21 @@ class Readings:
 
     @property
     def final(self) -> tuple[str, ...]:
-        """What clients hold a final answer to, in the order of the answers."""
+        """The labels of the requests that became final at their clients, in that order."""
         return tuple(self._labels.name(*request) for request in self._history.final)
 
     def chain(self, node: str) -> tuple[Block, ...]:
-        """The blocks that a validator has executed (since its last start, from its disk too)."""
+        """The blocks that a validator executed since its last boot, including replayed ones."""
         self._host(node)
         return self._history.chain(node)
 
     def history(self, node: str) -> tuple[str, ...]:
-        """What a validator has executed, in order, by the names that the test gave."""
+        """The labels of the requests that a validator executed, in order."""
         requests = [request for block in self.chain(node) for request in block.batch.requests]
         return tuple(self._labels.name(r.operation, r.sender, r.number) for r in requests)
 
     def code(self, what: str) -> str:
-        """The receipt's code of what a test submitted; empty while it isn't executed."""
+        """The receipt code of the request labelled ``what``; empty until it is executed."""
         for (operation, party, number), code in self._history.codes.items():
             if self._labels.name(operation, party, number) == what:
                 return code
@@ -88,16 +88,16 @@ class Readings:
 
     @property
     def digest(self) -> str:
-        """Of the milestones so far: equal runs have equal ones."""
+        """The hash of the trace's milestones so far; equal runs have equal digests."""
         return self._simulation.recorder.digest()
 
     @property
     def records(self) -> tuple[Record, ...]:
-        """The trace so far; with ``messages=True`` message by message."""
+        """The trace records so far; includes each message if ``messages=True``."""
         return tuple(self._history.records)
 
     def transcript(self) -> str:
-        """The trace so far as text; with ``messages=True`` message by message."""
+        """The trace so far as text; includes each message if ``messages=True``."""
         return transcript(self._history.records)
 
     def _host(self, node: str) -> Host:

@@ -1,8 +1,7 @@
-"""Records what a test did to a cluster as a scenario, so that its run can be repeated.
+"""Records a test's cluster operations as a scenario, so that its run can be replayed.
 
-Every verb of the kit is a fault or a step of a script that happens at one microsecond. A
-cluster's past is therefore a scenario file, and one that ends at a given time repeats it event
-by event.
+Each operation is a fault or a script step at its own microsecond, so the scenario reproduces the
+run event by event.
 """
 
 from __future__ import annotations
@@ -21,11 +20,11 @@ from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step
 
 NEVER: Final = When(event="height", sequence=10**9)
-"""In place of the time of a fault that lies behind the end: it keeps its number in the file."""
+"""A trigger that never fires; keeps the index of a fault that would begin after the end."""
 
 
 class Recording:
-    """Grows with the test: the scenario that it began with, and what was done since."""
+    """A cluster's initial scenario, plus the faults and submissions that the test added."""
 
     def __init__(self, base: Scenario) -> None:
         self.base: Final = base
@@ -33,23 +32,23 @@ class Recording:
         self.steps: Final[list[Step]] = []
 
     def senders(self, planned: Iterable[Submission]) -> frozenset[str]:
-        """Parties that sent something, or are going to; ``planned`` as in ``up_to``."""
+        """The parties that submit transactions, in the test or in the ``planned`` workload."""
         return frozenset([*(each.party for each in planned), *(s.from_ for s in self.steps)])
 
     def whole(self) -> Scenario:
-        """The scenario with all that was done; it goes on to the end of the base."""
+        """The initial scenario with all recorded operations, at its full duration."""
         script = (Script(steps=tuple(self.steps)),) if self.steps else ()
         return msgspec.structs.replace(
             self.base, faults=tuple(self.faults), workload=(*self.base.workload, *script)
         )
 
     def up_to(self, end_us: int, planned: Iterable[Submission]) -> Scenario:
-        """The scenario that ends at ``end_us``; ``planned`` is what the base's workloads send."""
+        """The recorded scenario cut at ``end_us``; ``planned`` are its workloads' submissions."""
         end_us = max(1, end_us)
         base = self.base.workload
         steps = list(self.steps)
         if base and end_us < self.base.duration:
-            # A workload with another end would draw other things: what it sent is written down.
+            # A shortened workload would draw other values, so its submissions become a script.
             sent = [step_of(each) for each in planned if each.at_us <= end_us]
             steps = sorted((*sent, *steps), key=lambda step: step.at)
             base = ()
@@ -63,14 +62,14 @@ class Recording:
 
 
 def step_of(submission: Submission) -> Step:
-    """The line of a script that sends a submission."""
+    """Convert a planned submission to a script step."""
     transaction = decode(submission.operation)
     assert transaction is not None, "only transactions are submitted"
     return step(submission.at_us, submission.party, transaction, submission.cosigners)
 
 
 def step(at_us: int, party: str, transaction: Transaction, cosigners: tuple[str, ...] = ()) -> Step:
-    """The line of a script that sends ``transaction``, with its body as people write it."""
+    """Build the script step that sends ``transaction``, in the notation of scenario files."""
     body = msgspec.to_builtins(transaction.body, builtin_types=(bytes, datetime.date))
     fields = _written("", body)
     del fields["type"]
@@ -85,7 +84,7 @@ def step(at_us: int, party: str, transaction: Transaction, cosigners: tuple[str,
 
 
 def _written(name: str, value: Any) -> Any:
-    """``scenarios.workload.bodies`` backwards."""
+    """Convert a field to scenario-file notation; the inverse of ``scenarios.workload.bodies``."""
     if isinstance(value, dict):
         return {key: _written(key, item) for key, item in value.items() if item is not None}
     if isinstance(value, list | tuple):
@@ -98,7 +97,7 @@ def _written(name: str, value: Any) -> Any:
 
 
 def _cut(fault: Fault, end_us: int) -> Fault:
-    """The fault as far as it can be seen before the end; the loader takes no later times."""
+    """Remove a fault's times after ``end_us``, which the loader would reject."""
     changes: dict[str, Any] = {}
     if fault.at is not None and fault.at > end_us:
         changes = {"at": None, "until": None, "every": None, "when": NEVER}

@@ -1,4 +1,4 @@
-"""Hypothesis strategies: schedules of faults, and transactions. Needs the extra ``test``.
+"""Hypothesis strategies for scenarios, fault schedules and transactions; needs the extra ``test``.
 
     @given(schedules(n=4), orders(most=5))
     def test_survives(schedule, orders):
@@ -8,8 +8,7 @@
         c.settle()
         c.check()
 
-Schedules come from the very fault model that ``chainsim explore`` draws from; only the source of
-the choices is another, so that Hypothesis shrinks the choices.
+Schedules use the fault model of ``chainsim explore``, with choices that Hypothesis can shrink.
 """
 
 from __future__ import annotations
@@ -35,13 +34,13 @@ from scenarios.schema import Scenario
 DEALERS: Final = ("dealer-a", "dealer-b", "dealer-c", "dealer-d")
 """The parties with cash in the network of ``cluster(n)``."""
 TIMEOUT_US: Final = 500_000
-"""That network's time-outs."""
+"""The request and view-change time-outs of ``cluster(n)``."""
 MOST_PAISA: Final = 10**10
-"""What each of them holds at the start."""
+"""Each dealer's opening balance, in paisa."""
 
 
 class _Choices(Stream):
-    """A stream whose draws are Hypothesis' choices."""
+    """A random stream that draws from Hypothesis, so that its values can be shrunk."""
 
     def __init__(self, draw: st.DrawFn) -> None:
         self._draw: Final = draw
@@ -76,11 +75,12 @@ def schedules(
     busy_us: int = 2_000_000,
     protocol: str | ProtocolFactory = DEFAULT,
 ) -> tuple[Fault, ...]:
-    """Faults for ``cluster(n)``, within PBFT's fault budget: at most f hostile, all others end.
+    """Fault schedules for ``cluster(n)``: at most f Byzantine validators, and other faults that
+    end.
 
-    ``kinds`` narrows them to some; ``hostile`` allows Byzantine validators; ``most`` bounds how
-    many others there are; they begin before ``busy_us``. The committee stays as it is.
-    ``protocol``: as for ``cluster``, if it has messages of its own.
+    ``kinds`` restricts the fault kinds, and ``hostile`` allows Byzantine validators. Up to ``most``
+    other faults begin before ``busy_us``. The validator set never changes. Pass ``protocol`` as for
+    ``cluster`` if it has its own message types.
     """
     ids = tuple(f"r{index}" for index in range(n))
     cast = Cast(
@@ -100,12 +100,12 @@ def schedules(
 
 
 def transactions(clients: tuple[str, ...] = DEALERS) -> st.SearchStrategy[Order]:
-    """A transfer of cash between two of ``clients``; some that the ledger must refuse: more than
-    there is, out of somebody else's account, or to an account that doesn't exist."""
+    """Cash transfers between two of ``clients``. Some are invalid: they exceed the balance, spend
+    from another party's account, or pay to an unknown account."""
     sound = _orders(clients, st.integers(1, MOST_PAISA // 100))
     too_much = _orders(clients, st.integers(4 * MOST_PAISA + 1, 10 * MOST_PAISA))
     thefts = st.builds(_theft, sound, st.sampled_from(clients))
-    nowhere = st.builds(_nowhere, sound)
+    nowhere = st.builds(_to_unknown_account, sound)
     return st.one_of(sound, sound, sound, too_much, thefts, nowhere)
 
 
@@ -123,7 +123,7 @@ def _theft(order: Order, client: str) -> Order:
     return Order(client, order.transaction)
 
 
-def _nowhere(order: Order) -> Order:
+def _to_unknown_account(order: Order) -> Order:
     body = order.transaction.body
     assert isinstance(body, Transfer)
     gone = Transfer(source=body.source, target="nobody/cash", amount=body.amount)
@@ -131,5 +131,5 @@ def _nowhere(order: Order) -> Order:
 
 
 def orders(most: int = 8, clients: tuple[str, ...] = DEALERS) -> st.SearchStrategy[list[Order]]:
-    """One to ``most`` transactions."""
+    """Lists of one to ``most`` transfers, drawn from ``transactions``."""
     return st.lists(transactions(clients), min_size=1, max_size=most)

@@ -1,7 +1,4 @@
-"""A run as text, one line for each thing that happened: for golden files and for reading.
-
-After etcd-io/raft's interaction tests.
-"""
+"""Formats a trace as text, one line per record, like etcd-io/raft's interaction tests."""
 
 from __future__ import annotations
 
@@ -26,7 +23,7 @@ from chainsim.trace.records import (
 
 
 def transcript(records: Iterable[Record]) -> str:
-    """Milestones and deliveries in order of execution; the beat of STATUS is left out."""
+    """Format milestones and deliveries in order, omitting the periodic STATUS traffic."""
     return "".join(
         f"{record.at_us:>9} {record.node or 'world':<9} {line_of(record)}\n"
         for record in records
@@ -48,7 +45,7 @@ def shown(record: Record) -> bool:
 
 
 def line_of(record: Record) -> str:
-    """What a record says, without its time and node."""
+    """Describe a trace record, without its time and node."""
     match record:
         case MessageMoved(what=what, type=kind, peer=peer, view=view, sequence=sequence):
             cause = f": {record.cause}" if record.cause else ""

@@ -12,8 +12,8 @@ from scenarios.expect_spec import Expect
 
 
 def complaints(result: RunResult, expect: Expect, names: Collection[str]) -> list[str]:
-    """One line for each broken property among ``names``; without names of all, as far as the
-    scenario doesn't expect it, and for each of its expectations."""
+    """One line for each failed check in ``names``. Without names: one for each check that fails
+    unexpectedly, and for each unmet expectation."""
     if names:
         return [_line(check) for check in result.checks if check.name in names and not check.ok]
     lines = [_line(c) for c in result.checks if not c.ok and not tolerated(c, expect)]
@@ -34,7 +34,7 @@ def _line(check: CheckResult) -> str:
 
 
 def standing(world: World) -> str:
-    """Where each validator stands, in one line."""
+    """Describe each validator's height and view, in one line."""
     return "; ".join(_standing(world))
 
 

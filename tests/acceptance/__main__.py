@@ -1,9 +1,9 @@
-"""The full figures that a milestone asks for: ``make acceptance AREA=foundation``.
+"""Runs the long acceptance measurements of one area: ``make acceptance AREA=foundation``.
 
-Each area is a list of named measurements. What is finished is kept in a journal, so an
-interrupted run goes on where it stopped; ``--fresh`` forgets it. ``--only sweep/`` measures what
-begins so, and prints it. ``--sample N`` runs a small part, with a journal of its own. When all is
-measured a table is printed, and the exit code is 1 if a figure falls short.
+An area is a list of named measurements. Results go to a journal, so an interrupted run resumes;
+``--fresh`` discards it. ``--only sweep/`` runs and prints the measurements with that prefix.
+``--sample N`` runs a small part, with its own journal. A complete area prints a table, and exits 1
+if a figure misses its target.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ AREAS: dict[str, Area] = {
 
 
 def journal_of(area: str, scale: Scale, *, fresh: bool = False) -> Journal:
-    """What an area has measured so far; samples of each size are kept apart."""
+    """Open an area's journal; each sample size has its own."""
     part = "" if scale.sample is None else f"-sample-{scale.sample}"
     return Journal(ROOT / ".acceptance" / f"{area}{part}.jsonl", fresh=fresh)
 
@@ -61,15 +61,15 @@ def _positive(text: str) -> int:
 
 
 def main() -> int:
-    """Run what the journal lacks, then judge."""
+    """Run the measurements missing from the journal, and compare the results with the targets."""
     parser = argparse.ArgumentParser(prog="make acceptance", description=__doc__)
     parser.add_argument("area", choices=sorted(AREAS))
     parser.add_argument("--fresh", action="store_true", help="forget earlier results")
     parser.add_argument(
         "--only",
-        metavar="BEGINNING",
+        metavar="PREFIX",
         default="",
-        help="measurements whose names begin so, like sweep/ or forensics",
+        help="measurements with this prefix, like sweep/ or forensics",
     )
     parser.add_argument("--sample", type=_positive, metavar="N", help="at most N of each thing")
     arguments = parser.parse_args()

@@ -1,4 +1,4 @@
-"""The real command in a process of its own, and how much of an area is run."""
+"""Runs the ``chainsim`` command in a subprocess, and scales areas down to samples."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ CORES: Final = os.cpu_count() or 1
 
 
 class Scale(NamedTuple):
-    """How much is run: everything, or of each thing a sample."""
+    """The size of an acceptance run: complete, or at most ``sample`` items of each kind."""
 
     sample: int | None = None
 
-    def of(self, whole: int) -> int:
-        """How many of ``whole`` seeds, rows and so on."""
-        return whole if self.sample is None else min(whole, self.sample)
+    def of(self, total: int) -> int:
+        """Limit a number of seeds or rows to the sample size."""
+        return total if self.sample is None else min(total, self.sample)
 
 
 def chainsim(
@@ -43,7 +43,7 @@ def chainsim(
 
 
 def chainsim_json(*arguments: str, hash_seed: int = 0, out: bool = True) -> tuple[int, Any]:
-    """(exit code, the object that it printed); its runs go to a folder that goes too (``out``)."""
+    """Run with ``--json``; return (exit code, output). With ``out``, run folders are temporary."""
     with tempfile.TemporaryDirectory(prefix="chainsim-acceptance-") as folder:
         where = ("--out", folder) if out else ()
         done = chainsim(*arguments, "--json", *where, hash_seed=hash_seed)

@@ -1,6 +1,6 @@
-"""Exploring's figures: clean sweeps, planted bugs that are found and shrink, and how quick it is.
+"""Acceptance of ``explore``: sweeps without alarms, mutants found and shrunk, and speed.
 
-``--sample N`` runs N seeds of each strategy and hunts for N planted bugs.
+``--sample N`` runs N seeds of each strategy, and N mutants.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from scenarios.loader import load
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.acceptance.sweeps import (
-    HUNT,
-    hunt_steps,
-    hunt_verdicts,
+    MUTANT_SEEDS,
+    mutation_steps,
+    mutation_verdicts,
     rows_of,
     speed_verdict,
     sweep_steps,
@@ -29,27 +29,27 @@ from tests.mutants import MUTANTS
 
 SEEDS: Final = 10_000
 SHRUNK: Final = (2, 8, 18, 23, 25)
-"""Planted bugs whose finds are shrunk: counting, view changes, timers, disks, execution."""
+"""Mutants whose failures are shrunk: vote counting, view changes, timers, disks, execution."""
 FAULTS: Final = 3
 SHRINK_S: Final = 60
 
 
 def steps(scale: Scale) -> list[Step]:
-    """Sweeps over the sizes that the base draws, hunts, and shrinks of what those found."""
-    hunted = [mutant.number for mutant in rows_of(MUTANTS.values(), scale)]
+    """The measurements: sweeps, mutation runs, and shrinking of the failures found."""
+    numbers = [mutant.number for mutant in rows_of(MUTANTS.values(), scale)]
     shrinks = [
-        Step(f"shrink/{number}", partial(_shrink, number)) for number in SHRUNK if number in hunted
+        Step(f"shrink/{number}", partial(_shrink, number)) for number in SHRUNK if number in numbers
     ]
-    return [*sweep_steps(SEEDS, scale), *hunt_steps(MUTANTS.values(), scale), *shrinks]
+    return [*sweep_steps(SEEDS, scale), *mutation_steps(MUTANTS.values(), scale), *shrinks]
 
 
 def _shrink(number: int) -> dict[str, Any]:
-    """The first find by ``swarm``, made smaller."""
+    """Shrink the first failure that ``swarm`` finds for a mutant."""
     base = load(MUTANTS[number].base)
     model = model_of(base)
     what = Planted("tests.mutants", number)
     with executor_for(CORES) as executor:
-        found = hunt(what, base, model, "swarm", range(HUNT), executor, CORES)
+        found = hunt(what, base, model, "swarm", range(MUTANT_SEEDS), executor, CORES)
     if found.seed is None:
         return {"check": "", "faults": -1, "wall_s": -1}
     small = shrunk(what, base, model, found, limit_s=2 * SHRINK_S)
@@ -63,12 +63,12 @@ def _shrink(number: int) -> dict[str, Any]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """What issue and harness ask of exploring."""
+    """Compare sweeps, speed, mutation runs and shrinking with their targets."""
     mutants = list(MUTANTS.values())
     found = [
         *sweep_verdicts(journal, SEEDS, scale),
         speed_verdict(journal, SEEDS_PER_CORE_S),
-        *hunt_verdicts(journal, mutants, scale),
+        *mutation_verdicts(journal, mutants, scale),
     ]
     for name, small in journal.matching("shrink/").items():
         found.append(

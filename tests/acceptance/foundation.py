@@ -1,4 +1,4 @@
-"""The foundation's figures: the flagship under 200 seeds, run twice each, and the speed.
+"""Acceptance of determinism and speed: 200 seeds of ``sovereign-day``, each run twice.
 
 Every run is the real command in a process of its own, with real Ed25519 signatures; the second
 run of a seed has another PYTHONHASHSEED. ``--sample N`` runs N of the seeds.
@@ -45,7 +45,7 @@ def _bench() -> dict[str, Any]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """Exit codes, digests, view changes, wall time."""
+    """Compare exit codes, digests, view changes and wall time with their targets."""
     seeds = scale.of(SEEDS)
     runs = journal.matching("sovereign-day/")
     bad = sorted(n for n, r in runs.items() if r["exit_code"] != 0 or not r["checks_ok"])
@@ -68,7 +68,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
 
 
 def _speed(result: Any) -> list[Verdict]:
-    """The first row is the one with a goal: consensus messages, one transaction per block."""
+    """One verdict per benchmark row; only the first, consensus messages, has a target."""
     found = []
     for position, row in enumerate(result["rows"]):
         goal = MESSAGES_PER_S if position == 0 else 0

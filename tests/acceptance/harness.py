@@ -1,9 +1,8 @@
-"""The harness's own figures: what `chainsim goals` reads beside the table of planted bugs.
+"""Acceptance of the test harness: the measurements that ``chainsim goals`` reads.
 
-Sweeps of correct code with every strategy, seeds run again (same hash seed, another one, other
-versions of Python where `.venv-*` has them), finds beside what a person would write, forks and who
-is convicted of them, speed, and a quick pass over planted bugs. ``--sample N`` runs N seeds of what
-has seeds, and N of each list.
+Covers sweeps of correct code with every strategy, determinism across hash seeds and Python versions
+(in ``.venv-*``), shrinking against reference scenarios, fork forensics, speed, and a quick mutation
+run. ``--sample N`` runs N seeds, and N items of each list.
 """
 
 from __future__ import annotations
@@ -21,22 +20,22 @@ from tests.mutants import MUTANTS
 from tests.mutants.by_hand import BY_HAND
 
 CHUNK: Final = 500
-"""Seeds of one step: what an interrupt can cost."""
+"""Seeds per journal entry; an interrupt loses at most this many."""
 
 
 def steps(scale: Scale) -> list[Step]:
-    """Quick figures first, then what takes hours."""
+    """The measurements, fastest first."""
     return [
-        *_few(scale),
+        *_quick(scale),
         *_shrinks(scale),
         *_searches(scale),
         *_forks(scale),
-        *_twice(scale),
+        *_determinism(scale),
         *_clean(scale),
     ]
 
 
-def _few(scale: Scale) -> Iterator[Step]:
+def _quick(scale: Scale) -> Iterator[Step]:
     for name in goals.BENCH_ROWS:
         yield Step(f"bench/{name}", partial(goals.bench, name))
     planted = [number for number, mutant in MUTANTS.items() if mutant.apply is not None]
@@ -64,8 +63,8 @@ def _forks(scale: Scale) -> Iterator[Step]:
         yield Step(f"forensics/{first}", partial(goals.forensics, first, last, CORES))
 
 
-def _twice(scale: Scale) -> Iterator[Step]:
-    """All ways of one chunk before the next, so that a part compares already."""
+def _determinism(scale: Scale) -> Iterator[Step]:
+    """Determinism steps, ordered by chunk, so that a partial run can already compare digests."""
     for first, last in _spans(scale.of(SEEDS)):
         for name, (python, hash_seed) in goals.environments().items():
             run = partial(
@@ -75,7 +74,7 @@ def _twice(scale: Scale) -> Iterator[Step]:
 
 
 def _clean(scale: Scale) -> Iterator[Step]:
-    """As many seeds of each strategy as make the goal together."""
+    """Sweep steps that divide the target number of alarm-free runs among the strategies."""
     each = -(-CLEAN_SEEDS // len(STRATEGIES))
     for first, last in _spans(scale.of(each)):
         for strategy in STRATEGIES:
@@ -85,7 +84,7 @@ def _clean(scale: Scale) -> Iterator[Step]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """The goals that this area measures; of a sample a part is enough."""
+    """One verdict per harness goal; for a sample, a partly reached goal passes."""
     passing = (REACHED,) if scale.sample is None else (REACHED, PARTLY)
     return [
         Verdict(f"{line.area}: {line.goal}", line.state, line.got, line.state in passing)

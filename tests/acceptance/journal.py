@@ -1,4 +1,4 @@
-"""What an acceptance run has measured so far, a line each, safe against an interrupt."""
+"""An append-only JSON Lines journal, from which an interrupted acceptance run resumes."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from typing import Any, NamedTuple
 
 
 class Step(NamedTuple):
-    """One measurement: its name in the journal, and how it is made."""
+    """One measurement: its name in the journal, and the function that performs it."""
 
     name: str
     run: Callable[[], dict[str, Any]]
 
 
 class Verdict(NamedTuple):
-    """A figure beside what was asked."""
+    """A measured figure, its target, and whether the target is met."""
 
     figure: str
     wanted: str
@@ -34,11 +34,15 @@ class Journal:
             path.unlink(missing_ok=True)
         self._results: dict[str, dict[str, Any]] = {}
         if path.exists():
-            for line in path.read_text(encoding="utf-8").splitlines():
+            text = path.read_text(encoding="utf-8")
+            if not text.endswith("\n"):  # keep the next entry apart from a truncated one
+                with path.open("a", encoding="utf-8") as file:
+                    file.write("\n")
+            for line in text.splitlines():
                 try:
                     name, result = json.loads(line)
                 except ValueError:
-                    continue  # the line that an interrupt cut
+                    continue  # truncated by an interrupt
                 self._results[name] = result
 
     def __contains__(self, name: str) -> bool:
@@ -51,7 +55,7 @@ class Journal:
         return len(self._results)
 
     def add(self, name: str, result: dict[str, Any]) -> None:
-        """Keep one result."""
+        """Store a result and append it to the file."""
         self._results[name] = result
         with self.path.open("a", encoding="utf-8") as file:
             file.write(json.dumps([name, result]) + "\n")

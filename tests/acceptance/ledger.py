@@ -1,8 +1,8 @@
-"""The ledger's figures: two models, oracles, domain scenarios, sweeps and planted bugs, speed.
+"""Acceptance of the ledger: reference model, external oracles, scenarios, mutants and speed.
 
-Speed is of one ledger alone, in CPU time: transfers among 1,000, 10,000 and 1,000,000 accounts,
-signatures already checked, with state hashing and without. ``--sample N`` runs N walks, and N seeds
-of each scenario.
+Speed is the CPU time of a single ledger for transfers among 1,000, 10,000 and 1,000,000 accounts,
+without signature checks, with and without state hashing. ``--sample N`` runs N random walks, and N
+seeds of each scenario.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from chainsim.selftest.bench.ledger import TRANSFERS, Alone
 from tests.acceptance.command import ROOT, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.acceptance.sweeps import (
-    hunt_steps,
-    hunt_verdicts,
     money_mutants,
+    mutation_steps,
+    mutation_verdicts,
     sweep_steps,
     sweep_verdicts,
 )
@@ -54,7 +54,7 @@ ORACLES = {
         ("tests/unit/cli/test_export.py", "-k", "report"),
     ),
 }
-"""By name: the figure, and which tests hold it."""
+"""For each oracle, its description and the pytest arguments that test it."""
 SCENARIOS = (
     "coupon-day-partition",
     "revoked-mid-settlement",
@@ -73,7 +73,7 @@ SCENARIOS = (
 )
 SEEDS = 20
 CLEAN = 2_000
-"""Seeds of the base of money, of each strategy, in which nothing may be found."""
+"""Seeds of ``explore-money`` per strategy that must raise no alarm."""
 SIZES = (1_000, 10_000, 1_000_000)
 SAMPLE_SIZES = (1_000, 10_000, 100_000)
 """A million accounts take a minute and 2.5 GB to set up, twice."""
@@ -81,8 +81,7 @@ TRANSFERS_PER_S = 20_000
 
 
 def steps(scale: Scale) -> list[Step]:
-    """Each walk, the oracle, each scenario with each seed and without its guards, each planted
-    bug, each size."""
+    """The measurements: random walks, oracles, scenarios, disabled guards, mutants and speed."""
     return [
         *(Step(f"walk/{seed}", partial(_walk, seed)) for seed in range(scale.of(WALKS))),
         *(Step(f"market/{seed}", partial(_market, seed)) for seed in range(scale.of(WALKS))),
@@ -95,7 +94,7 @@ def steps(scale: Scale) -> list[Step]:
         ),
         *(Step(f"guard/{name}", partial(_guards, name)) for name in SCENARIOS),
         *sweep_steps(CLEAN, scale, base=MONEY),
-        *hunt_steps(money_mutants(), scale),
+        *mutation_steps(money_mutants(), scale),
         *(Step(f"speed/{size}", partial(_speed, size)) for size in _sizes(scale)),
     ]
 
@@ -132,7 +131,7 @@ def _dates(seed: int) -> dict[str, Any]:
 
 
 def _oracle(name: str) -> dict[str, Any]:
-    """Runs the tests that hold the ledger against somebody else's word."""
+    """Run the tests that compare the ledger with one independent oracle."""
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *ORACLES[name][1]],
         cwd=ROOT, env={**os.environ, "ORACLE_TERMS": str(TERMS)}, capture_output=True,
@@ -151,7 +150,7 @@ def _scenario(name: str, seed: int) -> dict[str, Any]:
 
 
 def _guards(name: str) -> dict[str, Any]:
-    """Whether a scenario goes red, each time, without what it guards."""
+    """Disable each guard that a scenario tests, and list those that the scenario doesn't detect."""
     from chainsim.runs.build import build
     from scenarios.loader import load
     from tests.simulation.broken_guards import GUARDS
@@ -176,7 +175,7 @@ def _speed(accounts: int) -> dict[str, Any]:
 
 
 def _hashing_ns(speed: dict[str, int]) -> int:
-    """What hashing the state adds to a transfer."""
+    """The time that state hashing adds to one transfer."""
     return 10**9 // speed["with_hashing"] - 10**9 // speed["without_hashing"]
 
 
@@ -190,7 +189,7 @@ def _agreement(journal: Journal, prefix: str, figure: str, scale: Scale) -> Verd
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """Agreement, oracles, scenarios, rates."""
+    """Compare all ledger measurements with their targets."""
     runs = journal.matching("scenario/")
     bad = sorted(name for name, result in runs.items() if result["exit_code"])
     guards = journal.matching("guard/").values()
@@ -199,12 +198,12 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     oracles = journal.matching("oracle/")
     speed = journal.matching("speed/")
     few, middle, many = (speed[f"speed/{size}"] for size in _sizes(scale))
-    most = f"{_sizes(scale)[-1]:,}"
+    largest = f"{_sizes(scale)[-1]:,}"
     plain = round(few["without_hashing"] / many["without_hashing"], 2)
     hashed = round(few["with_hashing"] / many["with_hashing"], 2)
     alone = round(_hashing_ns(many) / _hashing_ns(few), 2)
     return [
-        _agreement(journal, "walk/", "acts on which both models agree", scale),
+        _agreement(journal, "walk/", "transactions on which both models agree", scale),
         _agreement(journal, "market/", "the same where securities are issued", scale),
         _agreement(journal, "dates/", "the same around record dates, checks included", scale),
         *(Verdict(ORACLES[name.partition("/")[2]][0], "all", oracle["said"],
@@ -214,11 +213,11 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
         Verdict("broken guards that turn a scenario red", str(broken),
                 f"{broken - len(unnoticed)} {' '.join(unnoticed[:3])}", not unnoticed),
         *sweep_verdicts(journal, CLEAN, scale),
-        *hunt_verdicts(journal, money_mutants(), scale),
+        *mutation_verdicts(journal, money_mutants(), scale),
         Verdict("transfers/s at 10,000 accounts, without hashing", f"{TRANSFERS_PER_S}",
                 str(middle["without_hashing"]), middle["without_hashing"] >= TRANSFERS_PER_S),
         Verdict("the same with state hashing", "", str(middle["with_hashing"]), True),
-        Verdict(f"slower at {most} than at 1,000 accounts by", "at most 2", str(plain),
+        Verdict(f"slower at {largest} than at 1,000 accounts by", "at most 2", str(plain),
                 plain <= 2),
         Verdict("slower by, with state hashing", "at most 4", str(hashed), hashed <= 4),
         Verdict("slower by, hashing alone", "at most 4", str(alone), alone <= 4),

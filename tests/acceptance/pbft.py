@@ -1,6 +1,6 @@
-"""PBFT's figures: long sweeps with up to f hostile, planted bugs, the classics, exact counts.
+"""Acceptance of PBFT: sweeps with Byzantine validators, mutants, classic faults, message counts.
 
-``--sample N`` runs N seeds of each strategy and of each classic, and hunts for N planted bugs.
+``--sample N`` runs N seeds of each strategy and classic scenario, and N mutants.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ from chainsim.testing import cluster
 from tests.acceptance.command import Scale, chainsim_json
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.acceptance.sweeps import (
+    applicable_verdict,
     consensus_mutants,
-    hunt_steps,
-    hunt_verdicts,
+    mutation_steps,
+    mutation_verdicts,
     sweep_steps,
     sweep_verdicts,
-    unplanted_verdict,
 )
 from tests.unit.pbft.bench import Bench
 
@@ -48,7 +48,7 @@ DECISIONS: Final = 20
 
 
 def steps(scale: Scale) -> list[Step]:
-    """Counts, classics, planted bugs, and the long sweeps last."""
+    """The measurements: message counts, classic scenarios, mutants, and then the long sweeps."""
     counts = [Step(f"count/{n}", partial(_count, n)) for n in PER_DECISION]
     classics = [
         Step(f"classic/{name}/{seed}", partial(_classic, name, seed))
@@ -59,13 +59,13 @@ def steps(scale: Scale) -> list[Step]:
         *counts,
         Step("count/view-change", _count_view_change),
         *classics,
-        *hunt_steps(consensus_mutants(), scale),
+        *mutation_steps(consensus_mutants(), scale),
         *sweep_steps(SEEDS, scale, "--sizes", SIZES),
     ]
 
 
 def _count(n: int) -> dict[str, Any]:
-    """Messages of decisions in a whole network without faults."""
+    """Count the consensus messages of ``n`` validators without faults."""
     latency = 'network.latency={ kind = "constant", value = "1ms" }'
     network = cluster(n, settings=[latency])
     for number in range(DECISIONS):
@@ -77,7 +77,7 @@ def _count(n: int) -> dict[str, Any]:
 
 
 def _count_view_change() -> dict[str, Any]:
-    """Messages of a view change of four whose primary is down."""
+    """Count the messages of one view change, with four validators and a crashed primary."""
     bench = Bench(4)
     bench.crash("r0")
     bench.submit(1, to="all")
@@ -98,12 +98,12 @@ def _classic(name: str, seed: int) -> dict[str, Any]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """What the issue asks of the protocol."""
+    """Compare all PBFT measurements with their targets."""
     mutants = consensus_mutants()
     return [
         *sweep_verdicts(journal, SEEDS, scale),
-        *hunt_verdicts(journal, mutants, scale),
-        unplanted_verdict(mutants),
+        *mutation_verdicts(journal, mutants, scale),
+        applicable_verdict(mutants),
         *_classics(journal, scale),
         *_counts(journal),
     ]

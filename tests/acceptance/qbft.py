@@ -1,6 +1,6 @@
-"""QBFT's figures: long sweeps with up to f hostile, and its planted bugs.
+"""Acceptance of QBFT: long sweeps with up to f Byzantine validators, and its mutants.
 
-``--sample N`` runs N seeds of each strategy, and hunts for N planted bugs.
+``--sample N`` runs N seeds of each strategy, and N mutants.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from typing import Final
 from tests.acceptance.command import Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.acceptance.pbft import SIZES
-from tests.acceptance.sweeps import hunt_steps, hunt_verdicts, sweep_steps, sweep_verdicts
+from tests.acceptance.sweeps import mutation_steps, mutation_verdicts, sweep_steps, sweep_verdicts
 from tests.mutants.qbft import MUTANTS
 
 SEEDS: Final = 10_000
@@ -18,16 +18,16 @@ QBFT: Final = ("--set", "consensus.protocol=qbft")
 
 
 def steps(scale: Scale) -> list[Step]:
-    """Planted bugs, and the long sweeps last."""
+    """The measurements: mutation runs, and then the long sweeps."""
     return [
-        *hunt_steps(MUTANTS.values(), scale, "--module", "tests.mutants.qbft", *QBFT),
+        *mutation_steps(MUTANTS.values(), scale, "--module", "tests.mutants.qbft", *QBFT),
         *sweep_steps(SEEDS, scale, "--sizes", SIZES, *QBFT),
     ]
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """No alarm for correct code, and one for each bug."""
+    """Require no alarm for correct code, and one for each mutant."""
     return [
         *sweep_verdicts(journal, SEEDS, scale),
-        *hunt_verdicts(journal, list(MUTANTS.values()), scale),
+        *mutation_verdicts(journal, list(MUTANTS.values()), scale),
     ]

@@ -1,7 +1,7 @@
-"""Real networks, again and again: shipped scenarios, random kills, and what a simulation predicts.
+"""Acceptance of ``run --real``: shipped scenarios, random kills, and predicted finality.
 
-Each run must hold, and leave nothing but its folder. Times are those of a real clock: other work on
-the machine counts against them. ``--sample N`` makes N runs of each kind.
+Each run must pass and leave nothing behind except its run folder. Times are wall-clock times, so
+other load on the machine affects them. ``--sample N`` makes N runs of each kind.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ PREDICTED: Final = {
     "4 validators": ("quick", "20/s"),
     "7 validators": ("sovereign-day", "5/s"),
 }
-"""Whose validators and latencies, and how many transfers."""
+"""For each prediction, the scenario that supplies the network, and the transfer rate."""
 PREDICTIONS: Final = 3
 WITHIN: Final = {"p50": 15, "p99": 30}
-"""Percent."""
+"""The allowed prediction error, in percent."""
 
 
 def steps(scale: Scale) -> list[Step]:
@@ -80,7 +80,7 @@ def kills(seed: int) -> dict[str, Any]:
 
 
 def predict(name: str, rate: str, seed: int) -> dict[str, Any]:
-    """Finality of a quiet network: by a calibrated simulation, and for real."""
+    """Measure fault-free finality in a calibrated simulation and with real processes."""
     settings = _settings(
         f"seed={seed}",
         "faults=[]",
@@ -101,7 +101,7 @@ def predict(name: str, rate: str, seed: int) -> dict[str, Any]:
 
 
 def run(*scenario: str) -> dict[str, Any]:
-    """One run: what fails, what it leaves, and how long it took."""
+    """Run with real processes; return the failures, leftover resources and timings."""
     with tempfile.TemporaryDirectory(prefix="chainsim-acceptance-") as folder:
         temporary = Path(folder) / "tmp"
         temporary.mkdir()
@@ -118,11 +118,11 @@ def run(*scenario: str) -> dict[str, Any]:
     checks = [f"{row['name']}: {row['detail']}" for row in summary["checks"] if not row["ok"]]
     missed = [f"{row['name']}: {row['got']}" for row in summary["expectations"] if not row["ok"]]
     code = [f"exit code {done.returncode}"] if done.returncode else []
-    liars = {line["node"] for line in summary["misbehaviour"]}
+    byzantine = {line["node"] for line in summary["misbehaviour"]}
     behind = [
         f"{node['id']} is at height {node['height']} of {summary['height']}"
         for node in summary["nodes"]
-        if node["height"] != summary["height"] and node["id"] not in liars
+        if node["height"] != summary["height"] and node["id"] not in byzantine
     ]
     return {
         "failed": checks + missed + code + behind,
@@ -134,7 +134,7 @@ def run(*scenario: str) -> dict[str, Any]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """Each scenario's runs."""
+    """Require that all runs pass, and that predictions are within their error limits."""
     found = []
     for name, count in RUNS.items():
         runs = list(journal.matching(f"{name}/").values())

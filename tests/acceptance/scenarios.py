@@ -1,8 +1,7 @@
-"""Every shipped scenario under many seeds: ``make scenarios``, and the area of that name.
+"""Runs every shipped scenario under many seeds, for ``make scenarios`` and the acceptance area.
 
-``make scenarios`` runs 10 seeds of each (``SEEDS=50`` for all that is asked), on all cores, and
-prints a table. What is finished is kept until the code or the scenario changes, so that an
-interrupted run goes on where it stopped.
+``make scenarios`` runs 10 seeds of each (``SEEDS=50`` for the full set) on all cores, and prints a
+table. Results are kept until the code or the scenario changes, so an interrupted run resumes.
 """
 
 from __future__ import annotations
@@ -34,16 +33,16 @@ from tests.acceptance.command import CORES, ROOT, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 
 SEEDS: Final = 50
-"""Of each scenario, that the issue asks for."""
+"""Seeds per scenario in the acceptance area."""
 FAST: Final = ("consensus.signatures=fast",)
 JOURNALS: Final = ROOT / ".acceptance"
-ROOMS: Final = ("consensus", "nodes", "scenarios", "chainsim")
+PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 CHUNK: Final = 10
-"""Seeds of one step: what an interrupt can cost."""
+"""Seeds per journal entry; an interrupt loses at most this many."""
 AHEAD: Final = 2
-"""Runs handed out for each core, the one that it works on included."""
+"""Runs submitted per core at a time, including the running one."""
 REASONS: Final = 3
-"""Reasons of a failure that are told."""
+"""The maximum number of reasons printed for a failure."""
 
 
 Pair = tuple[str, int]
@@ -51,7 +50,7 @@ Pair = tuple[str, int]
 
 
 class Outcome(msgspec.Struct, frozen=True):
-    """What came of one seed; ``why`` is empty for a run that is as its scenario expects."""
+    """The result of one seed; ``why`` is empty if the run met its expectations."""
 
     exit_code: int
     digest: str
@@ -60,7 +59,7 @@ class Outcome(msgspec.Struct, frozen=True):
     view_changes: int
     why: list[str]
     missed: list[str]
-    """Events of ``expect.sometimes`` that did not happen, as the check words them."""
+    """The findings for events of ``expect.sometimes`` that did not occur."""
     violated: list[str]
     """Names of safety and money properties that are broken."""
 
@@ -70,7 +69,7 @@ def play(name: str, seed: int, settings: tuple[str, ...] = ()) -> dict[str, Any]
     start_ns = wall_clock.now_ns()
     try:
         result = build(loader.load(name, settings, seed), memoise=bool(settings)).run()
-    except Exception as error:  # a bug of ours is this seed's result, and no end to the others
+    except Exception as error:  # an internal error fails this seed only
         reason = f"{type(error).__name__}: {error}"
         return msgspec.to_builtins(Outcome(70, "", _ms(start_ns), 0, 0, [reason], [], []))
     return msgspec.to_builtins(
@@ -106,26 +105,26 @@ def _why(result: RunResult) -> Iterator[str]:
 
 
 class Row(msgspec.Struct, frozen=True):
-    """All seeds of one scenario that are done."""
+    """The finished runs of one scenario."""
 
     name: str
     outcomes: dict[int, Outcome]
-    """By seed."""
+    """The outcome of each seed."""
 
     @property
     def failing(self) -> list[int]:
-        """Seeds, in order."""
+        """The seeds with a non-zero exit code, sorted."""
         return sorted(seed for seed, outcome in self.outcomes.items() if outcome.exit_code)
 
     @property
     def wall(self) -> str:
-        """Median and maximum, in words."""
+        """The median and maximum wall time in seconds, as a table cell."""
         walls = sorted(outcome.wall_ms for outcome in self.outcomes.values())
         return f"{_s(percentile(walls, 50))} / {_s(walls[-1])}" if walls else ""
 
     @property
     def sometimes(self) -> str:
-        """Whether all that must have happened did, in words."""
+        """A table cell that says whether all events of ``expect.sometimes`` occurred."""
         if not self.outcomes:
             return ""
         named = loader.load(self.name).expect.sometimes
@@ -141,10 +140,9 @@ def _s(wall_ms: int) -> str:
 
 @contextmanager
 def workers() -> Iterator[Executor]:
-    """A process for each core. An interrupt waits for nothing: what is under way is run again.
+    """An executor with one process per core, all terminated on Ctrl-C.
 
-    It may come while a process starts, of which the executor then knows nothing, and for which it
-    would wait for ever.
+    Otherwise the executor would wait forever for a process that was starting at the interrupt.
     """
     with executor_for(CORES) as executor:
         try:
@@ -176,7 +174,7 @@ def _some_seeds(name: str, first: int, last: int) -> dict[str, Any]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """Each scenario's seeds, and what every control must end with."""
+    """Require that all seeds pass, and that each control scenario's violation is detected."""
     seeds = scale.of(SEEDS)
     done: dict[str, dict[int, Outcome]] = {}
     for step, outcomes in journal.matching("library/").items():
@@ -217,7 +215,7 @@ def _first(row: Row) -> str:
 
 
 def fingerprint(name: str) -> str:
-    """Of the code that runs a scenario, and of its file: what makes a kept result still true."""
+    """Hash the source code and a scenario's file; a change invalidates journalled results."""
     digest = sha256(_code())
     digest.update((ROOT / "scenarios" / "library" / f"{name}.toml").read_bytes())
     return digest.hexdigest()[:16]
@@ -226,8 +224,8 @@ def fingerprint(name: str) -> str:
 @cache
 def _code() -> bytes:
     digest = sha256()
-    for room in ROOMS:
-        for path in sorted((ROOT / room).rglob("*")):
+    for package in PACKAGES:
+        for path in sorted((ROOT / package).rglob("*")):
             data = path.suffix in (".py", ".csv") or path.parent.name == "data"
             if path.is_file() and data and "__pycache__" not in path.parts:
                 digest.update(path.relative_to(ROOT).as_posix().encode() + b"\0")
@@ -236,7 +234,7 @@ def _code() -> bytes:
 
 
 def keys_of(names: Iterable[str], seeds: Sequence[int]) -> dict[Pair, str]:
-    """By scenario and seed, under what name the journal keeps the result."""
+    """The journal key for each (scenario, seed)."""
     return {(n, seed): f"{fingerprint(n)}/{n}/{seed}" for n in names for seed in seeds}
 
 
@@ -247,37 +245,36 @@ def run_all(
     settings: tuple[str, ...],
     console: Console,
 ) -> list[Row]:
-    """Runs what the journal lacks, telling ``console``; raises ``KeyboardInterrupt`` if it is
-    interrupted, with all that is finished in the journal."""
+    """Run the seeds missing from the journal, with a progress bar; Ctrl-C keeps finished ones."""
     keys = keys_of(names, seeds)
     missing = [pair for pair, key in keys.items() if key not in journal]
     columns = (BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
     progress = Progress(*columns, TextColumn("{task.description}"), console=console)
     with progress, workers() as executor:
         task = progress.add_task("", total=len(keys), completed=len(keys) - len(missing))
-        for pair, outcome in _landing(executor, missing, settings):
+        for pair, outcome in _completed(executor, missing, settings):
             journal.add(keys[pair], outcome)
             progress.update(task, advance=1, description=f"{pair[0]} seed {pair[1]}")
     return rows_of(keys, journal)
 
 
-def _landing(
+def _completed(
     executor: Executor, missing: Iterable[Pair], settings: tuple[str, ...]
 ) -> Iterator[tuple[Pair, dict[str, Any]]]:
-    """Results as they come."""
+    """Yield the results of the ``missing`` runs in order of completion."""
     pairs = iter(missing)
-    flying: dict[Future[dict[str, Any]], Pair] = {}
+    pending: dict[Future[dict[str, Any]], Pair] = {}
     while True:
-        for pair in islice(pairs, AHEAD * CORES - len(flying)):
-            flying[executor.submit(play, *pair, settings)] = pair
-        if not flying:
+        for pair in islice(pairs, AHEAD * CORES - len(pending)):
+            pending[executor.submit(play, *pair, settings)] = pair
+        if not pending:
             return
-        for future in wait(flying, return_when=FIRST_COMPLETED).done:
-            yield flying.pop(future), future.result()
+        for future in wait(pending, return_when=FIRST_COMPLETED).done:
+            yield pending.pop(future), future.result()
 
 
 def rows_of(keys: dict[Pair, str], journal: Journal) -> list[Row]:
-    """A row for each scenario, of what the journal holds."""
+    """Group the journalled results into one row per scenario."""
     found: dict[str, dict[int, Outcome]] = {}
     for (name, seed), key in keys.items():
         row = found.setdefault(name, {})
@@ -287,7 +284,7 @@ def rows_of(keys: dict[Pair, str], journal: Journal) -> list[Row]:
 
 
 def table(rows: Iterable[Row]) -> Table:
-    """For people: one line for each scenario."""
+    """Build the result table, with one line per scenario."""
     drawn = Table(box=None, header_style="dim", pad_edge=False)
     drawn.add_column("scenario", no_wrap=True, min_width=max(map(len, loader.shipped())))
     for column in ("seeds", "pass", "fail", "s p50 / max"):
@@ -307,7 +304,7 @@ def table(rows: Iterable[Row]) -> Table:
 
 
 def complaints(rows: Iterable[Row], settings: tuple[str, ...]) -> Iterator[str]:
-    """Of each scenario that failed: how to see its first failure, and why it failed."""
+    """For each failing scenario, yield its seeds, a command to reproduce one, and the reasons."""
     extra = "".join(f" --set {setting}" for setting in settings)
     for row in rows:
         if row.failing:
@@ -322,9 +319,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     name that doesn't exist, 130 if it was interrupted."""
     parser = argparse.ArgumentParser(prog="make scenarios", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these scenarios")
-    parser.add_argument("--seeds", type=int, default=10, help="of each, from 1 on (10)")
-    parser.add_argument("--fast", action="store_true", help="signatures that cost nothing")
-    parser.add_argument("--fresh", action="store_true", help="forget what is done already")
+    parser.add_argument("--seeds", type=int, default=10, help="seeds per scenario (default 10)")
+    parser.add_argument("--fast", action="store_true", help="use fast signatures")
+    parser.add_argument("--fresh", action="store_true", help="discard earlier results")
     chosen = parser.parse_args(arguments)
     unknown = sorted(set(chosen.names) - set(loader.shipped()))
     if unknown or chosen.seeds < 1:

@@ -1,9 +1,6 @@
-"""Speed, and that nothing is paid for it.
+"""Acceptance of speed: benchmark targets, and equal results with and without the fast paths.
 
-Every row of the benchmark beside its goals, and thousands of faulty seeds that come to the same by
-the short ways and by the long one.
-
-``--sample N`` compares N seeds of each strategy, and measures the rows that take seconds.
+``--sample N`` compares N seeds of each strategy, and skips the long benchmarks.
 """
 
 from __future__ import annotations
@@ -21,9 +18,9 @@ from tests.unit.explore.both_ways import compared
 
 STRATEGIES: Final = ("random", "swarm")
 SEEDS: Final = 2_000
-"""Of each strategy."""
+"""Seeds per strategy."""
 CHUNK: Final = 100
-"""Seeds of one step: what an interrupt can cost."""
+"""Seeds per journal entry; an interrupt loses at most this many."""
 TARGETS: Final = {
     "decide-4": {"ms_each": 1.1},
     "decide-16": {"ms_each": 5, "delivered_per_s": 150_000},
@@ -45,10 +42,10 @@ TARGETS: Final = {
 
 
 def steps(scale: Scale) -> list[Step]:
-    """The seeds first: they want all cores, and the benchmark a quiet machine."""
+    """The measurements: comparisons on all cores, then benchmarks, which need an idle machine."""
     seeds = scale.of(SEEDS)
     found = [
-        Step(f"ways/{strategy}/{first}", partial(_both_ways, strategy, first, last))
+        Step(f"ways/{strategy}/{first}", partial(_compare_paths, strategy, first, last))
         for strategy in STRATEGIES
         for first in range(0, seeds, CHUNK)
         for last in (min(first + CHUNK, seeds),)
@@ -57,7 +54,7 @@ def steps(scale: Scale) -> list[Step]:
     return [*found, *(Step(f"bench/{name}", partial(bench, name)) for name in rows)]
 
 
-def _both_ways(strategy: str, first: int, last: int) -> dict[str, Any]:
+def _compare_paths(strategy: str, first: int, last: int) -> dict[str, Any]:
     with executor_for(CORES) as executor:
         futures = [executor.submit(compared, strategy, seed) for seed in range(first, last)]
         found = [future.result() for future in futures]
@@ -69,7 +66,7 @@ def _both_ways(strategy: str, first: int, last: int) -> dict[str, Any]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """How many seeds are the same, and each goal of the benchmark."""
+    """Require that fast paths change no result, and that each benchmark meets its target."""
     chunks = journal.matching("ways/")
     seeds = sum(chunk["seeds"] for chunk in chunks.values())
     ahead = sum(chunk["ahead"] for chunk in chunks.values())
@@ -82,7 +79,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     same = f"{seeds - len(differing):,}, CPUs ahead in {ahead:,} {' '.join(differing[:5])}"
     return [
         Verdict(
-            "faulty seeds that come to the same by short ways and by the long one",
+            "seeds with equal results with and without fast paths",
             f"{wanted:,}",
             same.strip(),
             seeds == wanted and not differing and ahead > 0,

@@ -1,4 +1,4 @@
-"""Sweeps and planted bugs, as steps of an area: chunks of seeds, one hunt for each bug."""
+"""Steps and verdicts that acceptance areas share: seed sweeps and mutation runs."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from tests.mutants import MUTANTS
 
 STRATEGIES: Final = ("random", "swarm")
 CHUNK: Final = 500
-"""Seeds of one step: what an interrupt can cost."""
-HUNT: Final = 10_000
-"""Seeds for each strategy after each planted bug."""
+"""Seeds per journal entry; an interrupt loses at most this many."""
+MUTANT_SEEDS: Final = 10_000
+"""The maximum number of seeds per strategy in which a mutant must be found."""
 SHOWN: Final = 5
 
 MUST_SEE: Final = ("view-change", "checkpoint", "null-request", "state-transfer", "epoch-entered")
-"""What a sweep must have seen, besides each kind of fault."""
+"""Events that must occur in at least one run of a sweep."""
 
 
 BASE: Final = "explore-base"
@@ -52,7 +52,7 @@ def _sweep(
 
 
 def sweep_verdicts(journal: Journal, seeds: int, scale: Scale) -> Iterable[Verdict]:
-    """For each strategy: seeds without an alarm, what happened in them, how quick they were."""
+    """For each strategy, require no alarm and the coverage events of ``MUST_SEE``."""
     for strategy in STRATEGIES:
         chunks = list(journal.matching(f"sweep/{strategy}/").values())
         runs = sum(chunk["runs"] for chunk in chunks)
@@ -73,7 +73,7 @@ def sweep_verdicts(journal: Journal, seeds: int, scale: Scale) -> Iterable[Verdi
 
 
 def speed_verdict(journal: Journal, goal: int) -> Verdict:
-    """Seeds that a core runs in a second of its time, over all sweeps."""
+    """Compare the seeds per CPU second, over all sweeps, with ``goal``."""
     chunks = list(journal.matching("sweep/").values())
     busy_s = sum(chunk["runs"] / chunk["seeds_per_core_s"] for chunk in chunks)
     per_s = round(sum(chunk["runs"] for chunk in chunks) / busy_s, 1)
@@ -81,70 +81,72 @@ def speed_verdict(journal: Journal, goal: int) -> Verdict:
 
 
 def rows_of(mutants: Iterable[Mutant], scale: Scale) -> list[Mutant]:
-    """Those that can be planted; of a sample the first few."""
+    """The applicable mutants, limited to the sample size."""
     planted = [mutant for mutant in mutants if mutant.apply is not None]
     return planted[: scale.of(len(planted))]
 
 
-def hunt_steps(mutants: Iterable[Mutant], scale: Scale, *options: str) -> list[Step]:
-    """A hunt for each planted bug, with each strategy, to the first find."""
+def mutation_steps(mutants: Iterable[Mutant], scale: Scale, *options: str) -> list[Step]:
+    """One step per mutant, which explores with each strategy until the first failure."""
     return [
-        Step(f"mutant/{mutant.number}", partial(_hunt, mutant.number, options))
+        Step(f"mutant/{mutant.number}", partial(_mutation_run, mutant.number, options))
         for mutant in rows_of(mutants, scale)
     ]
 
 
-def _hunt(number: int, options: Sequence[str]) -> dict[str, Any]:
+def _mutation_run(number: int, options: Sequence[str]) -> dict[str, Any]:
     each = [word for strategy in STRATEGIES for word in ("--strategy", strategy)]
     _, printed = chainsim_json(
-        "mutants", "--only", str(number), "--seeds", str(HUNT), "--jobs", str(CORES), *each,
+        "mutants", "--only", str(number), "--seeds", str(MUTANT_SEEDS), "--jobs", str(CORES), *each,
         *options, out=False,
     )  # fmt: skip
     (row,) = printed["mutants"]
     return {
-        hunt["strategy"]: {name: hunt[name] for name in ("seed", "runs", "check", "wall_s")}
-        for hunt in row["hunts"]
+        search["strategy"]: {name: search[name] for name in ("seed", "runs", "check", "wall_s")}
+        for search in row["hunts"]
     }
 
 
-def hunt_verdicts(journal: Journal, mutants: Sequence[Mutant], scale: Scale) -> Iterable[Verdict]:
-    """Found within ``HUNT`` seeds by a strategy: a summary, then a row for each bug."""
-    hunted = rows_of(mutants, scale)
-    results = {m.number: journal.matching("mutant/").get(f"mutant/{m.number}") for m in hunted}
+def mutation_verdicts(
+    journal: Journal, mutants: Sequence[Mutant], scale: Scale
+) -> Iterable[Verdict]:
+    """Require that some strategy finds each mutant: a summary, then one row per mutant."""
+    selected = rows_of(mutants, scale)
+    results = {m.number: journal.matching("mutant/").get(f"mutant/{m.number}") for m in selected}
     missed = [str(number) for number, result in results.items() if not _seeds(result)]
-    soon = sum(1 for result in results.values() if min(_seeds(result), default=HUNT) < 500)
-    said = f"{len(hunted) - len(missed)} of {len(hunted)}{_some(missed)}; {soon} within 500"
-    yield Verdict(f"planted bugs found within {HUNT} seeds", "all", said, not missed)
-    for mutant in hunted:
+    soon = sum(1 for result in results.values() if min(_seeds(result), default=MUTANT_SEEDS) < 500)
+    said = f"{len(selected) - len(missed)} of {len(selected)}{_some(missed)}; {soon} within 500"
+    yield Verdict(f"mutants found within {MUTANT_SEEDS} seeds", "all", said, not missed)
+    for mutant in selected:
         result = results[mutant.number] or {}
         said = "; ".join(
-            f"{strategy} {hunt['check']} at {hunt['seed']}"
-            if hunt["seed"] is not None
-            else f"{strategy} not in {hunt['runs']}"
-            for strategy, hunt in result.items()
+            f"{strategy} {search['check']} at {search['seed']}"
+            if search["seed"] is not None
+            else f"{strategy} not in {search['runs']}"
+            for strategy, search in result.items()
         )
         figure = f"  {mutant.number} {mutant.name}"
-        yield Verdict(figure, mutant.breaks, said or "not hunted", bool(_seeds(result)))
+        yield Verdict(figure, mutant.breaks, said or "not run", bool(_seeds(result)))
 
 
-def unplanted_verdict(mutants: Sequence[Mutant]) -> Verdict:
-    """Rows of the list that can't be planted, and why."""
+def applicable_verdict(mutants: Sequence[Mutant]) -> Verdict:
+    """Require that every mutant can be applied, and list those that can't."""
     missing = [f"{mutant.number}: {mutant.note}" for mutant in mutants if mutant.apply is None]
-    return Verdict("rows of the list that can't be planted", "0", _list(missing), not missing)
+    return Verdict("mutants that can't be applied", "0", _list(missing), not missing)
 
 
 def consensus_mutants() -> list[Mutant]:
-    """Rows that break something else than money."""
+    """The mutants that don't target a money property."""
     return [mutant for mutant in MUTANTS.values() if mutant.breaks != "money"]
 
 
 def money_mutants() -> list[Mutant]:
-    """Rows that break money."""
+    """The mutants that target a money property."""
     return [mutant for mutant in MUTANTS.values() if mutant.breaks == "money"]
 
 
 def _seeds(result: dict[str, Any] | None) -> list[int]:
-    return [hunt["seed"] for hunt in (result or {}).values() if hunt["seed"] is not None]
+    return [search["seed"] for search in (result or {}).values() if search["seed"] is not None]
 
 
 def _some(items: Sequence[str]) -> str:

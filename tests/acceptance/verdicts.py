@@ -1,6 +1,6 @@
-"""Verdicts held against the world: 10,000 drawn runs, in half of which some faults never end.
+"""Compares verdicts with the final cluster state in 10,000 runs; half may have permanent faults.
 
-``--sample N`` judges N seeds. What is asserted of each is in ``tests/properties/verdicts.py``.
+``--sample N`` runs N seeds. The comparison is in ``tests/properties/verdicts.py``.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ PART = 250
 
 
 def steps(scale: Scale) -> list[Step]:
-    """Parts of the seeds, each on all cores."""
+    """One step per chunk of seeds, each run on all cores."""
     seeds = scale.of(SEEDS)
     return [
         Step(f"seeds/{first}", partial(_judge, first, min(seeds, first + PART)))
@@ -39,7 +39,7 @@ def _judge(first: int, last: int) -> dict[str, Any]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """No exception, no false alarm where all faults heal, and stalls where some don't."""
+    """Require no wrong pass, no alarm if all faults end, and some stalls under permanent faults."""
     codes: Counter[str] = Counter()
     wrong: dict[str, str] = {}
     for part in journal.matching("seeds/").values():
@@ -52,7 +52,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     }
     stalls = codes["lasting 4"]
     return [
-        Verdict("seeds that hold with something open", "0", f"{len(wrong)} {' '.join(wrong)}"[:60],
+        Verdict("passing seeds with unfinished work", "0", f"{len(wrong)} {' '.join(wrong)}"[:60],
                 not wrong),
         Verdict("alarms where all faults heal", "0", str(alarms or 0), not alarms),
         Verdict("stalls where some faults last", "some", str(stalls), stalls > 0),

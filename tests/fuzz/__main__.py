@@ -1,7 +1,7 @@
 """``python -m tests.fuzz [seconds]``: coverage-guided fuzzing (atheris) of decode and ``handle``.
 
-What raises is written to ``tests/fuzz/found/``; put its bytes into ``FOUND`` of
-``tests/fuzz/test_programs.py``, and mend the code.
+An input that raises is saved in ``tests/fuzz/found/``. Add its bytes to ``FOUND`` in
+``tests/fuzz/test_programs.py``, and fix the code.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ FOUND = HERE / "found"
 
 
 def one(data: bytes) -> None:
-    """The first byte says which: what follows is a message, or a program."""
+    """Run one fuzz input; its first byte selects whether the rest is a message or a program."""
     if data[:1] < b"\x40":
         read(data[1:])
     else:
@@ -27,7 +27,7 @@ def one(data: bytes) -> None:
 
 
 def main() -> None:
-    """Fuzz for a number of seconds (600), from a corpus of true messages and programs."""
+    """Fuzz for the given number of seconds (default 600), starting from the seed corpus."""
     from tests.fuzz.corpus import write
 
     seconds = sys.argv[1] if len(sys.argv) > 1 else "600"

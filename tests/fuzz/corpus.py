@@ -1,4 +1,4 @@
-"""What fuzzing starts from: true messages of all kinds, and a few programs."""
+"""The fuzzer's seed corpus: valid messages of all types, and some programs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.unit.pbft.test_bounds import captured
 
 
 def write(folder: Path) -> None:
-    """Files for ``tests/fuzz/__main__.py``, named by their content."""
+    """Write the seed corpus to ``folder``, naming each file by its hash."""
     folder.mkdir(exist_ok=True)
     seeds = [b"\x00" + encode(message) for message in captured()]
     seeds += [b"\x40" + bytes([act]) * STEPS for act in range(len(ACTS))]
@@ -21,5 +21,5 @@ def write(folder: Path) -> None:
 
 
 def program(number: int) -> bytes:
-    """Bytes without a pattern, the same for the same number."""
+    """Return 512 pseudo-random bytes, determined by ``number``."""
     return b"".join(sha256(b"%d/%d" % (number, part)).digest() for part in range(16))

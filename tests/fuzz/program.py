@@ -1,8 +1,7 @@
-"""A program of bytes: what anybody might send, in which order, to whom.
+"""Interprets fuzzer bytes as a program of messages and timer events for a validator and a client.
 
-Hypothesis and a coverage-guided fuzzer both write such programs; ``play`` runs one and asserts
-that nothing raises and that no table outgrows its limit. All validators' keys are in hostile
-hands, so messages may be signed by anybody: whatever is refused is not refused for want of keys.
+``play`` runs a program, and asserts that nothing raises and no table exceeds its limit. Programs
+can sign with every validator's key, so their messages get past the signature checks.
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ from tests.unit.nodes.test_validator_under_attack import NAMES, World
 from tests.unit.pbft.tables import over
 
 STEPS: Final = 64
-"""Of one program; the rest of the bytes is not read."""
+"""The maximum number of steps per program; further bytes are ignored."""
 KEPT: Final = 64
 """Messages remembered, for replays and mutations."""
 
@@ -91,7 +90,7 @@ PATHS: Final = (
     "replies/\x00",
     "x" * 129,
 )
-"""Of pieces of a state, and of nothing."""
+"""Valid and invalid paths of state-transfer pieces."""
 
 
 class Source:
@@ -105,19 +104,18 @@ class Source:
         return self._at < len(self._data)
 
     def below(self, limit: int) -> int:
-        """One of 0 to ``limit - 1``."""
+        """Read an integer from 0 to ``limit - 1``."""
         size = 1 if limit <= 256 else 2
         taken = self._data[self._at : self._at + size]
         self._at += size
         return int.from_bytes(taken, "little") % limit
 
     def pick(self, options: Any) -> Any:
-        """One of a sequence."""
         return options[self.below(len(options))]
 
 
 class Machine:
-    """One honest validator, one honest client, and everybody else in one hand."""
+    """One honest validator and one honest client; the fuzz program plays all other nodes."""
 
     def __init__(self, source: Source) -> None:
         self.source: Final = source
@@ -129,13 +127,13 @@ class Machine:
         self.client: Final[Client] = self.world.client
         self.seen: list[Message] = []
         self.host: Final = Host(Disk())
-        """What it writes is durable at once: its disk counts no write."""
+        """Applies the validator's effects; writes are durable at once."""
         self.timers: Final = self.host.timers.due_us
         self.disk: dict[str, list[Any]] = {"log": [], "blocks": []}
         self.start()
 
     def start(self) -> None:
-        """The validator boots, with what it wrote."""
+        """Boot the validator from its persisted records."""
         spec = msgspec.structs.replace(self.world.spec, parameters=PARAMETERS)
         self.validator = Validator(self.me, spec, (self.world.keys[self.me],))
         self.timers.clear()
@@ -143,11 +141,11 @@ class Machine:
 
     @property
     def core(self) -> Any:
-        """The inside of its replica."""
+        """The internal state of the validator's replica."""
         return self.validator.replica.core  # type: ignore[attr-defined]
 
     def do(self, event: Any) -> None:
-        """Give the validator an event, and remember what it says and writes."""
+        """Pass an event to the validator, and record its messages and disk writes."""
         for effect in self.host.apply(self.now_us, self.validator.handle(event)):
             kind = type(effect).__name__
             if isinstance(effect, Send | Broadcast):
@@ -162,20 +160,20 @@ class Machine:
         del self.seen[:-KEPT]
 
     def receive(self, message: Message) -> None:
-        """As from the wire: to the validator, and to the client."""
+        """Encode and decode a message, and deliver it to the validator and the client."""
         message = decode(encode(message))
         self.remember(message)
         self.do(Receive(self.now_us, message))
         self.client.handle(Receive(self.now_us, message))
 
     def sign(self, message: Any) -> Any:
-        """In its sender's name, if that key is known; every seventh is left as it is."""
+        """Sign with the sender's key if that is known; one message in seven stays unchanged."""
         signer = self.world.keys.get(message.sender)
         if signer is None or self.source.below(7) == 6:
             return message
         return signed(message, signer)
 
-    # -- what may happen -----------------------------------------------------------------
+    # Program steps
 
     def view(self) -> int:
         now = self.validator.replica.view
@@ -221,7 +219,7 @@ class Machine:
         self.receive(self.sign(message))
 
     def votes(self) -> None:
-        """All others agree on something."""
+        """Deliver matching votes from all validators."""
         kind = self.source.pick((Prepare, Commit))
         where = (self.view(), self.sequence(), self.digest())
         for name in NAMES:
@@ -250,7 +248,7 @@ class Machine:
             self.receive(self.sign(ViewChange(self.chain, 0, name, view, 0, (), p)))
 
     def new_view(self) -> None:
-        """From the last VIEW-CHANGEs of three, or of one three times, right or wrong."""
+        """Deliver a NEW-VIEW, valid or not, that names the last three VIEW-CHANGEs seen."""
         known = [m for m in self.seen if isinstance(m, ViewChange)][-3:]
         view = known[-1].view if known else self.view()
         primary = NAMES[view % 4]
@@ -262,7 +260,7 @@ class Machine:
         self.receive(self.sign(NewView(self.chain, 0, primary, view, names, offers)))
 
     def certified(self) -> None:
-        """A decided batch, by three of any name."""
+        """Deliver a batch with a commit certificate for an arbitrary view and sequence."""
         batch, sequence, view = self.batch(), self.sequence(), self.view()
         commits = tuple(
             self.sign(Commit(self.chain, 0, name, view, sequence, batch.digest))
@@ -274,7 +272,7 @@ class Machine:
         self.receive(self.sign(changed))
 
     def decide(self) -> None:
-        """The others go on without it: the next block, and a checkpoint that is true."""
+        """Deliver the next decided block and, if one is due, matching checkpoints."""
         batch = self.batch()
         sequence = self.validator.replica.executed + 1
         self.receive(self.world.decided(sequence, batch))
@@ -289,7 +287,7 @@ class Machine:
             self.receive(self.source.pick(self.seen))
 
     def mutate(self) -> None:
-        """Something that was said, with one field replaced, at any depth."""
+        """Deliver an earlier message with one field replaced, at any depth."""
         if not self.seen:
             return
         raw = msgspec.msgpack.decode(encode(self.source.pick(self.seen)))
@@ -346,7 +344,7 @@ class Machine:
         self.receive(self.sign(message))
 
     def state_proof(self) -> None:
-        """A stable state of any members, by whoever has the keys."""
+        """Deliver a signed state proof with an arbitrary epoch and validator set."""
         sequence = self.sequence()
         members = self.world.committee.members[: self.source.below(5)]
         epoch = self.source.pick((0, 0, 1, 2, -1))
@@ -408,8 +406,7 @@ ACTS: Final[tuple[Callable[[Machine], None], ...]] = (
 
 
 def play(data: bytes) -> Machine:
-    """Run a program. Raises ``AssertionError`` if a table outgrows its limit, and anything that
-    gets out of ``handle``."""
+    """Run a program, asserting that no table exceeds its limit; exceptions propagate."""
     source = Source(data)
     machine = Machine(source)
     for _ in range(STEPS):
@@ -422,7 +419,7 @@ def play(data: bytes) -> Machine:
 
 
 def read(data: bytes) -> Message | None:
-    """Decode anything: a message that says the same when it is written again, or a DecodeError."""
+    """Decode bytes and assert that the message round-trips; None if the bytes are rejected."""
     try:
         message = decode(data)
     except msgspec.DecodeError:

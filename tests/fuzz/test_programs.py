@@ -1,4 +1,4 @@
-"""No bytes make decoding or ``handle`` raise, nor a table outgrow its limit (rule 32)."""
+"""No input makes decoding or ``handle`` raise, or a table exceed its limit (rule 32)."""
 
 from __future__ import annotations
 
@@ -12,39 +12,38 @@ from tests.fuzz.program import ACTS, STEPS, play, read
 from tests.unit.pbft.test_bounds import MESSAGES
 
 FOUND: dict[str, bytes] = {
-    "a stable state whose committee is nobody": bytes.fromhex(
+    "a stable state whose committee is empty": bytes.fromhex(
         "7ecb840b01d165f54fdf357c0583d2b5fe7eb13b50c9bacdabaa70f72e"
     ),
-    "a piece of a state whose path has digits that are none": bytes.fromhex(
+    "a piece of a state whose path has invalid digits": bytes.fromhex(
         "6ea728355c2ecc6ea74830e91a90b53af5adfd2659eb583c2c5655a757828f50809d9ac6d3e5fdb14c"
     ),
     "a view that fits into 64 bits, but the next one doesn't": bytes.fromhex(
         "20e284a965a33544f5e1ebe124496179bcbef966913fe32f228a18bdb26c27c040c01e45f70b"
     ),
 }
-"""What fuzzing found, by what was wrong; each raised once. The bytes mean something as long as new
-acts and options are appended, never inserted."""
+"""Regression inputs that once raised, by cause. They stay valid only while new steps and options
+are appended, never inserted."""
 
 
 @pytest.mark.parametrize("what", FOUND)
-def test_rule_32_what_was_found_is_mended(what: str) -> None:
+def test_rule_32_fuzzer_regression_inputs_do_not_raise(what: str) -> None:
     play(FOUND[what])
 
 
 @settings(max_examples=150)
 @given(st.binary(max_size=600))
 @example(b"")
-def test_rule_32_no_program_raises_out_of_handle(data: bytes) -> None:
+def test_rule_32_handle_never_raises_on_random_programs(data: bytes) -> None:
     play(data)
 
 
 @pytest.mark.parametrize("number", range(80))
-def test_rule_32_no_long_program_raises_out_of_handle(number: int) -> None:
+def test_rule_32_handle_never_raises_on_corpus_programs(number: int) -> None:
     play(program(number))
 
 
-def test_programs_get_somewhere() -> None:
-    """Views change, blocks are executed, checkpoints become stable, liars are reported."""
+def test_corpus_programs_reach_view_changes_execution_and_stable_checkpoints() -> None:
     machines = [play(program(number)) for number in range(80)]
     cores = [machine.core for machine in machines]
     assert any(core.view > 0 for core in cores)
@@ -65,7 +64,7 @@ def test_rule_32_any_bytes_decode_or_are_refused(data: bytes) -> None:
 def test_rule_32_damaged_messages_decode_or_are_refused(
     message: object, data: st.DataObject
 ) -> None:
-    """A true message cut, lengthened, or with some bytes replaced."""
+    """Truncates or extends a valid message, or replaces some of its bytes."""
     raw = bytearray(encode(message))
     for _ in range(data.draw(st.integers(0, 4))):
         raw[data.draw(st.integers(0, len(raw) - 1))] = data.draw(st.integers(0, 255))

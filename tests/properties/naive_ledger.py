@@ -1,8 +1,8 @@
-"""The ledger once more, as simply as it can be said: lists that are walked, copies that are kept.
+"""A slow, simple reference model of the ledger, for differential tests.
 
-Written from the specification and sharing no code with ``nodes.ledger``. It takes transactions as
-a type and plain fields and answers with a code; slow, and proud of it. ``naive_market`` adds
-auctions, sukuk, metal, the programme's cap and validators; signatures and evidence it leaves out.
+It follows the specification and shares no code with ``nodes.ledger``. It takes a transaction as a
+type and plain fields, and returns a receipt code. ``naive_market`` adds auctions, sukuk, metal, the
+programme cap and the validator set. Signatures and evidence are not modelled.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ EDGES = {
 
 
 class No(Exception):
-    """The transaction fails with this code."""
+    """Rejects a transaction; the argument is the receipt code."""
 
 
 def need(condition: object, code: str) -> None:
@@ -55,7 +55,7 @@ def half_up(value: Fraction) -> int:
 
 
 class NaiveLedger:
-    """One ledger; ``do`` executes a transaction and returns its code."""
+    """The reference ledger; ``do`` executes a transaction and returns its receipt code."""
 
     def __init__(
         self,
@@ -92,18 +92,19 @@ class NaiveLedger:
         self.rows = rows
         self.first_day = first_day
         self.exceeds, self.stops = exceeds, stops
-        """Policies: what an ordered transfer exceeds, whether deadlines stop while paused."""
+        """Policies: the restrictions that a forced transfer overrides; whether a pause stops
+        deadlines."""
         self.first_keys: dict[str, bytes] = dict(self.s["keys"])
-        """Whoever countersigns does so under the key that it came with."""
+        """Each party's original key, which it always uses to countersign."""
         self.signing = dict(self.first_keys)
-        """A request is signed before its block, under the sender's key of then."""
+        """Each party's key at the start of the block, which signs its requests in that block."""
         self.now_us = 0
         self.closes: list[tuple[datetime.date | None, Fields]] = []
 
-    # The frame: who may, then the rule; a failure puts everything back
+    # Execution: check access, then apply the rule; a failure restores the state
 
     def at(self, now_us: int) -> None:
-        """A block begins: what is past its deadline is released."""
+        """Begin a block at ``now_us``, expiring the trades that are past their deadline."""
         if self.s["paused"] and self.stops:
             for dvp in self.s["dvps"].values():
                 dvp["deadline_us"] += now_us - self.now_us
@@ -115,7 +116,7 @@ class NaiveLedger:
                 dvp["status"] = "EXPIRED"
 
     def end(self, height: int) -> None:
-        """A block ends."""
+        """End a block; a hook for subclasses."""
 
     def do(self, sender: str, type_name: str, cosigners: tuple[str, ...], fields: Fields) -> str:
         before = pickle.dumps(self.s)  # much quicker than a deep copy
@@ -210,14 +211,14 @@ class NaiveLedger:
     def whole(self, asset: str, amount: int) -> None:
         need(amount % self.series.get(asset, {"denomination": 1})["denomination"] == 0, "E_DENOM")
 
-    def at_large(self, account: str) -> None:
-        """No order holds the account, or whoever it belongs to."""
+    def require_unfrozen(self, account: str) -> None:
+        """Reject the transaction if the account or its owner is frozen."""
         found = self.s["accounts"].get(account, {"owner": None})
         names = {("account", account), ("party", found["owner"])}
         need(not names & {order[0] for order in self.s["held"]}, "E_FROZEN")
 
     def covered(self, account: str, asset: str, amount: int, code: str) -> None:
-        self.at_large(account)
+        self.require_unfrozen(account)
         free, _, frozen = self.held(account, asset)
         need(free >= amount, "E_FROZEN" if free + frozen >= amount else code)
 
@@ -272,7 +273,7 @@ class NaiveLedger:
             if now:
                 self.s["claims"].remove(next(c for c in good if c["amount"] == least))
 
-    # Standing
+    # Parties, licences and claims
 
     def party_register(self, me: str, _: Any, id_: str, role: str, **more: Any) -> None:
         keeper = self.s["parties"][me]["role"] in ("vasp", "dealer")
@@ -448,7 +449,7 @@ class NaiveLedger:
         for leg in dvp["legs"]:
             asset, quantity = leg["amount"]["asset"], leg["amount"]["amount"]
             giver, taker = self.account(leg["source"]), self.account(leg["target"])
-            self.at_large(leg["source"])
+            self.require_unfrozen(leg["source"])
             self.modules(asset, giver, taker, quantity, now=True)
             self.move(asset, quantity, (leg["source"], RESERVED), (leg["target"], FREE))
         self.late_trade(id_, dvp)
@@ -473,7 +474,7 @@ class NaiveLedger:
         return [("account", account) if account else ("party", party), me, order]
 
     def free_up(self, account: str, asset: str, enough: Any) -> None:
-        """Call trades off, one by one, until there is enough."""
+        """Cancel trades that reserve the asset, latest deadline first, until ``enough()``."""
         while not enough():
             trades = [
                 (dvp["deadline_us"], id_)
@@ -591,7 +592,7 @@ class NaiveLedger:
         self.fixing(metal, date, price_e4)
 
     def due_coupon(self, series: str, number: int) -> tuple[datetime.date, int]:
-        """(unadjusted date, paid so far); refuses all but the next one."""
+        """Return (unadjusted date, coupons paid so far); reject any coupon except the next."""
         need(series in self.series, "E_NOT_DUE")
         dates = self.series[series]["coupons"]
         first = sum(pays_on(day) < self.first_day for day in dates)
@@ -603,18 +604,18 @@ class NaiveLedger:
         return dates[number - 1], done
 
     def at_close(self, day: datetime.date) -> Fields:
-        """Everything at the close of a business day: when the next one was opened."""
+        """The snapshot of balances, freezes and trades at the close of a business day."""
         before = [kept for date, kept in self.closes if date is None or date <= day]
         return before[-1]
 
     def recorded(self, series: str) -> list[tuple[int, datetime.date]]:
-        """Coupons whose record date is over, in the chain's own time."""
+        """The (number, record date) of each coupon whose record date has passed since genesis."""
         days = [last_day(pays_on(day)) for day in self.series[series]["coupons"]]
         first, today = last_day(self.first_day), self.s["day"]
         return [(n, day) for n, day in enumerate(days, 1) if today and first <= day < today]
 
     def earns(self, series: str, number: int, quantity: int) -> int:
-        """Of bonds half the coupon, of sukuk the rental by its days."""
+        """The coupon on ``quantity``: half the annual rate for bonds, actual/365 for sukuk."""
         terms = self.series[series]
         year = Fraction(quantity * terms["coupon_e4"], 1_000_000)
         if terms["instrument"] != "sukuk":
@@ -631,7 +632,7 @@ class NaiveLedger:
         return not coupon["over"] and account > coupon["last"]
 
     def take_along(self, series: str, quantity: int, source: str, target: str) -> None:
-        """Coupons that the source waits for, less what it will pass on to buyers."""
+        """Move unpaid coupons with a forced transfer, except the part owed to pending buyers."""
         for number, day in self.recorded(series):
             held = sum(self.at_close(day)["balances"].get((source, series), (0,)))
             amount = self.earns(series, number, held)
@@ -644,7 +645,7 @@ class NaiveLedger:
                 self.pass_on(series, number, amount, source, target, source)
 
     def promised(self, series: str, number: int, seller: str) -> int:
-        """What the seller's pending trades would take from it now."""
+        """The part of a coupon that the seller owes to the buyers in its pending trades."""
         return sum(
             amount
             for id_, dvp in self.s["dvps"].items()
@@ -654,7 +655,7 @@ class NaiveLedger:
         )
 
     def late_trade(self, id_: str, dvp: Fields) -> None:
-        """Coupons recorded while the trade was pending: the seller's falls, the buyer's rises."""
+        """Pass to the buyer the coupons whose record date fell while the trade was pending."""
         giver, taker = (dvp["legs"][0][end] for end in ("source", "target"))
         series = dvp["series"]
         for number, amount in self.claims(id_, dvp):
@@ -663,7 +664,7 @@ class NaiveLedger:
             self.pass_on(series, number, amount, giver, taker, payer)
 
     def claims(self, id_: str, dvp: Fields) -> Iterator[tuple[int, int]]:
-        """(coupon, cash) that goes from seller to buyer if the trade settles now."""
+        """Yield (coupon number, cash) that the seller owes the buyer if the trade settles now."""
         giver, series = dvp["legs"][0]["source"], dvp["series"]
         for number, day in self.recorded(series):
             then = self.at_close(day)
@@ -681,7 +682,7 @@ class NaiveLedger:
     def pass_on(
         self, series: str, number: int, amount: int, giver: str, taker: str, payer: str
     ) -> None:
-        """Between accounts that wait for the coupon on the books, else in cash."""
+        """Transfer a coupon claim: as an entitlement if both are unpaid, otherwise in cash."""
         if not amount:
             return
         if not self.waits(series, number, min(giver or taker, taker)):
@@ -693,7 +694,7 @@ class NaiveLedger:
             self.s["passed"][key] = self.s["passed"].get(key, 0) + change
 
     def owed(self, series: str, number: int) -> dict[str, tuple[int, int, list[list[Any]]]]:
-        """Cash, how much of it frozen, and the freezes of then, for each account."""
+        """For each account: (coupon cash, its frozen part, freezes at the record date)."""
         day = last_day(pays_on(self.series[series]["coupons"][number - 1]))
         then = self.at_close(day)
         found = {}
@@ -731,7 +732,7 @@ class NaiveLedger:
         coupon["over"] = len(page) == len(owed)
 
     def pay_all(self, series: str, owed: dict[str, tuple[int, int, list[list[Any]]]]) -> None:
-        """Cash for each account, part of it frozen under the orders on the securities."""
+        """Pay each account from the issuer, freezing the income of frozen securities."""
         issuer = self.series[series]["issuer_account"]
         total = sum(cash for cash, _, _ in owed.values())
         self.covered(issuer, "PKR", total, "E_FUNDS")

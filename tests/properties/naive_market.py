@@ -1,7 +1,6 @@
-"""The naive ledger goes to market: auctions, sukuk, metal, the programme's cap, who validates.
+"""Extends the reference ledger with auctions, sukuk, metal, the programme cap and validators.
 
-As in ``naive_ledger``: from the specification, sharing no code with ``nodes.ledger``, slow.
-It leaves out keys and evidence, and believes terms but for a few that are plainly wrong.
+It shares no code with ``nodes.ledger``, omits keys and evidence, and validates few series terms.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ def up(value: Fraction) -> int:
 
 
 class NaiveMarket(NaiveLedger):
-    """One ledger with everything but keys and evidence."""
+    """The reference ledger with issuance and validator-set changes."""
 
     def __init__(
         self, *, cap: int, members: list[str], interval: int, window: int,
@@ -47,7 +46,7 @@ class NaiveMarket(NaiveLedger):
             "members": list(members), "coming": None, "doomed": [], "defined": {},
         }  # fmt: skip
 
-    # The frame
+    # Execution
 
     def do(self, sender: str, type_name: str, cosigners: tuple[str, ...], fields: Fields) -> str:
         self.series = self.known()
@@ -56,7 +55,7 @@ class NaiveMarket(NaiveLedger):
         return code
 
     def known(self) -> dict[str, Fields]:
-        """Series of genesis, and those defined since with the rental that an auction set."""
+        """The terms of all series, including rental rates that auctions have set."""
         first = {name: item for name, item in self.series.items() if not item.get("defined")}
         later: dict[str, Fields] = {name: dict(item) for name, item in self.s["defined"].items()}
         both = first | later
@@ -76,7 +75,7 @@ class NaiveMarket(NaiveLedger):
         need(len(carried) >= quorum(len(members)), "E_QUORUM")
 
     def end(self, height: int) -> None:
-        """A block is over: a committee takes office, or a revoked firm's removal is scheduled."""
+        """End a block: activate a due validator set, or schedule a revoked firm's removal."""
         self.height = height
         coming = self.s["coming"]
         if coming is not None:
@@ -116,7 +115,7 @@ class NaiveMarket(NaiveLedger):
         need(len(after) >= 4, "E_QUORUM")
         self.schedule(after, self.height + 1)
 
-    # The programme: every holding carries US cents
+    # The programme cap: each holding counts against it in US cents
 
     def move(self, asset: str, amount: int, source: tuple[str, int], to: tuple[str, int]) -> None:
         if source[0] != to[0]:
@@ -159,7 +158,7 @@ class NaiveMarket(NaiveLedger):
         self.s["prices"].append((date, price_e4))
 
     def fresh(self, name: str) -> int:
-        """The last fixing, of today or the business day before."""
+        """Return the latest fixing; reject it if it is older than the previous business day."""
         fixes = self.s[name]
         need(fixes and fixes[-1][0] >= last_day(self.today()), "E_FX_STALE")
         return int(fixes[-1][1])
@@ -183,7 +182,7 @@ class NaiveMarket(NaiveLedger):
         self.s["titles"][title] = id_
 
     def series_define(self, me: str, _: Any, id_: str, **terms: Any) -> None:
-        """Only of what the walks define: bonds, sukuk and metal, with a denomination that fits."""
+        """Define a series, validating only its id, denomination and underlying asset."""
         need(id_ not in self.series and id_ != "PKR", "E_DUP")
         wanted = 1 if terms["instrument"] == "commodity" else 10_000_000
         need(terms["denomination"] == wanted, "E_TERMS")
@@ -240,10 +239,10 @@ class NaiveMarket(NaiveLedger):
         else:
             need({cash["custodian"], paper["custodian"]} == {me}, "E_ROLE")
             need(self.s["parties"][cash["owner"]]["role"] in ("investor", "vasp"), "E_ROLE")
-            most = min(max(found["target"] // 200, 25 * MILLION), 500 * MILLION)
+            limit = min(max(found["target"] // 200, 25 * MILLION), 500 * MILLION)
             if self.series[found["series"]]["instrument"] == "sukuk":
-                most = min(found["target"] // 400, 250 * MILLION)
-            need(amount <= most, "E_NCB_CAP")
+                limit = min(found["target"] // 400, 250 * MILLION)
+            need(amount <= limit, "E_NCB_CAP")
         found["bids"].append({
             "dealer": me, "reference": reference, "amount": amount, "cash": cash_account,
             "paper": securities_account, "who": cash["owner"], "gets": 0,
@@ -264,7 +263,7 @@ class NaiveMarket(NaiveLedger):
         found |= {"status": "CLOSED", "cutoff": cutoff, "amount": amount}
 
     def shares(self, found: Fields) -> dict[int, int]:
-        """Face value by place in the book; what follows from the close."""
+        """The face value allotted to each bid of a closed auction, by bid number."""
         left, gets = found["amount"], {}
         ranked = sorted(
             (b for b in found["bids"] if b["worth"] is not None),
@@ -356,7 +355,7 @@ class NaiveMarket(NaiveLedger):
             self.series[series] = self.series[series] | {"rules": rules}
 
     def price(self, found: Fields, bid: Fields) -> int:
-        """10^-4 per 100, without accrued interest."""
+        """The clean price that a bid pays, in 10^-4 per 100 of face value."""
         if self.series[found["series"]]["instrument"] == "sukuk":
             return 1_000_000 if found["rates"] else int(found["cutoff"])
         if bid["worth"] is not None:
@@ -421,13 +420,13 @@ class NaiveMarket(NaiveLedger):
 
 
 def quorum(n: int) -> int:
-    """The least number of which two sets share more than f of n."""
+    """The smallest size at which any two subsets of n validators share more than f."""
     f = (n - 1) // 3
     return next(q for q in range(n + 1) if 2 * q - n > f)
 
 
 def accrued_e4(terms: Fields, day: datetime.date) -> Fraction:
-    """Of bonds, half-yearly on the day of the month of issue; a sukuk's begins at issue here."""
+    """Accrued interest in 10^-4 per 100: actual/actual for bonds, actual/365 for sukuk."""
     if terms["instrument"] == "mtb":
         return Fraction(0)
     start, end = period(terms, day)
@@ -437,7 +436,7 @@ def accrued_e4(terms: Fields, day: datetime.date) -> Fraction:
 
 
 def period(terms: Fields, day: datetime.date) -> tuple[datetime.date, datetime.date]:
-    """The half-year around a day; schedules of the walks fall on a day that all months have."""
+    """The half-year coupon period that contains ``day``; month ends are not handled."""
     start = terms["issue"]
     while True:
         end = half_year_after(start)
@@ -452,7 +451,7 @@ def half_year_after(day: datetime.date) -> datetime.date:
 
 
 def price_at(terms: Fields, day: datetime.date, pct: Decimal) -> Decimal:
-    """Clean, per 100, at a yield in percent."""
+    """The clean price per 100 at a yield of ``pct`` percent."""
     if terms["instrument"] == "mtb":
         return 100 / (1 + pct * (terms["maturity"] - day).days / 36_500)
     start, end = period(terms, day)
@@ -469,7 +468,7 @@ def price_at(terms: Fields, day: datetime.date, pct: Decimal) -> Decimal:
 
 
 def yield_at(terms: Fields, day: datetime.date, price_e4: int) -> Decimal:
-    """By halving: two yields between which the price lies, until nothing is between them."""
+    """The yield in percent at a clean price, found by bisection."""
     low, high = Decimal(-90), Decimal(1000)
     for _ in range(130):
         middle = (low + high) / 2

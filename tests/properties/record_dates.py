@@ -1,6 +1,6 @@
-"""As ``two_markets``, with most acts around record dates: trades, issues and orders that straddle.
+"""Differential walks whose trades, issues and orders straddle coupon record dates.
 
-The ledger's trace is kept, so that the checks can judge the same walk as a third party.
+The ledger's trace is kept, so that the checks can also judge each walk.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ HOLDERS = ("exchange-a", "exchange-b", "dealer-1", "dealer-2")
 
 
 def _series(month: int, day: int, years: int, **more: Any) -> Series:
-    """Matures in ``years``, on this day of March or September; pays on it in March 2021."""
+    """A series that matures in ``years`` on the given day, and pays a coupon in March 2021."""
     maturity = datetime.date(2021 + years, month, day)
     kind = more["instrument"]
     length = 3 if kind == "sukuk" or years < 3 else 5
@@ -58,8 +58,8 @@ START = replace(
     balances=(
         *(item for item in two_markets.START.balances if item.asset == "PKR"),
         *(
-            OpeningBalance(account=f"{house}/main", asset=id_, amount=(12 - place) * UNIT)
-            for house in HOLDERS
+            OpeningBalance(account=f"{holder}/main", asset=id_, amount=(12 - place) * UNIT)
+            for holder in HOLDERS
             for place, id_ in enumerate(IDS)
         ),
     ),
@@ -69,14 +69,14 @@ assert all(series.rules == Rules() for series in SERIES)
 
 
 class RecordDates(TwoMarkets):
-    """Both markets over a dozen business days."""
+    """The real and the reference ledger, driven through a dozen business days with coupons."""
 
     def __init__(self) -> None:
-        self.told = TracedDesk(START)
-        super().__init__(START, self.told)
+        self.traced = TracedDesk(START)
+        super().__init__(START, self.traced)
 
     def series(self, stream: Stream, days: int = 1) -> str:
-        """Mostly one whose coupon is paid in so many business days, at most two."""
+        """Draw a series, usually one that pays a coupon in ``days`` to two business days."""
         first = next_day(self.naive.s["day"] or self.naive.first_day)
         soon = {first, next_day(first)} if days == 1 else {next_day(first)}
         known = self.naive.series.items()
@@ -84,7 +84,7 @@ class RecordDates(TwoMarkets):
         return stream.pick(due if due and stream.below(6) else IDS)
 
     def coupon(self, stream: Stream) -> tuple[str, int]:
-        """A series and its coupon that is due, or else the next one."""
+        """Draw a series, and return it with the number of its next unpaid coupon."""
         id_ = stream.pick(IDS)
         dates = self.naive.series[id_]["coupons"]
         first = sum(pays_on(day) < self.naive.first_day for day in dates)
@@ -98,7 +98,7 @@ def _face(both: RecordDates, stream: Stream) -> dict[str, Any]:
 
 def _propose(both: RecordDates, stream: Stream) -> Act:
     seller = stream.pick(HOLDERS)
-    buyer = stream.pick([house for house in HOLDERS if house != seller])
+    buyer = stream.pick([holder for holder in HOLDERS if holder != seller])
     ends = {"source": f"{seller}/main", "target": f"{buyer}/main"}
     back = {"source": f"{buyer}/main", "target": f"{seller}/main"}
     wait = stream.pick((20_000, 10**9, 10**9, 10**9))
@@ -113,8 +113,8 @@ def _propose(both: RecordDates, stream: Stream) -> Act:
     return seller, "DVP_PROPOSE", (), fields
 
 
-def _go_on(both: RecordDates, stream: Stream) -> Act:
-    """Accepting is quick, settling isn't."""
+def _advance_trade(both: RecordDates, stream: Stream) -> Act:
+    """Accept, settle or cancel a trade; accepting is likeliest, so that trades stay pending."""
     dvps = both.naive.s["dvps"]
     kind = stream.pick((*("DVP_ACCEPT",) * 5, *("DVP_SETTLE",) * 2, "DVP_CANCEL"))
     wanted = "PROPOSED" if kind == "DVP_ACCEPT" else "ACCEPTED"
@@ -131,7 +131,7 @@ def _transfer(both: RecordDates, stream: Stream) -> Act:
         "target": f"{target}/{place}",
         "amount": _face(both, stream),
     }
-    if not stream.below(6):  # somebody runs out of cash
+    if not stream.below(6):  # the sender runs out of cash
         fields["amount"] = money(both.naive.held(f"{source}/main", "PKR")[0] or 1)
     return source, "TRANSFER", (), fields
 
@@ -152,17 +152,17 @@ def _order(both: RecordDates, stream: Stream) -> Act:
     return stream.pick(("pvara", "sbp")), "FREEZE", (), fields
 
 
-def _whole(both: RecordDates, stream: Stream) -> Act:
-    """An account or a party out of the game for a while."""
+def _restrict(both: RecordDates, stream: Stream) -> Act:
+    """Freeze or release an entire account or party, or bar or readmit a party."""
     held, barred = both.naive.s["held"], both.naive.s["barred"]
     if held and stream.below(4):
         (kind, id_), by, order = stream.pick(held)
         return by, "UNFREEZE", (), {kind: id_, "order": order}
-    house = stream.pick(HOLDERS)
+    holder = stream.pick(HOLDERS)
     if not stream.below(4):
         kind = "PARTY_READMIT" if barred else "PARTY_BAR"
-        return "pvara", kind, (), {"party": next(iter(barred), house), "order": "o4"}
-    what = stream.pick(({"party": house}, {"account": f"{house}/main"}))
+        return "pvara", kind, (), {"party": next(iter(barred), holder), "order": "o4"}
+    what = stream.pick(({"party": holder}, {"account": f"{holder}/main"}))
     return stream.pick(("pvara", "sbp")), "FREEZE", (), what | {"order": stream.pick(("o1", "o2"))}
 
 
@@ -198,7 +198,7 @@ def _redeem(both: RecordDates, stream: Stream) -> Act:
 
 
 def _cancel(both: RecordDates, stream: Stream) -> Act:
-    """Of what has come back to the ministry, or hasn't."""
+    """Cancel securities, usually ones that the ministry holds."""
     fields = {"account": stream.pick(("mof/own", "mof/own", "mof/own", "dealer-1/main"))}
     came = [
         id_
@@ -219,9 +219,10 @@ def _rate(both: RecordDates, stream: Stream) -> Act:
 
 
 RecordDates.makers = TwoMarkets.makers | {
-    "propose": _propose, "go on": _go_on, "transfer": _transfer, "order": _order, "open": _open,
+    "propose": _propose, "go on": _advance_trade,
+    "transfer": _transfer, "order": _order, "open": _open,
     "bid": _bid, "close": _close, "coupon": _coupon, "redeem": _redeem, "pause": _pause,
-    "rates": _rate, "whole": _whole, "cancel": _cancel,
+    "rates": _rate, "whole": _restrict, "cancel": _cancel,
 }  # fmt: skip
 RecordDates.kinds = (
     *("propose",) * 10, *("go on",) * 16, *("transfer",) * 4, *("order",) * 5, *("open",) * 4,

@@ -1,4 +1,4 @@
-"""Random days on the ledger: money is conserved, postings tell everything, failures nothing.
+"""Ledger invariants: money is conserved, postings explain balances, failures change nothing.
 
 A hypothesis state machine sends random transactions, valid and not, some several to a block,
 and rebuilds balances from postings alone.
@@ -75,7 +75,7 @@ class LedgerMachine(RuleBasedStateMachine):
         assert len(outcome.receipts) == len(batch.requests) == len(outcome.results)
 
     def read(self, receipt: Receipt) -> None:
-        """Follow the journal; each receipt balances per asset."""
+        """Apply a receipt's postings, and assert that they balance for each asset."""
         if receipt.code != "OK":
             assert not receipt.postings
             assert not receipt.minted
@@ -123,16 +123,16 @@ class LedgerMachine(RuleBasedStateMachine):
         who=st.sampled_from(TRADERS),
         kind=st.sampled_from(["ACCEPT", "ACCEPT", "SETTLE", "SETTLE", "CANCEL"]),
     )
-    def go_on(self, id_: str, who: str, kind: str) -> None:
+    def advance_trade(self, id_: str, who: str, kind: str) -> None:
         self.queue(who, f"DVP_{kind}", id=id_)
 
     @rule(id_=ids, price=amounts, end=st.sampled_from(["SETTLE", "CANCEL", ""]))
     def trade(self, id_: str, price: int, end: str) -> None:
-        """A settlement that goes through if both sides have it."""
+        """Propose and accept a trade, which succeeds if both sides have the funds."""
         self.propose(id_, "exchange-a", "exchange-b", 10 * MILLION, price, False)
-        self.go_on(id_, "exchange-b", "ACCEPT")
+        self.advance_trade(id_, "exchange-b", "ACCEPT")
         if end:
-            self.go_on(id_, "exchange-a", end)
+            self.advance_trade(id_, "exchange-a", end)
 
     @rule(
         who=st.sampled_from(["pvara", "sbp", "mof"]),
@@ -162,13 +162,13 @@ class LedgerMachine(RuleBasedStateMachine):
 
     @rule()
     def repeat(self) -> None:
-        """Everything of the last block again."""
+        """Resubmit the requests of the last block."""
         if self.blocks:
             self.pending.extend(self.blocks[-1].requests[:BLOCK])
 
     @rule(dealer=st.sampled_from(["dealer-1", "dealer-2"]), reference=st.integers(1, 9))
     def auction(self, dealer: str, reference: int) -> None:
-        """One step of an auction that others may interleave with."""
+        """Open an auction and place one bid; other rules may interleave."""
         self.queue("sbp", "DAY_OPEN", date=AUCTION_DAY)
         self.queue("sbp", "AUCTION_OPEN", id="a", series="pib-51-3y", target=100 * MILLION)
         self.add(dealer, bid_body(dealer, reference, 100 * MILLION, 950_000))
@@ -195,7 +195,7 @@ class LedgerMachine(RuleBasedStateMachine):
         self.queue("sbp", "AUCTION_SETTLE", auction="a")
 
     @invariant()
-    def postings_tell_every_balance(self) -> None:
+    def postings_sum_to_every_balance(self) -> None:
         held: Balances = {}
         for key, balance in self.desk.ledger._state.of_kind("balance"):
             for partition in ("free", "reserved", "frozen"):

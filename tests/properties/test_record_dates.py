@@ -1,4 +1,4 @@
-"""Ledger, second model and checks agree on who gets a coupon, whatever straddles a record date."""
+"""The ledger, the reference model and the checks agree on coupons around record dates."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ JUDGES = ("entitlements", "coupons", "delivery-versus-payment", "conservation", 
 
 
 def walk(seed: int, count: int) -> RecordDates:
-    """So many acts, one to a block; then the checks read the trace."""
+    """Run ``count`` random transactions, one per block, and then check the trace."""
     both, stream = RecordDates(), Stream(seed, "walk")
     for _ in range(count):
         both.block([both.act(stream)], 1 + stream.below(2_000))
     for check in JUDGES:
-        result = both.told.verdict(check)
+        result = both.traced.verdict(check)
         assert result.ok, result.detail
     return both
 
 
-def test_they_agree_and_claims_were_settled() -> None:
+def test_ledger_matches_the_model_on_coupon_claims_of_trades_and_auctions() -> None:
     claimed = {
         receipt.type
         for seed in range(4)
@@ -38,7 +38,7 @@ def test_they_agree_and_claims_were_settled() -> None:
     assert claimed == {"DVP_SETTLE", "AUCTION_SETTLE"}
 
 
-def test_they_agree_on_trades_that_outlive_their_series() -> None:
+def test_ledger_matches_the_model_on_trades_pending_at_redemption() -> None:
     both = walk(5, 500)
     sold = {value for r in both.desk.receipts for name, value in r.data if name == "transformed"}
     statuses = {both.desk.ledger.get("dvp", id_).status for id_ in sold}
@@ -50,7 +50,7 @@ def no_claims() -> Patch:
 
 
 def frozen_now() -> Patch:
-    """The orders that count are today's."""
+    """A mutant that freezes coupons by today's orders instead of those at the record date."""
 
     def frozen(income: entitlement.Income, account: str) -> tuple[int, object]:
         orders = restraint.orders_on(income._act, account, income.series.id)
@@ -60,7 +60,7 @@ def frozen_now() -> Patch:
 
 
 @pytest.mark.parametrize("broken", [no_claims, claims_forgotten, late_issues_lose, frozen_now])
-def test_a_broken_ledger_differs(broken: Callable[[], Patch]) -> None:
+def test_random_walks_detect_coupon_entitlement_mutants(broken: Callable[[], Patch]) -> None:
     with broken(), pytest.raises(AssertionError):
         for seed in range(12):
             walk(seed, 400)

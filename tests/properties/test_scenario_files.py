@@ -1,4 +1,4 @@
-"""Whatever stands in a file: a scenario, or ScenarioErrors. Never anything else."""
+"""For any input, the loader returns a scenario or raises ``ScenarioErrors``."""
 
 from __future__ import annotations
 
@@ -79,8 +79,8 @@ def document_of(stream: Stream, scalars: list[Any], odd_key: str) -> dict[str, A
     Hypothesis gives the scalars only: drawing the shape too takes it far longer than loading.
     """
 
-    def up_to(most: int) -> range:
-        return range(stream.between(0, most))
+    def up_to(limit: int) -> range:
+        return range(stream.between(0, limit))
 
     def key() -> str:
         return stream.pick(known_words()) if stream.below(4) else odd_key
@@ -126,7 +126,9 @@ def check(text: str, overrides: tuple[str, ...] = ()) -> None:
 
 @settings(max_examples=300)
 @given(st.lists(SCALARS, min_size=4, max_size=8), st.text(max_size=4))
-def test_any_document(scalars: list[Any], odd_key: str) -> None:
+def test_random_document_round_trips_or_raises_scenario_errors(
+    scalars: list[Any], odd_key: str
+) -> None:
     text = to_toml(document_of(Stream(0, repr((scalars, odd_key))), scalars, odd_key))
     note(text)
     check(text)
@@ -134,7 +136,9 @@ def test_any_document(scalars: list[Any], odd_key: str) -> None:
 
 @settings(max_examples=150)
 @given(st.sampled_from(shipped()), st.data())
-def test_a_shipped_file_with_a_slip_of_the_keyboard(name: str, data: st.DataObject) -> None:
+def test_shipped_file_with_a_typo_round_trips_or_raises_scenario_errors(
+    name: str, data: st.DataObject
+) -> None:
     lines = shipped_text(name).splitlines()
     row = data.draw(st.integers(min_value=0, max_value=len(lines) - 1))
     change = data.draw(st.sampled_from(["drop", "double", "swap", "cut", "insert"]))
@@ -170,12 +174,12 @@ def test_a_shipped_file_with_a_slip_of_the_keyboard(name: str, data: st.DataObje
         ),
     )
 )
-def test_any_override(override: str) -> None:
+def test_random_override_round_trips_or_raises_scenario_errors(override: str) -> None:
     check(shipped_text("quick"), (override,))
 
 
 SAMPLES = ("quick", "explore-base", "explore-money", "equivocating-primary", "court-order")
-"""Quick ones that use most kinds of values."""
+"""Fast shipped scenarios that together use most value types."""
 DAMAGE: tuple[Any, ...] = (
     "PD 1", "", " ", "é\n", "v0", "1us", "-5s", "9" * 29 + "h", "1e99999999999999999999 PKR",
     "1 PKR", "[/x]", "x" * 5000, 0, 1, -1, 10**30, Decimal("1e30"), Decimal("1e-30"),
@@ -185,7 +189,7 @@ DAMAGE: tuple[Any, ...] = (
 
 
 def places(value: Any, path: tuple[str | int, ...] = ()) -> Iterator[tuple[str | int, ...]]:
-    """Everything in a document that can be damaged."""
+    """Yield the path of every value in a document."""
     if path:
         yield path
     if not isinstance(value, dict | list):
@@ -197,8 +201,9 @@ def places(value: Any, path: tuple[str | int, ...] = ()) -> Iterator[tuple[str |
 
 @settings(max_examples=100)
 @given(st.sampled_from(SAMPLES), st.data())
-def test_a_damaged_value_ends_in_a_verdict(name: str, data: st.DataObject) -> None:
-    """Whatever one value becomes: the run has a result, or the file is wrong."""
+def test_run_with_one_damaged_value_never_ends_in_an_internal_error(
+    name: str, data: st.DataObject
+) -> None:
     document = to_document(load(name, ["consensus.signatures=fast"]))
     *way, last = data.draw(st.sampled_from(list(places(document))))
     here: Any = document
@@ -207,14 +212,14 @@ def test_a_damaged_value_ends_in_a_verdict(name: str, data: st.DataObject) -> No
     here[last] = data.draw(st.sampled_from(DAMAGE))
     with TemporaryDirectory() as folder, chdir(folder):
         Path("damaged.toml").write_text(to_toml(document), encoding="utf-8")
-        told = StringIO()
-        with redirect_stdout(told), redirect_stderr(told), pytest.raises(SystemExit) as end:
+        output = StringIO()
+        with redirect_stdout(output), redirect_stderr(output), pytest.raises(SystemExit) as end:
             entry.main(["run", "./damaged.toml", "--trace", "off"])
-    assert end.value.code in range(6), told.getvalue()
-    assert told.getvalue().strip()
+    assert end.value.code in range(6), output.getvalue()
+    assert output.getvalue().strip()
 
 
-def test_numbers_beyond_any_size_are_refused() -> None:
+def test_probability_with_a_huge_exponent_is_rejected() -> None:
     for override in (
         "network.loss=1e99999999999999999999",
         "network.loss=-1e-99999999999999999999",

@@ -1,4 +1,4 @@
-"""Two ledgers that share no code agree on every receipt and every balance."""
+"""The ledger and its reference model agree on every receipt code and balance."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.properties.two_ledgers import START, TwoLedgers
 
 
 class Machine(RuleBasedStateMachine):
-    """Blocks of a few random acts, some after a pause that lets instructions expire."""
+    """Executes blocks of random transactions, some after a delay in which trades expire."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -30,15 +30,14 @@ TestMachine.settings = settings(max_examples=25, stateful_step_count=30, deadlin
 
 
 def walk(seed: int, count: int) -> TwoLedgers:
-    """So many acts, one to a block."""
+    """Run ``count`` random transactions on both ledgers, one per block."""
     both, stream = TwoLedgers(), Stream(seed, "walk")
     for _ in range(count):
         both.block([both.act(stream)], 1 + stream.below(2_000))
     return both
 
 
-def test_walks_reach_what_they_should() -> None:
-    """Some acts: most types succeed somewhere, most codes occur."""
+def test_random_walks_cover_most_transaction_types_and_receipt_codes() -> None:
     codes: dict[tuple[str, str], int] = {}
     for seed in range(8):
         for name, count in walk(seed, 250).codes.items():
@@ -54,7 +53,7 @@ def test_walks_reach_what_they_should() -> None:
     assert len({code for _, code in codes}) >= 25
 
 
-def test_the_same_acts_give_the_same_roots() -> None:
+def test_equal_transaction_sequences_give_equal_state_roots() -> None:
     first, second = walk(99, 60), walk(99, 60)
     assert first.desk.roots() == second.desk.roots()
     assert first.desk.roots() != (Ledger(START).state_root, Ledger(START).reply_root)

@@ -1,4 +1,4 @@
-"""Two markets that share no code agree on receipts, balances, the cap and who validates."""
+"""The ledger and its reference model agree on issuance, the programme cap and the validator set."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.simulation.broken_guards import Patch
 
 
 class Machine(RuleBasedStateMachine):
-    """Blocks of a few random acts."""
+    """Executes blocks of random transactions on both ledgers."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -32,15 +32,14 @@ TestMachine.settings = settings(max_examples=10, stateful_step_count=30, deadlin
 
 
 def walk(seed: int, count: int) -> TwoMarkets:
-    """So many acts, one to a block."""
+    """Run ``count`` random transactions on both ledgers, one per block."""
     both, stream = TwoMarkets(), Stream(seed, "walk")
     for _ in range(count):
         both.block([both.act(stream)], 1 + stream.below(2_000))
     return both
 
 
-def test_walks_reach_what_they_should() -> None:
-    """Some acts: what the market adds succeeds somewhere, and fails for its reasons."""
+def test_random_walks_cover_issuance_transactions_and_their_error_codes() -> None:
     seen: set[tuple[str, str]] = set()
     for seed in range(6):
         seen |= set(walk(seed, 250).codes)
@@ -64,8 +63,7 @@ def test_walks_reach_what_they_should() -> None:
         broken_guards.locked_rounded_down,
     ],
 )
-def test_a_broken_ledger_differs(broken: Callable[[], Patch]) -> None:
-    """One of a few walks shows it, as a code, a balance or a committee that isn't the other's."""
+def test_random_walks_detect_disabled_issuance_guards(broken: Callable[[], Patch]) -> None:
     with broken(), pytest.raises(AssertionError):
         for seed in range(12):
             walk(seed, 250)

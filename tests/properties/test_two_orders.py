@@ -1,4 +1,4 @@
-"""Two ledgers that share no code agree on what orders reach and which approval is used up."""
+"""The ledger and its reference model agree on freezes, forced transfers and approvals."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from tests.properties.two_orders import TwoOrders
 
 
 def walk(seed: int, count: int = 250) -> TwoOrders:
-    """So many acts, one to a block."""
+    """Run ``count`` random transactions on both ledgers, one per block."""
     both, stream = TwoOrders(other=bool(seed % 2)), Stream(seed, "walk")
     for _ in range(count):
         both.block([both.act(stream)], 1 + stream.below(2_000))
     return both
 
 
-def test_walks_reach_what_they_should() -> None:
+def test_random_walks_cover_frozen_transfers_and_trades_cancelled_by_orders() -> None:
     cancelled = 0
     codes: set[tuple[str, str]] = set()
     for seed in range(4):
@@ -87,8 +87,7 @@ def _any_trade(act: Act, account: str, asset: str, wanted: int) -> None:
         "deadlines-run",
     ],
 )
-def test_a_broken_ledger_differs(broken: tuple[Any, str, Any]) -> None:
-    """One of a few walks shows it, as a code or a balance that isn't the other's."""
+def test_random_walks_detect_freeze_and_approval_mutants(broken: tuple[Any, str, Any]) -> None:
     with swapped(broken), pytest.raises(AssertionError):
         for seed in range(12):
             walk(seed)

@@ -1,4 +1,4 @@
-"""Whatever goes wrong: a run that "holds" has nothing open, and one that has says so."""
+"""Under random faults, a run passes only if all work is done."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from tests.properties.verdicts import judged
 SEEDS = 60
 
 
-def test_a_verdict_that_holds_leaves_nothing_open() -> None:
+def test_passing_run_has_no_open_request_and_no_lagging_validator() -> None:
     found = {seed: judged(seed) for seed in range(SEEDS)}
     assert not {seed: wrong for seed, (_, wrong) in found.items() if wrong}
     codes = {code for code, _ in found.values()}

@@ -1,4 +1,4 @@
-"""Random acts, valid and not, on the ledger and on the naive one: codes and balances must agree."""
+"""Runs random valid and invalid transactions on the ledger and its reference model."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ START = replace(
     balances=(
         *GENESIS.balances,
         *(
-            OpeningBalance(account=f"{house}/main", asset=asset, amount=60 * MILLION)
-            for house in ("exchange-a", "exchange-b", "dealer-1")
+            OpeningBalance(account=f"{holder}/main", asset=asset, amount=60 * MILLION)
+            for holder in ("exchange-a", "exchange-b", "dealer-1")
             for asset in ("mtb-364", "pib-ruled")
         ),
         OpeningBalance(account="ali/main", asset="pib-51-3y", amount=30 * MILLION),
@@ -56,19 +56,19 @@ START = replace(
 )
 ASSETS = ("PKR", "pib-51-3y", "mtb-364", "pib-ruled")
 AMOUNTS = (1, 500_000, 10_000_000, 10 * MILLION, 20 * MILLION, 30 * MILLION, 60 * MILLION)
-HOUSES = ("exchange-a", "exchange-b", "dealer-1", "dealer-2", "ali", "sara")
+HOLDERS = ("exchange-a", "exchange-b", "dealer-1", "dealer-2", "ali", "sara")
 BLOCK_US = 1_000
 Act = tuple[str, str, tuple[str, ...], dict[str, Any]]
-"""(sender, type, co-signers, fields)"""
+"""A transaction as (sender, type, co-signers, fields)."""
 
 
 def naive() -> NaiveLedger:
-    """The naive ledger at the same beginning."""
+    """Create the reference ledger at the genesis ``START``."""
     return NaiveLedger(**beginning(START))
 
 
 def beginning(start: Genesis) -> dict[str, Any]:
-    """A genesis in plain values, as the naive ledger takes it."""
+    """Convert a genesis to the constructor arguments of the reference ledger."""
     with ROLES_CSV.open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))
     names = (
@@ -94,7 +94,7 @@ def beginning(start: Genesis) -> dict[str, Any]:
 
 
 def _terms(item: Series) -> dict[str, Any]:
-    """Coupons backward from maturity, every six months: these fall on the 5th."""
+    """A series' terms as plain values, with coupon dates every six months back from maturity."""
     coupons: list[datetime.date] = []
     day = item.maturity_date
     while item.instrument in ("pib", "sukuk") and day > item.issue_date:
@@ -119,7 +119,7 @@ def _terms(item: Series) -> dict[str, Any]:
 
 
 class TwoLedgers:
-    """Both ledgers, block by block."""
+    """Drives the real and the reference ledger in lockstep."""
 
     kinds: tuple[str, ...]
     makers: dict[str, Callable[[Any, Stream], Act]]
@@ -133,7 +133,7 @@ class TwoLedgers:
         self.acts = 0
 
     def block(self, acts: list[Act], after_us: int = BLOCK_US) -> None:
-        """Execute on both, and compare codes and every balance."""
+        """Execute a block on both ledgers, and compare receipt codes and balances."""
         before_us = self.desk.time_us
         requests: list[Request] = [
             self.desk.request(sender, body_of(kind, fields), cosigners)
@@ -144,7 +144,7 @@ class TwoLedgers:
         for act, receipt in zip(acts, outcome.receipts, strict=True):
             expected = self.naive.do(act[0], act[1], act[2], act[3])
             assert receipt.code == expected, (act, receipt, expected)
-            assert all(posting.delta for posting in receipt.postings), "of nothing none is left"
+            assert all(posting.delta for posting in receipt.postings), "no posting is zero"
             name = (act[1], receipt.code)
             self.codes[name] = self.codes.get(name, 0) + 1
         self.acts += len(acts)
@@ -152,7 +152,7 @@ class TwoLedgers:
         self.compare()
 
     def compare(self) -> None:
-        """Every partition of every holding."""
+        """Assert that both ledgers have equal free, reserved and frozen balances."""
         state = self.desk.ledger._state
         ours = {
             (name[1], name[2]): [held.free, held.reserved, held.frozen]
@@ -162,20 +162,20 @@ class TwoLedgers:
         assert ours == theirs
 
     def act(self, stream: Stream) -> Act:
-        """One random act; about half of them make sense."""
+        """Draw a random transaction; about half are valid."""
         if self.naive.s["paused"] and not stream.below(3):
             return "mof", "UNPAUSE", ("sbp",), {}  # a pause is short, or little else would happen
         return self.makers[stream.pick(self.kinds)](self, stream)
 
-    # What an act needs to make sense
+    # Plausible field values
 
     def holder(self, stream: Stream) -> str:
-        """An account, mostly one that exists."""
+        """Draw an account id, usually an existing one."""
         known = [*self.naive.s["accounts"], "nowhere"]
         return stream.pick(known)
 
     def date(self, stream: Stream) -> datetime.date:
-        """The next business day, mostly."""
+        """Draw a date, usually the next business day."""
         day = self.naive.s["day"]
         right = next_day(day) if day else FIRST
         return right if stream.below(8) else right + datetime.timedelta(days=1)
@@ -186,7 +186,7 @@ def _amount(stream: Stream) -> dict[str, Any]:
 
 
 def _transfer(both: TwoLedgers, stream: Stream) -> Act:
-    who = stream.pick(HOUSES)
+    who = stream.pick(HOLDERS)
     source = f"{who}/main" if stream.below(10) else both.holder(stream)
     fields = {"source": source, "target": both.holder(stream), "amount": _amount(stream)}
     return who, "TRANSFER", (), fields
@@ -201,11 +201,11 @@ def _cash(both: TwoLedgers, stream: Stream) -> Act:
 
 
 def _propose(both: TwoLedgers, stream: Stream) -> Act:
-    seller, buyer = stream.pick(HOUSES), stream.pick(HOUSES)
+    seller, buyer = stream.pick(HOLDERS), stream.pick(HOLDERS)
     asset, amount = stream.pick(ASSETS), stream.pick(AMOUNTS)
     owned = [
         (name, place[1])
-        for name in HOUSES
+        for name in HOLDERS
         for place, parts in both.naive.s["balances"].items()
         if place[0] == f"{name}/main" and place[1] != "PKR" and parts[0]
     ]
@@ -228,13 +228,13 @@ def _propose(both: TwoLedgers, stream: Stream) -> Act:
     return seller, "DVP_PROPOSE", (), fields
 
 
-def _go_on(both: TwoLedgers, stream: Stream) -> Act:
+def _advance_trade(both: TwoLedgers, stream: Stream) -> Act:
     kind = stream.pick(("DVP_ACCEPT", "DVP_ACCEPT", "DVP_SETTLE", "DVP_SETTLE", "DVP_CANCEL"))
     dvps = both.naive.s["dvps"]
     wanted = "ACCEPTED" if kind == "DVP_SETTLE" else "PROPOSED"
     live = [id_ for id_, dvp in dvps.items() if dvp["status"] == wanted]
     id_ = stream.pick(live) if live and stream.below(6) else f"d{stream.below(60)}"
-    who = dvps[id_]["counterparty"] if id_ in dvps and stream.below(6) else stream.pick(HOUSES)
+    who = dvps[id_]["counterparty"] if id_ in dvps and stream.below(6) else stream.pick(HOLDERS)
     return who, kind, (), {"id": id_}
 
 
@@ -257,7 +257,7 @@ def _freeze(both: TwoLedgers, stream: Stream) -> Act:
 
 
 def _traded(both: TwoLedgers, stream: Stream) -> dict[str, Any]:
-    """An account that gives something in a trade, and an amount that the trade stands in for."""
+    """Draw an account with an accepted trade, and an amount that reaches into its reservation."""
     trades = [dvp for dvp in both.naive.s["dvps"].values() if dvp["status"] == "ACCEPTED"]
     if not trades:
         return {}
@@ -269,13 +269,13 @@ def _traded(both: TwoLedgers, stream: Stream) -> dict[str, Any]:
 
 
 def _hold(both: TwoLedgers, stream: Stream) -> Act:
-    """An account or a party as a whole; lifted soon, or little would move."""
+    """Freeze an entire account or party; usually lift an existing freeze instead."""
     held = both.naive.s["held"]
     if held and stream.below(3):
         (kind, id_), by, order = stream.pick(held)
         who = by if stream.below(6) else stream.pick(("pvara", "sbp"))
         return who, "UNFREEZE", (), {kind: id_, "order": order}
-    what = {"party": stream.pick(HOUSES)} if stream.below(2) else {"account": both.holder(stream)}
+    what = {"party": stream.pick(HOLDERS)} if stream.below(2) else {"account": both.holder(stream)}
     order = stream.pick(("o1", "o1", "o2", ""))
     return stream.pick(("pvara", "sbp", "sbp", "mof")), "FREEZE", (), what | {"order": order}
 
@@ -293,7 +293,7 @@ def _force(both: TwoLedgers, stream: Stream) -> Act:
 
 
 def _licence(both: TwoLedgers, stream: Stream) -> Act:
-    # Mostly back up: with all licences gone little else would happen.
+    # Usually restore the licence; without licences, few transactions would succeed.
     states = ("SUSPENDED", "LICENSED", "LICENSED", "LICENSED", "NOC_GRANTED", "APPLIED")
     state = stream.pick(states) if stream.below(40) else "REVOKED"
     party = stream.pick(("exchange-a", "exchange-b", "exchange-n"))
@@ -321,7 +321,7 @@ def _pause(both: TwoLedgers, stream: Stream) -> Act:
 
 def _claim(both: TwoLedgers, stream: Stream) -> Act:
     who = stream.pick(("exchange-a", "dealer-1", "pvara", "sbp"))
-    subject = stream.pick(HOUSES)
+    subject = stream.pick(HOLDERS)
     topic = stream.pick(("identity", "accredited", "accredited", "approval", "odd"))
     fields: dict[str, Any] = {"subject": subject, "topic": topic}
     if topic == "approval":
@@ -335,7 +335,7 @@ def _claim(both: TwoLedgers, stream: Stream) -> Act:
     if topic == "approval":
         fields["amount"] = stream.pick(AMOUNTS)
         if stream.below(2):
-            fields["buyer"] = stream.pick((*HOUSES, "nobody"))
+            fields["buyer"] = stream.pick((*HOLDERS, "nobody"))
     if stream.below(2):
         fields["expires"] = FIRST + datetime.timedelta(days=stream.below(12))
     return who, "CLAIM_ADD", (), fields
@@ -355,17 +355,17 @@ def _account(both: TwoLedgers, stream: Stream) -> Act:
 
 
 def _bar(both: TwoLedgers, stream: Stream) -> Act:
-    """Out of the market, and soon back."""
+    """Bar a party or, usually, readmit a barred one."""
     barred = list(both.naive.s["barred"])
     order = stream.pick(("o1", "o1", "o1", ""))
     if barred and stream.below(4):
         return "pvara", "PARTY_READMIT", (), {"party": stream.pick(barred), "order": order}
     kind = "PARTY_BAR" if stream.below(6) else "PARTY_READMIT"
-    return "pvara", kind, (), {"party": stream.pick((*HOUSES, "mof", "x")), "order": order}
+    return "pvara", kind, (), {"party": stream.pick((*HOLDERS, "mof", "x")), "order": order}
 
 
 def _recover(both: TwoLedgers, stream: Stream) -> Act:
-    """A new key, or the first one again: without it nobody can countersign."""
+    """Replace a party's key, or restore the original, which it needs to countersign."""
     keys, first = both.naive.s["keys"], both.naive.first_keys
     changed = [id_ for id_ in keys if keys[id_] != first[id_]]
     party = stream.pick(("ali", "sara", "exchange-b", "sbp", "x"))
@@ -405,8 +405,8 @@ def _fix(both: TwoLedgers, stream: Stream) -> Act:
     return "sbp", "PRICE_FIX", (), {"date": date, "metal": "gold", "price_e4": 10**9}
 
 
-def _stranger(both: TwoLedgers, stream: Stream) -> Act:
-    """Any act, by anybody."""
+def _random_sender(both: TwoLedgers, stream: Stream) -> Act:
+    """Draw any transaction, with a random sender."""
     _, kind, cosigners, fields = both.act(stream)
     return stream.pick([p.id for p in START.parties]), kind, cosigners, fields
 
@@ -415,7 +415,7 @@ MAKERS: dict[str, Callable[[Any, Stream], Act]] = {
     "transfer": _transfer,
     "cash": _cash,
     "propose": _propose,
-    "go on": _go_on,
+    "go on": _advance_trade,
     "freeze": _freeze,
     "force": _force,
     "licence": _licence,
@@ -429,7 +429,7 @@ MAKERS: dict[str, Callable[[Any, Stream], Act]] = {
     "fix": _fix,
     "bar": _bar,
     "recover": _recover,
-    "stranger": _stranger,
+    "stranger": _random_sender,
 }
 KINDS: tuple[str, ...] = (
     *("transfer",) * 6, *("propose",) * 5, *("go on",) * 8, *("claim",) * 4, *("coupon",) * 4,

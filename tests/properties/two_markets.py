@@ -1,4 +1,4 @@
-"""As ``two_ledgers``, where securities are issued: auctions, sukuk, metal, cap and validators."""
+"""Differential walks over issuance: auctions, sukuk, metal, the programme cap and validators."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from tests.properties.two_ledgers import BOND, FIRST, MAKERS, SHORT, Act, TwoLed
 from tests.unit.ledger.support import MILLION, Desk, key, money
 
 CAP_CENTS = 250_000_000
-SEATS = ("node-1", "node-2", "node-3", "node-4", "exchange-b")
+VALIDATORS = ("node-1", "node-2", "node-3", "node-4", "exchange-b")
 NEW_SUKUK = tuple(f"gis-new-{number}" for number in range(3))
-"""Defined in genesis, and bid in rates until an auction sets their rental."""
+"""Sukuk in genesis without a rental rate; their first auction sets it."""
 START = replace(
     two_ledgers.START,
     assets=tuple(
@@ -41,7 +41,7 @@ START = replace(
             for number, id_ in enumerate(NEW_SUKUK)
         ),
     ),
-    validators=tuple(Seat(id=id_, public_key=key(f"{id_} votes")) for id_ in SEATS),
+    validators=tuple(Seat(id=id_, public_key=key(f"{id_} votes")) for id_ in VALIDATORS),
     policies=Policies(programme_cap_cents=CAP_CENTS),
     checkpoint_interval=2,
     window=4,
@@ -55,7 +55,7 @@ SIZES = tuple(n * MILLION for n in (1, 10, 20, 60, 100, 150, 300))
 
 
 def naive_market(start: Genesis = START) -> NaiveMarket:
-    """The naive market at the same beginning."""
+    """Create the reference market at the genesis ``start``."""
     locks: dict[tuple[str, str], int] = {}
     for item in start.balances:
         if item.fx_rate_e4:
@@ -63,7 +63,7 @@ def naive_market(start: Genesis = START) -> NaiveMarket:
             locks[item.account, item.asset] = locks.get((item.account, item.asset), 0) + cents
     return NaiveMarket(
         cap=start.policies.programme_cap_cents,
-        members=list(SEATS),
+        members=list(VALIDATORS),
         interval=start.checkpoint_interval,
         window=start.window,
         locks=locks,
@@ -74,7 +74,7 @@ def naive_market(start: Genesis = START) -> NaiveMarket:
 
 
 class TwoMarkets(TwoLedgers):
-    """Both markets, block by block; beyond balances also the cap and the committee."""
+    """Drives both ledgers in lockstep, and also compares cap usage and the validator set."""
 
     naive: NaiveMarket
 
@@ -99,7 +99,7 @@ class TwoMarkets(TwoLedgers):
         return [id_ for id_, a in self.naive.s["auctions"].items() if a["status"] == status]
 
     def one(self, stream: Stream, status: str) -> str:
-        """An auction, mostly one in this state."""
+        """Draw an auction id, usually of an auction with this status."""
         known = self.auctions(status)
         return stream.pick(known) if known and stream.below(8) else f"a{stream.below(12)}"
 
@@ -214,7 +214,7 @@ def _move_metal(both: TwoMarkets, stream: Stream) -> Act:
 
 def _validators(both: TwoMarkets, stream: Stream) -> Act:
     members = both.naive.s["members"]
-    signers = [id_ for id_ in (*SEATS, "node-5") if stream.below(8)]
+    signers = [id_ for id_ in (*VALIDATORS, "node-5") if stream.below(8)]
     sender = stream.pick(signers or ["node-1"])
     change = stream.pick(("add", "remove"))
     who = stream.pick(("node-5", "node-6", "nobody", *members))

@@ -1,4 +1,4 @@
-"""As ``two_ledgers``, where little happens but what orders are about."""
+"""Differential walks that concentrate on freezes, forced transfers and approvals."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ OTHER = Policies(forced_transfer_exceeds=("pause",), deadlines_while_paused="sto
 
 
 class TwoOrders(TwoLedgers):
-    """Trades that reserve, transfers that need an approval, and the orders themselves; with
-    ``other`` policies for pauses and for what orders exceed."""
+    """Drives both ledgers with trades, approvals and authorities' orders; ``other`` selects the
+    non-default policies for pauses and forced transfers."""
 
     def __init__(self, *, other: bool = False) -> None:
         start = replace(START, policies=OTHER) if other else START
@@ -32,7 +32,7 @@ class TwoOrders(TwoLedgers):
 
 
 def _trade(both: TwoLedgers, stream: Stream) -> Act:
-    """Of one house's bonds, until most are reserved."""
+    """Propose or accept a trade of one of two sellers, so that most of their bonds are reserved."""
     proposed = [id_ for id_, dvp in both.naive.s["dvps"].items() if dvp["status"] == "PROPOSED"]
     if proposed and stream.below(5):
         id_ = stream.pick(proposed)
@@ -66,7 +66,7 @@ def _approve(both: TwoLedgers, stream: Stream) -> Act:
 
 
 def _seize(both: TwoLedgers, stream: Stream) -> Act:
-    """Bonds with rules for their holders."""
+    """Force a transfer of the bond that restricts its holders."""
     source, target = stream.pick(("exchange-a", "dealer-1")), stream.pick(("exchange-b", "ali"))
     fields = {"source": f"{source}/main", "target": f"{target}/main", "order": "o9"}
     amount = money(stream.pick((1, 20, 50)) * MILLION, RULED.id)

@@ -1,8 +1,8 @@
-"""A verdict held against the state of the world that it is about, by none of the checks' code.
+"""Compares a run's verdict with the final cluster state, independently of the checks.
 
-"Holds" must mean: all that any honest client's user wanted has a result, and every honest validator
-that no fault holds is level. Runs are drawn as exploring draws them, and in every second one some
-faults never end.
+A pass must mean that every request of an honest client has a result, and that every honest
+validator without an active fault has caught up. Faults are drawn as by ``explore``; for odd seeds,
+some are made permanent.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def base() -> Scenario:
 
 
 def scenario_of(seed: int) -> Scenario:
-    """The run of one seed."""
+    """Draw the scenario for one seed."""
     strategy = ("random", "swarm")[seed // 2 % 2]
     scenario = drawn(base(), strategy, MODELS["explore-base"], seed)
     if seed % 2:
@@ -43,14 +43,14 @@ def scenario_of(seed: int) -> Scenario:
 
 
 def _lasting(fault: Fault, lot: int) -> Fault:
-    """The same without an end, for a third of those that can do without."""
+    """Make the fault permanent if its kind allows that and ``lot`` is a multiple of three."""
     if lot % 3 or not isinstance(fault, LASTING) or fault.every is not None:
         return fault
     return replace(fault, for_=None, until=None)
 
 
 def judged(seed: int) -> tuple[int, str]:
-    """(exit code, what contradicts the verdict "holds"; empty if nothing does)."""
+    """Run a seed; return its exit code and any unfinished work that contradicts a pass."""
     simulation = build(scenario_of(seed), memoise=True)
     result = simulation.run()
     wrong = "" if result.exit_code != ExitCode.OK else "; ".join(_left_over(simulation))

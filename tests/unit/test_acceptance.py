@@ -1,4 +1,4 @@
-"""The acceptance areas: what they ask for, how they resume, and that each figure can fall short."""
+"""Steps, resumption and verdicts of the acceptance areas."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from tests.acceptance.command import Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.mutants import MUTANTS
 
-WHOLE = Scale()
+FULL = Scale()
 
 
-def _names(area: str, scale: Scale = WHOLE) -> list[str]:
+def _names(area: str, scale: Scale = FULL) -> list[str]:
     return [step.name for step in acceptance.AREAS[area][0](scale)]
 
 
-def test_a_whole_area_asks_for_what_its_issue_does() -> None:
+def test_full_explore_and_pbft_areas_cover_all_seeds_and_mutants() -> None:
     for area, seeds in (("explore", explore.SEEDS), ("pbft", pbft.SEEDS)):
         names = _names(area)
         assert len(names) == len(set(names))
@@ -35,27 +35,27 @@ def test_a_whole_area_asks_for_what_its_issue_does() -> None:
 
 
 @pytest.mark.parametrize("name", pbft.CLASSICS)
-def test_a_classic_is_shipped_and_says_what_must_have_happened(name: str) -> None:
+def test_each_classic_scenario_has_coverage_expectations_and_all_its_seeds(name: str) -> None:
     assert load(name).expect.sometimes
     seeds = [step for step in _names("pbft") if step.startswith(f"classic/{name}/")]
     assert len(seeds) == pbft.CLASSIC_SEEDS
 
 
 @pytest.mark.parametrize("area", sorted(acceptance.AREAS))
-def test_a_sample_is_a_small_part_with_a_journal_of_its_own(area: str) -> None:
+def test_sampled_area_has_fewer_steps_and_its_own_journal(area: str) -> None:
     scale = Scale(2)
     assert 0 < len(_names(area, scale)) < len(_names(area))
-    assert acceptance.journal_of(area, scale).path != acceptance.journal_of(area, WHOLE).path
+    assert acceptance.journal_of(area, scale).path != acceptance.journal_of(area, FULL).path
 
 
-def test_the_last_chunk_of_a_sample_ends_where_it_should() -> None:
+def test_sampled_sweep_ends_at_the_sample_size() -> None:
     (first, _) = sweeps.sweep_steps(20_000, Scale(7))
     assert first.name == "sweep/random/0"
     assert first.run.args[:3] == ("random", 0, 7)  # type: ignore[attr-defined]
 
 
 def _journal(path: Path, scale: Scale, **changes: dict[str, Any]) -> Journal:
-    """Everything as wanted, but for what ``changes`` say of steps (``_`` for ``/``)."""
+    """A passing PBFT journal, overridden by ``changes`` (step names with ``_`` for ``/``)."""
     journal = Journal(path / "pbft.jsonl", fresh=True)
     for step in pbft.steps(scale):
         journal.add(
@@ -82,13 +82,13 @@ def _good(step: Step, scale: Scale) -> dict[str, Any]:
 
 
 def _short(path: Path, **changes: dict[str, Any]) -> list[str]:
-    """Figures that fall short, but for rows of the list that nobody can plant yet."""
+    """The figures that miss their targets, ignoring inapplicable mutants."""
     scale = Scale(2)
     verdicts: list[Verdict] = pbft.verdicts(_journal(path, scale, **changes), scale)
-    return [v.figure for v in verdicts if not v.ok and "can't be planted" not in v.figure]
+    return [v.figure for v in verdicts if not v.ok and "can't be applied" not in v.figure]
 
 
-def test_a_journal_with_everything_as_wanted_passes(tmp_path: Path) -> None:
+def test_pbft_area_passes_when_all_results_meet_their_targets(tmp_path: Path) -> None:
     assert not _short(tmp_path)
 
 
@@ -105,14 +105,14 @@ def test_a_journal_with_everything_as_wanted_passes(tmp_path: Path) -> None:
         ({"mutant_2": {"swarm": {"seed": None, "runs": 9, "check": ""}}}, "  2 quorum 2f"),
     ],
 )
-def test_each_figure_can_fall_short(
+def test_bad_pbft_result_fails_the_matching_figure(
     tmp_path: Path, changes: dict[str, dict[str, Any]], figure: str
 ) -> None:
     short = _short(tmp_path, **changes)
     assert any(name.startswith(figure) for name in short), short
 
 
-def test_what_an_interrupt_cut_off_is_done_again(tmp_path: Path) -> None:
+def test_journal_drops_a_truncated_entry_and_keeps_later_ones(tmp_path: Path) -> None:
     path = tmp_path / "area.jsonl"
     Journal(path).add("a", {"x": 1})
     with path.open("a", encoding="utf-8") as file:
@@ -121,12 +121,13 @@ def test_what_an_interrupt_cut_off_is_done_again(tmp_path: Path) -> None:
     assert "a" in resumed
     assert "b" not in resumed
     assert len(resumed) == 1
+    resumed.add("c", {})
+    assert "c" in Journal(path)
 
 
-def test_a_part_of_an_area_is_measured_alone_and_judged_with_the_rest(
+def test_only_option_runs_matching_steps_and_defers_verdicts_until_all_are_done(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Verdicts need all that they are about."""
     done: list[str] = []
 
     def steps(_: Scale) -> list[Step]:
@@ -165,7 +166,7 @@ def test_a_part_of_an_area_is_measured_alone_and_judged_with_the_rest(
         ({"faults": -1, "wall_s": -1}, False),
     ],
 )
-def test_a_find_that_stays_big_or_takes_long_falls_short(
+def test_shrink_verdict_fails_when_the_result_is_too_large_or_too_slow(
     tmp_path: Path, small: dict[str, Any], ok: bool
 ) -> None:
     scale = Scale(2)
@@ -177,7 +178,7 @@ def test_a_find_that_stays_big_or_takes_long_falls_short(
     assert short == ([] if ok else ["shrinking a find of 2"])
 
 
-def test_seeds_per_second_count_each_sweep_by_its_length(tmp_path: Path) -> None:
+def test_speed_verdict_weights_each_sweep_by_its_cpu_time(tmp_path: Path) -> None:
     journal = Journal(tmp_path / "explore.jsonl")
     for first, runs, per_s in ((0, 500, 100.0), (500, 100, 200.0)):
         journal.add(f"sweep/swarm/{first}", {"runs": runs, "seeds_per_core_s": per_s})

@@ -1,4 +1,4 @@
-"""``make scenarios``: what it prints and ends with, how it resumes, and what it forgets."""
+"""Output, exit codes, resumption and cache invalidation of ``make scenarios``."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ BAD = {**GOOD, "exit_code": 4, "why": ["liveness: stuck"], "wall_ms": 9000}
 
 @pytest.fixture
 def played(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[tuple[str, int]]:
-    """What was run: everything is good but seed 2 of ``primary-crash``."""
+    """Replace runs with a fake that records its calls; only seed 2 of ``primary-crash`` fails."""
     calls: list[tuple[str, int]] = []
 
     def pretend(name: str, seed: int, settings: tuple[str, ...] = ()) -> dict[str, Any]:
@@ -44,7 +44,7 @@ def played(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[tuple[str, i
     return calls
 
 
-def test_a_real_run_tells_what_came_of_it() -> None:
+def test_play_returns_the_exit_code_digest_and_unmet_expectations() -> None:
     good = play("quick", 3, scenarios.FAST)
     assert (good["exit_code"], good["why"], good["missed"]) == (0, [], [])
     assert good["height"] > 30
@@ -56,7 +56,7 @@ def test_a_real_run_tells_what_came_of_it() -> None:
     assert len(bad["missed"]) == 1
 
 
-def test_a_bug_of_ours_is_that_seeds_result_and_no_end_to_the_others(
+def test_exception_in_a_run_is_recorded_as_exit_70_for_that_seed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def broken(*_: object, **__: object) -> None:
@@ -67,7 +67,7 @@ def test_a_bug_of_ours_is_that_seeds_result_and_no_end_to_the_others(
     assert (outcome["exit_code"], outcome["why"]) == (70, ["ZeroDivisionError: by zero"])
 
 
-def test_all_seeds_run_once_and_a_failure_is_told(
+def test_sweep_runs_each_seed_once_and_prints_failures(
     played: list[tuple[str, int]], capsys: pytest.CaptureFixture[str]
 ) -> None:
     wanted = ["quick", "primary-crash", "--seeds", "3"]
@@ -80,7 +80,7 @@ def test_all_seeds_run_once_and_a_failure_is_told(
     assert "primary-crash fails with 1 of 3 seeds: 2" in text
     assert "chainsim run primary-crash --seed 2" in text
     assert "liveness: stuck" in text
-    # What is done isn't done again, and a further seed is all that is run of a longer sweep.
+    # Journalled seeds are not repeated, even by a longer sweep.
     played.clear()
     assert scenarios.main(wanted) == 1
     assert played == []
@@ -90,7 +90,7 @@ def test_all_seeds_run_once_and_a_failure_is_told(
     assert len(played) == 7
 
 
-def test_an_interrupt_keeps_what_is_done_and_the_same_command_goes_on(
+def test_interrupted_sweep_resumes_without_repeating_seeds(
     played: list[tuple[str, int]],
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
@@ -115,7 +115,7 @@ def test_an_interrupt_keeps_what_is_done_and_the_same_command_goes_on(
     assert [seed for _, seed in played] == list(range(1, 11))
 
 
-def test_results_of_other_code_or_another_file_are_forgotten(
+def test_fingerprint_changes_with_the_source_code_or_the_scenario_file(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     for path in ("scenarios/library/a.toml", "scenarios/library/b.toml", "consensus/x.py"):
@@ -137,7 +137,7 @@ def test_results_of_other_code_or_another_file_are_forgotten(
     scenarios._code.cache_clear()
 
 
-def test_whoever_asks_for_nothing_that_exists_is_told(capsys: pytest.CaptureFixture[str]) -> None:
+def test_unknown_scenario_or_zero_seeds_exits_2(capsys: pytest.CaptureFixture[str]) -> None:
     for arguments, words in ((["nonsense"], "called nonsense"), (["--seeds", "0"], "no seeds")):
         with pytest.raises(SystemExit) as ended:
             scenarios.main(arguments)
@@ -145,7 +145,7 @@ def test_whoever_asks_for_nothing_that_exists_is_told(capsys: pytest.CaptureFixt
         assert words in capsys.readouterr().err
 
 
-def test_a_row_says_whether_what_must_have_happened_did() -> None:
+def test_table_row_reports_whether_the_sometimes_events_occurred() -> None:
     seen = Outcome(**GOOD)
     unseen = Outcome(**{**GOOD, "exit_code": 1, "missed": ["never saw crash"]})
     assert Row("primary-crash", {1: seen, 2: seen}).sometimes == "all 4 met"
@@ -178,7 +178,7 @@ def _journal(path: Path, changes: dict[str, dict[str, Any]]) -> Journal:
         ),
     ],
 )
-def test_the_areas_figures_can_fall_short(
+def test_scenarios_area_fails_on_a_failed_seed_or_an_undetected_fork(
     tmp_path: Path,
     changes: dict[str, dict[str, Any]],
     short: list[str],
@@ -190,14 +190,14 @@ def test_the_areas_figures_can_fall_short(
     assert {v.figure for v in verdicts} >= set(loader.shipped())
 
 
-def test_a_scenario_that_was_not_run_is_a_shortfall(tmp_path: Path) -> None:
+def test_scenarios_area_fails_when_a_scenario_was_not_run(tmp_path: Path) -> None:
     journal = Journal(tmp_path / "area.jsonl")
     journal.add("library/quick/1", {"1": GOOD, "2": GOOD})
     verdicts = scenarios.verdicts(journal, Scale(2))
     assert [v.figure for v in verdicts if not v.ok] == ["scenarios not run"]
 
 
-def test_the_area_runs_fifty_seeds_of_each_in_steps() -> None:
+def test_scenarios_area_runs_fifty_seeds_per_scenario_in_chunks_of_ten() -> None:
     names = [step.name for step in scenarios.steps(Scale())]
     assert len(names) == len(loader.shipped()) * scenarios.SEEDS // scenarios.CHUNK
     assert names[:5] == [f"library/{loader.shipped()[0]}/{first}" for first in (1, 11, 21, 31, 41)]

@@ -1,4 +1,4 @@
-"""What the tests of limits share."""
+"""Fixtures for the tests of the search's time and memory limits."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ from chainsim.exhaust import search
 
 @pytest.fixture
 def early_limits(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The search looks at clock and memory every 64 states."""
+    """Make the search check its limits every 64 states."""
     monkeypatch.setattr(search, "LOOK_EVERY", 64)

@@ -1,4 +1,4 @@
-"""``chainsim exhaust``: what it prints, writes and exits with."""
+"""Output, files and exit codes of ``chainsim exhaust``."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def exhaust(*arguments: object) -> Result:
     return CliRunner().invoke(cli, ["exhaust", *map(str, arguments)])
 
 
-def test_a_complete_bound_is_said_to_be(tmp_path: Path) -> None:
+def test_finished_search_prints_its_bound_and_reports_complete(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--out", tmp_path)
     assert done.exit_code == 0
     assert "Bound: n = 4, 1 request, view 0" in done.output
@@ -28,13 +28,13 @@ def test_a_complete_bound_is_said_to_be(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("early_limits")
-def test_what_is_cut_off_is_not_complete(tmp_path: Path) -> None:
+def test_search_stopped_by_the_memory_limit_reports_not_complete(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--plain", "--memory", "1MB", "--out", tmp_path)
     assert done.exit_code == 0
     assert "NOT complete (out of memory)" in done.output
 
 
-def test_a_violation_is_told_written_and_played_again(tmp_path: Path) -> None:
+def test_violation_is_printed_and_saved_as_a_replayable_schedule(tmp_path: Path) -> None:
     with planted(Planted(MODULE, 2)):
         done = exhaust(EXAMPLE, "--out", tmp_path)
         assert done.exit_code == 3
@@ -49,12 +49,12 @@ def test_a_violation_is_told_written_and_played_again(tmp_path: Path) -> None:
         "exhaust-equivocator.2.json",
         "exhaust-equivocator.json",
     ]
-    mended = exhaust(schedule)
-    assert mended.exit_code == 5
-    assert "No property is violated any more" in mended.output
+    fixed = exhaust(schedule)
+    assert fixed.exit_code == 5
+    assert "No property is violated any more" in fixed.output
 
 
-def test_json_is_one_object(tmp_path: Path) -> None:
+def test_json_output_reports_coverage_and_violations(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--json", "--out", tmp_path)
     found = json.loads(done.output)
     assert (found["complete"], found["violations"], found["exit_code"]) == (True, 0, 0)
@@ -75,13 +75,15 @@ def test_json_is_one_object(tmp_path: Path) -> None:
         (("--set", "consensus.protocol=tests.unit.testing.none:x"), ""),
     ],
 )
-def test_bad_usage_is_2(arguments: tuple[str, ...], why: str, tmp_path: Path) -> None:
+def test_invalid_exhaust_option_exits_2(
+    arguments: tuple[str, ...], why: str, tmp_path: Path
+) -> None:
     done = exhaust(EXAMPLE, *arguments, "--out", tmp_path)
     assert done.exit_code == 2
     assert why in done.output
 
 
-def test_other_faults_are_refused(tmp_path: Path) -> None:
+def test_unsupported_fault_or_missing_schedule_exits_2(tmp_path: Path) -> None:
     done = exhaust("primary-crash", "--out", tmp_path)
     assert done.exit_code == 2
     assert "leave it out" in done.output

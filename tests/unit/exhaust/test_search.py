@@ -1,4 +1,4 @@
-"""What the search visits, what it finds, and where it stops."""
+"""State coverage, counterexamples and limits of the exhaustive search."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
 
-def scenario(*hostile: str, n: int = 4, more: str = "") -> Scenario:
+def scenario(*byzantine: str, n: int = 4, more: str = "") -> Scenario:
     text = 'name = "small"\nseed = 1\nduration = "10s"\n'
     text += "".join(f'[[validators]]\nid = "r{i}"\n' for i in range(n))
-    for name in hostile:
+    for name in byzantine:
         text += f'[[faults]]\nkind = "byzantine"\nnode = "{name}"\nbehaviour = "equivocate"\n'
     return load_text(text + more)
 
 
 def search(
-    *hostile: str,
+    *byzantine: str,
     views: int = 1,
     timeouts: int = 0,
     plain: bool = False,
     symmetry: bool = True,
     n: int = 4,
 ) -> tuple[Search, Scenario]:
-    made = scenario(*hostile, n=n)
+    made = scenario(*byzantine, n=n)
     bound = bound_of(
         made, views=views, timeouts=timeouts, requests=1, plain=plain, symmetry=symmetry
     )
@@ -42,8 +42,7 @@ def search(
 
 
 def outcomes(done: Search) -> set[tuple[object, ...]]:
-    """What replicas have prepared and executed, in each state; who is who among those that lead
-    no view doesn't matter."""
+    """The reachable combinations of prepared and executed digests, up to symmetry."""
     found = set()
     leaders = {done.bound.primary(view) for view in range(done.bound.views)}
     for facts in {tuple(local.facts for local in done._unpacked(one)) for one in done._states}:
@@ -57,12 +56,12 @@ def outcomes(done: Search) -> set[tuple[object, ...]]:
 
 
 @cache
-def plain_search(*hostile: str) -> tuple[Coverage, set[tuple[object, ...]]]:
-    done, _ = search(*hostile, plain=True)
+def plain_search(*byzantine: str) -> tuple[Coverage, set[tuple[object, ...]]]:
+    done, _ = search(*byzantine, plain=True)
     return done.run(), outcomes(done)
 
 
-def test_plain_view_0_has_the_states_that_it_must_have() -> None:
+def test_unreduced_search_of_view_0_has_the_known_state_count_and_depth() -> None:
     coverage, _ = plain_search()
     assert coverage.stop is Stop.COMPLETE
     assert coverage.states == coverage.explored == 96_234
@@ -70,10 +69,12 @@ def test_plain_view_0_has_the_states_that_it_must_have() -> None:
 
 
 @pytest.mark.parametrize("hostile", [(), ("r0",)])
-def test_what_is_reduced_reaches_what_plain_search_reaches(hostile: tuple[str, ...]) -> None:
-    whole, reached = plain_search(*hostile)
-    assert whole.stop is Stop.COMPLETE
-    small, _ = search(*hostile)
+def test_reduced_search_reaches_the_same_outcomes_as_unreduced_search(
+    byzantine: tuple[str, ...],
+) -> None:
+    unreduced, reached = plain_search(*byzantine)
+    assert unreduced.stop is Stop.COMPLETE
+    small, _ = search(*byzantine)
     coverage = small.run()
     assert coverage.stop is Stop.COMPLETE
     assert coverage.states < 100
@@ -82,46 +83,50 @@ def test_what_is_reduced_reaches_what_plain_search_reaches(hostile: tuple[str, .
 
 
 @pytest.mark.parametrize("hostile", [(), ("r0",), ("r3",)])
-def test_merging_who_is_who_loses_nothing(hostile: tuple[str, ...]) -> None:
-    apart, _ = search(*hostile, symmetry=False)
-    merged, _ = search(*hostile)
+def test_symmetry_reduction_keeps_all_outcomes_with_fewer_states(
+    byzantine: tuple[str, ...],
+) -> None:
+    apart, _ = search(*byzantine, symmetry=False)
+    merged, _ = search(*byzantine)
     states = apart.run().states, merged.run().states
     assert outcomes(apart) == outcomes(merged)
     backups = len(merged.actors.renamings)
     assert states[1] < states[0] <= states[1] * backups
 
 
-def of_qbft(*hostile: str, **limits: int) -> Search:
-    made = scenario(*hostile, more='[consensus]\nprotocol = "qbft"\n')
+def of_qbft(*byzantine: str, **limits: int) -> Search:
+    made = scenario(*byzantine, more='[consensus]\nprotocol = "qbft"\n')
     within = {"views": 1, "timeouts": 0, **limits}
     bound = bound_of(made, requests=1, plain=False, symmetry=True, **within)
     return Search(bound, setting_of(made, bound))
 
 
 @pytest.mark.parametrize("hostile", [(), ("r0",), ("r3",)])
-def test_a_first_round_of_qbft_is_explored_whole(hostile: tuple[str, ...]) -> None:
-    done = of_qbft(*hostile)
+def test_search_of_the_first_qbft_round_completes_without_a_violation(
+    byzantine: tuple[str, ...],
+) -> None:
+    done = of_qbft(*byzantine)
     assert done.run().stop is Stop.COMPLETE
     assert {len(facts.executed) for facts in done.actors.facts} == {0, 1}
     digests = {digest for facts in done.actors.facts for digest in facts.executed}
-    assert len(digests) == 1 + (hostile == ("r0",)), "either proposal may be decided, never both"
+    assert len(digests) == 1 + (byzantine == ("r0",)), "either proposal may be decided, never both"
 
 
-def test_a_quorum_that_is_too_small_shows_in_a_first_round_of_qbft() -> None:
+def test_search_of_the_first_qbft_round_finds_the_small_quorum_mutant() -> None:
     with planted(Planted(MODULE, 2)):
         found = of_qbft("r0").run().found
     assert found is not None
     assert found.check == "one-prepared-digest"
 
 
-def test_rounds_of_qbft_are_changed_within_the_bound() -> None:
+def test_qbft_search_with_one_timeout_reaches_round_1() -> None:
     done = of_qbft(views=2, timeouts=1)
     assert done.run(limit_s=0).found is None  # the clock is first read after 4096 states
     assert "round-change" in {label[0] for label in done.actors.mail.labels}
     assert {local.view for local in done.actors.locals} == {0, 1}
 
 
-def test_views_are_changed_within_the_bound() -> None:
+def test_pbft_search_with_one_timeout_enters_view_1() -> None:
     done, _ = search(views=2, timeouts=1)
     coverage = done.run(limit_s=0)
     assert coverage.found is None
@@ -129,7 +134,7 @@ def test_views_are_changed_within_the_bound() -> None:
     assert {"view-change", "new-view"} <= kinds
     assert {local.view for local in done.actors.locals} == {0, 1}
     later = [local for local in done.actors.locals if local.view == 1 and not local.waits]
-    assert later, "somebody entered view 1"
+    assert later, "a replica entered view 1"
 
 
 @pytest.mark.parametrize(
@@ -142,11 +147,11 @@ def test_views_are_changed_within_the_bound() -> None:
         (6, "r0", 1, "one-prepared-digest"),  # vote digest not compared
     ],
 )
-def test_planted_bugs_are_found_and_the_way_plays_again(
-    number: int, hostile: str, views: int, check: str, tmp_path: Path
+def test_search_finds_mutants_and_their_schedules_replay(
+    number: int, byzantine: str, views: int, check: str, tmp_path: Path
 ) -> None:
     with planted(Planted(MODULE, number)):
-        done, made = search(hostile, views=views, timeouts=views - 1)
+        done, made = search(byzantine, views=views, timeouts=views - 1)
         coverage = done.run(limit_s=60)
         assert coverage.stop is Stop.VIOLATION
         assert coverage.found is not None
@@ -155,11 +160,11 @@ def test_planted_bugs_are_found_and_the_way_plays_again(
         faults = [fault for _, fault in play(schedule)]
         assert not any(faults[:-1])
         assert faults[-1]
-    with suppress(BadSchedule):  # right code doesn't even say what must arrive
-        assert not any(fault for _, fault in play(schedule)), "right code doesn't do it"
+    with suppress(BadSchedule):  # correct code may never send a scheduled message
+        assert not any(fault for _, fault in play(schedule)), "correct code passes"
 
 
-def test_the_way_is_a_shortest_one() -> None:
+def test_counterexample_has_the_minimum_number_of_steps() -> None:
     with planted(Planted(MODULE, 2)):
         done, _ = search("r0")
         found = done.run().found
@@ -167,7 +172,7 @@ def test_the_way_is_a_shortest_one() -> None:
     assert len(found.steps) == 2
 
 
-def test_a_deadlock_is_found() -> None:
+def test_unreachable_quorum_is_reported_as_a_deadlock() -> None:
     with swapped((consensus.types, "quorum_size", lambda n: n + 1)):
         done, made = search()
         coverage = done.run()
@@ -181,7 +186,7 @@ def test_a_deadlock_is_found() -> None:
 
 
 @pytest.mark.usefixtures("early_limits")
-def test_it_stops_where_memory_or_time_ends_and_says_how_far_it_was() -> None:
+def test_search_stops_at_the_memory_or_time_limit_with_partial_coverage() -> None:
     done, _ = search(plain=True)
     coverage = done.run(memory_bytes=1)
     assert coverage.stop is Stop.MEMORY
@@ -192,7 +197,7 @@ def test_it_stops_where_memory_or_time_ends_and_says_how_far_it_was() -> None:
 
 
 @pytest.mark.usefixtures("early_limits")
-def test_an_interrupt_keeps_what_was_done() -> None:
+def test_interrupted_search_returns_its_coverage_so_far() -> None:
     def interrupt(_: Coverage) -> None:
         raise KeyboardInterrupt
 
@@ -203,7 +208,7 @@ def test_an_interrupt_keeps_what_was_done() -> None:
     assert coverage.found is None
 
 
-def test_what_is_not_explored_is_refused() -> None:
+def test_bound_rejects_unsupported_faults_and_too_many_requests() -> None:
     crash = '[[faults]]\nkind = "crash"\nat = "1s"\nfor = "1s"\nnode = "r1"\n'
     silent = '[[faults]]\nkind = "byzantine"\nnode = "r1"\nbehaviour = "silent"\n'
     for more in (crash, silent):
@@ -217,7 +222,7 @@ def bound(made: Scenario, requests: int = 1) -> Bound:
     return bound_of(made, views=1, timeouts=0, requests=requests, plain=False, symmetry=True)
 
 
-def test_a_schedule_says_what_it_needs(tmp_path: Path) -> None:
+def test_invalid_schedule_raises_bad_schedule_with_the_reason(tmp_path: Path) -> None:
     done, made = search("r0")
     empty = Schedule(
         check="agreement", kind="safety", detail="", steps=(), bound=done.bound, scenario=""
@@ -226,7 +231,7 @@ def test_a_schedule_says_what_it_needs(tmp_path: Path) -> None:
         list(play(empty))
     for to, event, why in (
         ("r0", "PREPARE of r1: 0, 1, A", "no honest replica"),
-        ("r1", "PREPARE of r2: 0, 1, A", "nobody has sent r1 this"),
+        ("r1", "PREPARE of r2: 0, 1, A", "no replica has sent this to r1"),
         ("r1", "timer request", 'no timer "request" runs'),
     ):
         wrong = schedule_of(done, made, found_nothing())
@@ -240,7 +245,7 @@ def test_a_schedule_says_what_it_needs(tmp_path: Path) -> None:
     with pytest.raises(BadSchedule, match="can't read"):
         read(path)
     path.write_text('{"check": 1}')
-    with pytest.raises(BadSchedule, match="is no schedule"):
+    with pytest.raises(BadSchedule, match="is not an exhaust schedule"):
         read(path)
 
 

@@ -1,3 +1,3 @@
-"""A module of somebody's own that can't be imported."""
+"""A custom protocol module that raises when it is imported."""
 
 raise RuntimeError("it raises")

@@ -1,4 +1,4 @@
-"""A test that something ends from without names its seed, and leaves a run that replays."""
+"""A killed test reports its seed and leaves a replayable run."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ ALARM = """signal.signal(signal.SIGALRM, lambda *_: pytest.fail("Timeout >0.1s")
 
 
 def run(folder: Path, text: str, *options: str) -> str:
-    """What a pytest of its own says, on both streams."""
+    """Run ``text`` in a pytest subprocess; return its stdout and stderr."""
     (folder / "test_page.py").write_text(text)
     line = [sys.executable, "-m", "pytest", "-p", "chainsim.pytest_plugin", "-q"]
     done = subprocess.run(
@@ -63,7 +63,7 @@ def run(folder: Path, text: str, *options: str) -> str:
 
 
 def replayable(chainsim: Chainsim, folder: Path, output: str) -> Scenario:
-    """The one run that was left, as said."""
+    """Assert that one run was saved and the printed command replays it; return its scenario."""
     assert "test_page.py::test_it[seed3]" in output
     assert "Seed 3: cut short" in output
     (line,) = re.findall(r"^python -m chainsim replay runs/\S+$", output, re.M)
@@ -85,7 +85,7 @@ def replayable(chainsim: Chainsim, folder: Path, output: str) -> Scenario:
     ],
     ids=["SIGKILL", "SIGTERM", "Ctrl-C", "a worker's SIGKILL", "exit from a thread", "time-out"],
 )
-def test_what_ends_a_test_leaves_its_run(
+def test_killed_or_timed_out_test_leaves_a_replayable_run(
     chainsim: Chainsim, tmp_path: Path, how: str, options: tuple[str]
 ) -> None:
     scenario = replayable(chainsim, tmp_path, run(tmp_path, HANGS.format(how=how), *options))
@@ -96,10 +96,10 @@ def test_what_ends_a_test_leaves_its_run(
     assert len(script.steps) == 3  # type: ignore[attr-defined]
 
 
-def test_what_died_with_its_shell_is_told_by_the_next_run(
+def test_run_killed_with_its_watchdog_is_recovered_by_the_next_pytest_run(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
-    """As when a container is stopped."""
+    """Stopping a container kills both processes."""
     shell = "from chainsim.testing import black_box; black_box._open.shell.kill()"
     output = run(tmp_path, HANGS.format(how=f"{shell}; {SELF.format('SIGKILL')}"))
     assert "replay" not in output
@@ -108,7 +108,7 @@ def test_what_died_with_its_shell_is_told_by_the_next_run(
     replayable(chainsim, tmp_path, run(tmp_path, "def test_other(cluster): cluster().settle()"))
 
 
-def test_a_long_past_has_room(
+def test_recorder_file_grows_beyond_its_initial_size_without_losing_steps(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -116,7 +116,7 @@ def test_a_long_past_has_room(
     box.begin("long")
     c = cluster()
     steps = 0
-    while box._end < 2 * black_box.ROOM:
+    while box._end < 2 * black_box.INITIAL_SIZE:
         c.submit("a")
         steps += 1
         box.keep(c, c._recording, steps)

@@ -1,4 +1,4 @@
-"""The DSL: what it does to a network, what it refuses, and that a file has it all again."""
+"""``Cluster``: its operations, usage errors, and saved scenarios."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load
 
 
-def test_the_documented_examples() -> None:
+def test_doctests_of_the_test_kit_pass() -> None:
     assert doctest.testmod(chainsim.testing).failed == 0
 
 
-def test_words_are_ordered_alike_everywhere() -> None:
+def test_submitted_labels_execute_in_the_same_order_on_all_validators() -> None:
     c = cluster(n=4)
     c.submit("a", "b", "c")
     c.submit("d", client="dealer-b")
@@ -37,7 +37,7 @@ def test_words_are_ordered_alike_everywhere() -> None:
     c.check()
 
 
-def test_run_until_stops_at_the_microsecond() -> None:
+def test_run_until_stops_at_the_microsecond_of_the_event() -> None:
     c = cluster(n=4)
     c.submit("a")
     c.run_until("prepared", node="r2")
@@ -50,7 +50,7 @@ def test_run_until_stops_at_the_microsecond() -> None:
     assert c.final == ("a",)
 
 
-def test_run_until_counts_from_now() -> None:
+def test_run_until_counts_only_events_after_the_call() -> None:
     c = cluster(n=4)
     c.submit("a")
     c.settle()
@@ -61,7 +61,7 @@ def test_run_until_counts_from_now() -> None:
     assert c.heights == dict.fromkeys(c.nodes, 2)
 
 
-def test_what_never_comes_says_where_everybody_stands() -> None:
+def test_wait_that_times_out_reports_the_state_of_each_validator() -> None:
     c = cluster(n=4)
     c.crash("r2", "r3")
     c.submit("a")
@@ -71,7 +71,7 @@ def test_what_never_comes_says_where_everybody_stands() -> None:
         c.settle(within="1s")
 
 
-def test_an_isolated_primary_is_deposed_and_comes_back() -> None:
+def test_isolated_primary_is_replaced_and_catches_up_after_heal() -> None:
     c = cluster(n=4)
     c.isolate("r0")
     c.submit("a")
@@ -85,7 +85,7 @@ def test_an_isolated_primary_is_deposed_and_comes_back() -> None:
     c.check()
 
 
-def test_healing_one_fault_leaves_the_others() -> None:
+def test_healing_one_fault_leaves_the_others_active() -> None:
     c = cluster(n=4)
     first = c.isolate("r3")
     c.partition(["r0", "r1"])
@@ -111,7 +111,7 @@ def test_a_crash_ends_with_a_restart_or_a_heal() -> None:
     assert set(c.views) == set(c.nodes)
 
 
-def test_a_lost_disk_is_an_empty_chain() -> None:
+def test_validator_rejoins_with_an_empty_chain_after_amnesia() -> None:
     c = cluster(n=4)
     c.submit("a")
     c.settle()
@@ -138,7 +138,7 @@ def test_messages_are_dropped_and_delayed_by_type() -> None:
     assert slow.views["r0"] == 0
 
 
-def test_a_hostile_validator_is_no_longer_held_to_anything() -> None:
+def test_byzantine_validator_is_excluded_from_checks_and_not_healed() -> None:
     c = cluster(n=4)
     c.byzantine("r0", "equivocate")
     c.submit("a", "b", "c")
@@ -158,10 +158,10 @@ def test_a_hostile_validator_is_no_longer_held_to_anything() -> None:
     late.check()
     assert late.final == ("a", "b")
     ended = [r.kind for r in late.records if isinstance(r, FaultChanged) and not r.active]
-    assert ended == ["crash"], "hostile hands stay hostile"
+    assert ended == ["crash"], "heal leaves Byzantine faults active"
 
 
-def test_a_client_that_attacks_is_no_longer_held_to_anything() -> None:
+def test_attacking_client_is_excluded_from_checks_and_cannot_submit() -> None:
     c = cluster(n=4)
     c.submit("a", client="dealer-a")
     c.fault("double-spend", node="dealer-d", rate="20/s", for_="1s")
@@ -180,7 +180,7 @@ def test_a_client_that_attacks_is_no_longer_held_to_anything() -> None:
     c.check()
 
 
-def test_a_stall_fails_the_check_and_says_why() -> None:
+def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c = cluster(n=4)
     c.crash("r2", "r3")
     c.submit("a")
@@ -190,7 +190,7 @@ def test_a_stall_fails_the_check_and_says_why() -> None:
     c.check("agreement", "durability")
 
 
-def test_a_test_may_check_and_go_on() -> None:
+def test_cluster_keeps_running_after_check() -> None:
     c = cluster(n=4)
     for word in "abc":
         c.submit(word)
@@ -198,7 +198,7 @@ def test_a_test_may_check_and_go_on() -> None:
         assert c.check().height == len(c.history("r0"))
 
 
-def test_a_broken_protocol_fails_the_check() -> None:
+def test_forking_protocol_fails_the_agreement_check() -> None:
     c = forked(cluster(protocol=TwoPhase))
     with pytest.raises(CheckFailed, match=r"node r2, height 1: .* a fork") as caught:
         c.check("agreement")
@@ -218,7 +218,7 @@ def forked(c: Cluster) -> Cluster:
     return c
 
 
-def test_one_seed_one_digest() -> None:
+def test_cluster_digest_is_equal_for_equal_seeds_and_differs_otherwise() -> None:
     def digest(seed: int) -> str:
         c = cluster(n=4, seed=seed)
         c.submit("a")
@@ -230,7 +230,7 @@ def test_one_seed_one_digest() -> None:
 
 
 def busy(c: Cluster) -> None:
-    """Uses every kind of verb, with a heal and a late traitor in the middle."""
+    """Apply every kind of cluster operation, including a heal and a late Byzantine fault."""
     c.submit("a", "b")
     c.run_until("prepared", node="r1")
     c.drop("prepare", from_="r2", nth=3)
@@ -247,7 +247,7 @@ def busy(c: Cluster) -> None:
     c.run_for("7s")
 
 
-def test_the_saved_file_is_the_run_again(tmp_path: Path) -> None:
+def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> None:
     c = cluster(n=4, seed=3)
     busy(c)
     c.save(tmp_path / "kept.toml")
@@ -259,7 +259,7 @@ def test_the_saved_file_is_the_run_again(tmp_path: Path) -> None:
     assert build(load(str(tmp_path / "kept.toml"))).run().exit_code == 0
 
 
-def test_a_scenario_with_work_of_its_own_is_saved_too() -> None:
+def test_partly_run_workload_is_saved_as_a_script_that_reproduces_the_run() -> None:
     c = cluster(scenario="quick", settings=["consensus.signatures=fast"], seed=4)
     c.run_for("2500ms")
     c.crash("mof")
@@ -310,7 +310,9 @@ def test_messages_are_in_the_transcript_when_asked_for() -> None:
         (lambda _: cluster(protocol=partial(TwoPhase)), "by name"),
     ],
 )
-def test_wrong_use_is_told_clearly(wrong: Callable[[Cluster], object], words: str) -> None:
+def test_invalid_argument_raises_wrong_use_with_an_explanation(
+    wrong: Callable[[Cluster], object], words: str
+) -> None:
     c = cluster()
     c.run_for("1s")
     with pytest.raises(WrongUse, match=words):
@@ -326,11 +328,11 @@ def test_wrong_use_is_told_clearly(wrong: Callable[[Cluster], object], words: st
         (":", "Empty module name"),
     ],
 )
-def test_a_protocol_that_cannot_be_had_is_an_error_of_the_scenario(name: str, words: str) -> None:
+def test_unloadable_protocol_raises_a_scenario_error(name: str, words: str) -> None:
     with pytest.raises(ScenarioErrors, match=f"consensus.protocol: .*{words}"):
         load("quick", [f'consensus.protocol="{name}"'])
 
 
-def test_the_committee_does_not_change_while_a_run_goes_on() -> None:
+def test_injecting_a_membership_fault_raises_wrong_use() -> None:
     with pytest.raises(WrongUse, match="planned before the run"):
         cluster(4).fault("rotate-key", node="r1")

@@ -1,5 +1,4 @@
-"""A protocol with messages, certificate and milestones of its own, in a folder of its own, runs; if
-it is wrong, exploring finds that. docs/guides/own-protocol.md shows the same."""
+"""Runs the examples of protocols with custom messages in docs/guides/own-protocol.md."""
 
 from __future__ import annotations
 
@@ -26,7 +25,7 @@ EXAMPLE = (ROOT / "chainsim/examples/one_leader.py").read_text("utf-8")
 
 @pytest.fixture(autouse=True)
 def outside(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Both protocols as modules of somebody's own, outside the checkout."""
+    """Install both example protocols as user modules outside the checkout."""
     (tmp_path / "mine.py").write_text(EXAMPLE, encoding="utf-8")
     text = IMPATIENT.replace("chainsim.examples.one_leader", "mine")
     (tmp_path / "impatient.py").write_text(text, encoding="utf-8")
@@ -38,13 +37,15 @@ def outside(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("name", ["mine:OneLeader", "impatient:Impatient"])
-def test_it_runs_quick(chainsim: Chainsim, name: str) -> None:
+def test_protocol_with_custom_messages_passes_the_quick_scenario(
+    chainsim: Chainsim, name: str
+) -> None:
     done = chainsim("run", "quick", "--set", f"consensus.protocol={name}", COLUMNS="200")
     assert done.returncode == 0, done.stdout
     assert re.search(r"offer \d+ +assent \d+ +reply", done.stdout)
 
 
-def test_exploring_finds_the_mistake(chainsim: Chainsim) -> None:
+def test_explore_finds_the_safety_bug_of_the_impatient_protocol(chainsim: Chainsim) -> None:
     line = next(line for line in PAGE.splitlines() if line.startswith("chainsim explore "))
     done = chainsim(*shlex.split(line)[1:], COLUMNS="100")
     assert done.returncode == 3, done.stderr
@@ -53,7 +54,7 @@ def test_exploring_finds_the_mistake(chainsim: Chainsim) -> None:
     assert load(f"./{path.as_posix()}").consensus.protocol == "impatient:Impatient"
 
 
-def test_the_page_shows_what_the_example_declares() -> None:
+def test_declaration_and_tuning_in_the_guide_match_the_example_protocol() -> None:
     assert all(line.strip() in EXAMPLE for line in DECLARED.splitlines())
     line = next(line for line in PAGE.splitlines() if line.startswith("chainsim run "))
     assert load("quick", [shlex.split(line)[4], shlex.split(line)[6]]).consensus.tuning

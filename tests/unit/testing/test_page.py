@@ -1,4 +1,4 @@
-"""What docs/guides/own-protocol.md shows is what happens, and its example is short."""
+"""Runs the examples of docs/guides/own-protocol.md, and compares their output with the page."""
 
 from __future__ import annotations
 
@@ -26,42 +26,45 @@ TEXT = re.findall(r"^```text\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 
 
 def patterns(text: str) -> list[str]:
-    """The lines that are shown, with whatever stands for "…" or, elsewhere, before them."""
+    """Convert documented output to glob patterns, in which "…" matches any text."""
     return ["*" + line.replace("[", "[[]").replace("…", "*") for line in text.splitlines()]
 
 
 @pytest.fixture
-def quickly() -> Iterator[None]:
-    """Hypothesis stops at the first find: how far it shrinks is its own business."""
+def no_shrinking() -> Iterator[None]:
+    """Disable shrinking, so that Hypothesis stops at the first failure."""
     settings.register_profile("page", settings(), phases=[Phase.generate])
     settings.load_profile("page")
     yield
     settings.load_profile("chainsim")
 
 
-def test_by_hand() -> None:
+def test_guide_script_example_prints_the_documented_output() -> None:
     printed = StringIO()
     with redirect_stdout(printed):
         exec(PYTHON[0], {})
     pytest.LineMatcher(printed.getvalue().splitlines()).fnmatch_lines(patterns(TEXT[0]))
 
 
-def test_with_pytest(pytester: pytest.Pytester) -> None:
+def test_guide_pytest_example_fails_with_the_documented_output(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_page=PYTHON[1])
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
     assert result.parseoutcomes()["failed"] >= 1
     result.stdout.fnmatch_lines(patterns(TEXT[1]))
 
 
-def test_with_hypothesis(pytester: pytest.Pytester, quickly: None) -> None:
+def test_guide_hypothesis_example_finds_the_fork(
+    pytester: pytest.Pytester, no_shrinking: None
+) -> None:
     pytester.makepyfile(PYTHON[2])
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["E *CheckFailed: agreement: *", "*python -m chainsim replay *"])
 
 
-def test_by_exploring(chainsim: Chainsim) -> None:
-    """The line of the page finds the fork and shrinks it; the real protocol stands what is left."""
+def test_guide_explore_command_shrinks_the_fork_to_a_scenario_that_pbft_passes(
+    chainsim: Chainsim,
+) -> None:
     line = next(line for line in PAGE.splitlines() if line.startswith("chainsim explore "))
     done = chainsim(*shlex.split(line)[1:], COLUMNS="100")
     assert done.returncode == 3, done.stderr
@@ -75,7 +78,7 @@ def test_by_exploring(chainsim: Chainsim) -> None:
     assert run_scenario(msgspec.structs.replace(small, consensus=consensus)).found == ()
 
 
-def test_one_that_raises(
+def test_custom_protocol_that_raises_exits_70_with_the_documented_message(
     chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "mine").mkdir()
@@ -89,6 +92,6 @@ def test_one_that_raises(
     pytest.LineMatcher(done.stderr.splitlines()).fnmatch_lines(patterns(TEXT[3]))
 
 
-def test_the_example_is_short() -> None:
+def test_two_phase_example_has_fewer_than_100_lines() -> None:
     lines = (ROOT / "chainsim/examples/two_phase.py").read_text("utf-8").splitlines()
     assert len(lines) < 100

@@ -1,4 +1,4 @@
-"""The pytest plugin, in test runs of its own."""
+"""Tests the pytest plugin through nested pytest runs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-# pytester forgets after each inner run what that one imported first: these may not come twice.
+# pytester unloads modules first imported by a nested run; these must not be imported twice.
 import chainsim.runs.recorded
 import chainsim.testing  # noqa: F401
 
@@ -35,7 +35,7 @@ def test_it(cluster):
 
 @pytest.fixture(autouse=True)
 def no_other_plugins(monkeypatch: pytest.MonkeyPatch) -> None:
-    """To find and load them takes longer than most inner runs."""
+    """Disable plugin autoloading, which takes longer than most nested runs."""
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
 
 
@@ -45,7 +45,7 @@ def run(pytester: pytest.Pytester, text: str, *options: str) -> pytest.RunResult
 
 
 def command(folder: Path, line: str) -> subprocess.CompletedProcess[str]:
-    """Runs a printed line as a person would, with the checkout in place of an installation."""
+    """Run a printed replay command in a subprocess, against this checkout."""
     words = line.split()
     environment = dict(os.environ)
     path = [str(ROOT)]
@@ -71,7 +71,7 @@ def replay_line(result: pytest.RunResult) -> str:
     return str(line)
 
 
-def test_a_failure_prints_a_line_that_replays_it(pytester: pytest.Pytester) -> None:
+def test_failed_check_prints_a_command_that_replays_the_run(pytester: pytest.Pytester) -> None:
     result = run(pytester, FORK)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*agreement: *a fork*", "Seed 1, * breaks *agreement*"])
@@ -82,7 +82,7 @@ def test_a_failure_prints_a_line_that_replays_it(pytester: pytest.Pytester) -> N
     assert command(pytester.path, f"{line} --verify").returncode == 0
 
 
-def test_a_failed_assertion_of_the_tests_own_is_kept_too(pytester: pytest.Pytester) -> None:
+def test_failed_plain_assertion_saves_a_replayable_run(pytester: pytest.Pytester) -> None:
     result = run(
         pytester,
         """
@@ -121,13 +121,17 @@ def test_a_failed_assertion_of_the_tests_own_is_kept_too(pytester: pytest.Pytest
     ],
     ids=["a fixture's check", "no fixture"],
 )
-def test_what_fails_elsewhere_is_kept_too(pytester: pytest.Pytester, text: str) -> None:
+def test_failure_in_teardown_or_without_the_fixture_saves_the_run(
+    pytester: pytest.Pytester, text: str
+) -> None:
     result = run(pytester, textwrap.dedent(text))
     assert replay_line(result)
     result.stdout.fnmatch_lines(["Seed 5, *: no property is broken."])
 
 
-def test_a_protocol_in_the_test_file_is_found_again(pytester: pytest.Pytester) -> None:
+def test_replay_command_sets_pythonpath_for_a_protocol_in_the_test_file(
+    pytester: pytest.Pytester,
+) -> None:
     text = FORK.replace("def test_it", "class Mine(TwoPhase):\n    pass\n\ndef test_it")
     pytester.mkdir("inner")
     path = pytester.path / "inner" / "test_mine.py"
@@ -139,7 +143,9 @@ def test_a_protocol_in_the_test_file_is_found_again(pytester: pytest.Pytester) -
     assert command(pytester.path, line).returncode == 3
 
 
-def test_a_test_that_patches_the_code_is_warned(pytester: pytest.Pytester) -> None:
+def test_direct_change_to_the_simulation_prints_a_divergence_warning(
+    pytester: pytest.Pytester,
+) -> None:
     result = run(
         pytester,
         """
@@ -152,17 +158,21 @@ def test_a_test_that_patches_the_code_is_warned(pytester: pytest.Pytester) -> No
             assert False
         """,
     )
-    result.stdout.fnmatch_lines(["Beware: the file gives another run*"])
+    result.stdout.fnmatch_lines(["Warning: the saved run differs*"])
 
 
-def test_a_test_that_fails_before_anything_ran_is_not(pytester: pytest.Pytester) -> None:
+def test_failure_before_the_first_event_prints_no_divergence_warning(
+    pytester: pytest.Pytester,
+) -> None:
     result = run(pytester, "def test_it(cluster):\n    cluster(n=4)\n    assert False\n")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["Seed 1, *: no property is broken."])
-    result.stdout.no_fnmatch_line("*Beware*")
+    result.stdout.no_fnmatch_line("*the saved run differs*")
 
 
-def test_an_error_in_a_protocol_is_kept(pytester: pytest.Pytester) -> None:
+def test_exception_in_a_protocol_saves_a_run_that_raises_it_again(
+    pytester: pytest.Pytester,
+) -> None:
     result = run(
         pytester,
         """
@@ -186,7 +196,7 @@ def test_an_error_in_a_protocol_is_kept(pytester: pytest.Pytester) -> None:
     assert "a bug" in shown.stderr
 
 
-def test_passing_tests_leave_nothing(pytester: pytest.Pytester) -> None:
+def test_passing_test_creates_no_runs_folder(pytester: pytest.Pytester) -> None:
     result = run(pytester, "def test_it(cluster):\n    cluster().run_for('1s')\n")
     result.assert_outcomes(passed=1)
     assert not (pytester.path / "runs").exists()
@@ -202,7 +212,7 @@ def test_it(cluster):
 """
 
 
-def test_each_seed_is_a_test(pytester: pytest.Pytester) -> None:
+def test_seeds_marker_creates_one_test_per_seed(pytester: pytest.Pytester) -> None:
     result = run(pytester, SEEDS)
     result.assert_outcomes(passed=4, failed=1)
     result.stdout.fnmatch_lines(["FAILED *::test_it[[]seed3[]]*"])
@@ -212,7 +222,7 @@ def test_each_seed_is_a_test(pytester: pytest.Pytester) -> None:
 @pytest.mark.parametrize(
     ("option", "passed", "failed"), [("2", 2, 0), ("3:9", 5, 1), ("10:12", 2, 0)]
 )
-def test_the_option_says_which_seeds(
+def test_seeds_option_overrides_the_seeds_of_the_marker(
     pytester: pytest.Pytester, option: str, passed: int, failed: int
 ) -> None:
     result = run(pytester, SEEDS, f"--chainsim-seeds={option}")
@@ -220,7 +230,7 @@ def test_the_option_says_which_seeds(
 
 
 @pytest.mark.parametrize("option", ["", "x", "5:5", "-3", "1:2:3", "0"])
-def test_a_wrong_option_is_refused(pytester: pytest.Pytester, option: str) -> None:
+def test_malformed_seeds_option_is_a_usage_error(pytester: pytest.Pytester, option: str) -> None:
     result = run(pytester, SEEDS, f"--chainsim-seeds={option}")
     assert result.ret == pytest.ExitCode.USAGE_ERROR
     result.stderr.fnmatch_lines(["*wanted N or N:M*"])
@@ -234,18 +244,20 @@ def test_a_wrong_option_is_refused(pytester: pytest.Pytester, option: str) -> No
         ("@pytest.mark.seeds\ndef test_it(cluster): pass", "a count above zero"),
     ],
 )
-def test_a_wrong_marker_is_refused(pytester: pytest.Pytester, text: str, words: str) -> None:
+def test_seeds_marker_without_a_count_or_a_cluster_is_rejected(
+    pytester: pytest.Pytester, text: str, words: str
+) -> None:
     result = run(pytester, f"import pytest\n{text}\n")
     assert result.ret != pytest.ExitCode.OK
     assert words in result.stdout.str() + result.stderr.str()
 
 
 @pytest.mark.seeds(3)
-def test_our_own_suite_has_the_kit(cluster, chainsim_seed: int) -> None:  # type: ignore[no-untyped-def]
+def test_cluster_fixture_uses_the_seed_of_the_marker(cluster, chainsim_seed: int) -> None:  # type: ignore[no-untyped-def]
     assert cluster(n=4).scenario.seed == chainsim_seed
 
 
-def test_starting_pytest_imports_nothing_of_chainsim() -> None:
+def test_importing_the_plugin_loads_no_other_chainsim_module() -> None:
     code = """if True:
         import sys, chainsim.pytest_plugin
         print([name for name in sys.modules if name.startswith(("chainsim.", "consensus"))])

@@ -1,4 +1,4 @@
-"""What was done, written down and read again."""
+"""Recorded cluster operations round-trip through scenario files."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.unit.ledger.support import Desk
 
 
 def written_and_read(base: Scenario, transaction: Transaction) -> Transaction:
-    """A transaction that went through a script's line in a file."""
+    """Write a transaction as a script step in TOML, and load it again."""
     script = Script(steps=(step(1, "sbp", transaction),))
     text = resolved_toml(msgspec.structs.replace(base, workload=(script,), duration=10))
     (read,) = load_text(text).workload
@@ -36,20 +36,22 @@ def written_and_read(base: Scenario, transaction: Transaction) -> Transaction:
 
 
 @pytest.mark.parametrize(("name", "make"), ALL, ids=[make.__name__ for _, make in ALL])
-def test_every_transaction_survives_a_file(name: str, make: Callable[[Desk], Sample]) -> None:
+def test_every_transaction_type_round_trips_through_a_scenario_file(
+    name: str, make: Callable[[Desk], Sample]
+) -> None:
     _, body, _ = make(Desk())
     transaction = Transaction(body, expiry_height=7)
     assert transaction.type == name
     assert written_and_read(cluster().scenario, transaction) == transaction
 
 
-def test_numbers_in_ten_thousandths_are_written_as_people_do() -> None:
+def test_fixed_point_fields_are_recorded_as_decimals() -> None:
     _, body, _ = fix_fx(Desk())
     line = step(1, "sbp", Transaction(body))
     assert isinstance(line.body["rate_e4"], Decimal)
 
 
-def test_each_verb_has_a_microsecond_of_its_own() -> None:
+def test_each_cluster_operation_takes_one_microsecond() -> None:
     c = cluster()
     c.submit("a", "b")
     c.isolate("r3")
@@ -61,7 +63,7 @@ def test_each_verb_has_a_microsecond_of_its_own() -> None:
     assert c.now_us == 3
 
 
-def test_what_lies_behind_the_end_is_kept_without_its_times() -> None:
+def test_fault_times_after_the_end_are_removed_from_the_recorded_scenario() -> None:
     c = cluster()
     c.fault("isolate", node="r1", until="1h")
     c.fault("isolate", node="r2", at="30m", for_="1s")

@@ -1,5 +1,4 @@
-"""What Hypothesis draws for the kit: schedules within the budget, transactions that the ledger
-judges, and that the right protocol survives them."""
+"""The Hypothesis strategies for fault schedules and transactions."""
 
 from __future__ import annotations
 
@@ -14,17 +13,21 @@ from scenarios.loader import load_text, resolved_toml
 
 
 @given(st.sampled_from((4, 5, 7)).flatmap(lambda n: st.tuples(st.just(n), schedules(n))))
-def test_schedules_keep_to_the_budget_and_end(drawn: tuple[int, tuple[Fault, ...]]) -> None:
+def test_schedules_have_at_most_f_byzantine_validators_and_other_faults_end(
+    drawn: tuple[int, tuple[Fault, ...]],
+) -> None:
     n, schedule = drawn
-    hostile = {name for fault in schedule if fault.makes_hostile() for name in fault.selectors()}
-    assert len(hostile) <= max_faulty(n)
+    byzantine = {name for fault in schedule if fault.makes_hostile() for name in fault.selectors()}
+    assert len(byzantine) <= max_faulty(n)
     for fault in schedule:
         assert fault.makes_hostile() or fault.ENDS_THEN or fault.length_us() is not None
 
 
 @given(schedules(4))
 @settings(max_examples=25)
-def test_every_schedule_can_be_saved(schedule: tuple[Fault, ...]) -> None:
+def test_drawn_schedule_is_recorded_as_a_scenario_that_reproduces_the_run(
+    schedule: tuple[Fault, ...],
+) -> None:
     c = cluster(n=4)
     c.schedule(*schedule)
     c.submit("a")
@@ -33,8 +36,8 @@ def test_every_schedule_can_be_saved(schedule: tuple[Fault, ...]) -> None:
     assert load_text(resolved_toml(c.scenario)) == c.scenario
 
 
-def test_a_schedule_shrinks_to_little() -> None:
-    only = schedules(4, kinds=("isolate",), hostile=False)
+def test_schedule_shrinks_to_the_fewest_faults_and_nodes() -> None:
+    only = schedules(4, kinds=("isolate",), byzantine=False)
     smallest = find(only, lambda schedule: len(schedule) > 1)
     assert len(smallest) == 2
     assert all(len(fault.selectors()) == 1 for fault in smallest)
@@ -42,7 +45,9 @@ def test_a_schedule_shrinks_to_little() -> None:
 
 @given(schedules(4, most=2), orders(most=4))
 @settings(max_examples=20)
-def test_the_right_protocol_survives(schedule: tuple[Fault, ...], work: list[Order]) -> None:
+def test_pbft_finalises_all_orders_under_drawn_schedules(
+    schedule: tuple[Fault, ...], work: list[Order]
+) -> None:
     c = cluster(n=4)
     c.schedule(*schedule)
     c.submit(*work)
@@ -51,7 +56,7 @@ def test_the_right_protocol_survives(schedule: tuple[Fault, ...], work: list[Ord
     c.check()
 
 
-def test_transactions_of_each_outcome_are_drawn() -> None:
+def test_drawn_transactions_cover_success_and_each_kind_of_rejection() -> None:
     codes: set[str] = set()
 
     @given(transactions())

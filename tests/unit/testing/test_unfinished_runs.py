@@ -1,4 +1,4 @@
-"""A run that is judged half-way: what isn't durable yet stays untold, and the run goes on."""
+"""Judging or interrupting a run during an fsync records no step that is not yet durable."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from chainsim.testing import cluster
 from chainsim.trace.recorder import Recorder
 
 STEPS = 80
-"""Of 100 us: the first batch is accepted and synced within them."""
+"""The number of 100 us steps within which the first batch is accepted and synced."""
 
 
-def test_a_check_in_the_middle_of_an_fsync_changes_nothing() -> None:
+def test_check_during_an_fsync_does_not_change_the_digest() -> None:
     judged, left_alone = cluster(n=4), cluster(n=4)
     for kit in (judged, left_alone):
         kit.submit("a")
@@ -26,7 +26,7 @@ def test_a_check_in_the_middle_of_an_fsync_changes_nothing() -> None:
     assert judged.reproduces()
 
 
-def test_a_run_interrupted_in_the_middle_of_an_fsync_is_a_beginning_of_the_whole(
+def test_trace_interrupted_during_an_fsync_is_a_prefix_of_the_complete_trace(
     tmp_path: Path,
 ) -> None:
     kit = cluster(n=4)
@@ -38,8 +38,8 @@ def test_a_run_interrupted_in_the_middle_of_an_fsync_is_a_beginning_of_the_whole
         result, _ = play(build(kit.scenario, recorder), None, until_us=step * 100)
         recorder.close()
         assert result.ended == "interrupted"
-        whole = Recorder()
+        complete = Recorder()
         comparison = Comparison(trace, prefix=True)
-        comparison.listen_to(whole)
-        play(build(kit.scenario, whole), None, None)
+        comparison.listen_to(complete)
+        play(build(kit.scenario, complete), None, None)
         assert comparison.finish() is None
