@@ -124,6 +124,7 @@ class FaultDraws:
     def _temporary(self, kind: str, length_us: int) -> list[Fault]:
         """Draw a benign fault that ends; it may hit any number of validators, or a client."""
         stream, n = self._stream, len(self._ids)
+        fields: dict[str, Any]
         fields = self._link(kind, length_us) if kind in _LINK_KINDS else {"nodes": self._some(n)}
         if kind == "late-start":
             return [_fault(kind, at=length_us, **fields)]

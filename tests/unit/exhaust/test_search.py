@@ -68,7 +68,7 @@ def test_unreduced_search_of_view_0_has_the_known_state_count_and_depth() -> Non
     assert coverage.depth == 25, "three proposals, and each PREPARE and COMMIT, arrive one by one"
 
 
-@pytest.mark.parametrize("hostile", [(), ("r0",)])
+@pytest.mark.parametrize("byzantine", [(), ("r0",)])
 def test_reduced_search_reaches_the_same_outcomes_as_unreduced_search(
     byzantine: tuple[str, ...],
 ) -> None:
@@ -82,7 +82,7 @@ def test_reduced_search_reaches_the_same_outcomes_as_unreduced_search(
     assert len(outcomes(small)) > 10
 
 
-@pytest.mark.parametrize("hostile", [(), ("r0",), ("r3",)])
+@pytest.mark.parametrize("byzantine", [(), ("r0",), ("r3",)])
 def test_symmetry_reduction_keeps_all_outcomes_with_fewer_states(
     byzantine: tuple[str, ...],
 ) -> None:
@@ -101,7 +101,7 @@ def of_qbft(*byzantine: str, **limits: int) -> Search:
     return Search(bound, setting_of(made, bound))
 
 
-@pytest.mark.parametrize("hostile", [(), ("r0",), ("r3",)])
+@pytest.mark.parametrize("byzantine", [(), ("r0",), ("r3",)])
 def test_search_of_the_first_qbft_round_completes_without_a_violation(
     byzantine: tuple[str, ...],
 ) -> None:
@@ -138,7 +138,7 @@ def test_pbft_search_with_one_timeout_enters_view_1() -> None:
 
 
 @pytest.mark.parametrize(
-    ("number", "hostile", "views", "check"),
+    ("number", "byzantine", "views", "check"),
     [
         (2, "r0", 1, "one-prepared-digest"),  # quorum 2f
         (3, "r3", 2, "one-replica"),  # votes counted per message: NEW-VIEW contradicts history

@@ -1,0 +1,85 @@
+"""The distribution of generated scenarios, and the command that sweeps them."""
+
+from __future__ import annotations
+
+from operator import attrgetter
+
+import pytest
+from hypothesis import given, settings
+
+from chainsim.exit_codes import ExitCode
+from chainsim.testing.generator import draw_scenario, ends_without_quorum, generate
+from chainsim.testing.strategies import scenarios
+from consensus.types import max_faulty, quorum_size
+from scenarios.loader import load, load_text, resolved_toml
+from scenarios.rng import Stream
+from tests.acceptance import generated as sweep
+from tests.properties.generated import Run
+
+
+@pytest.fixture(scope="module")
+def sample():
+    return [draw_scenario(Stream(seed, "generator")) for seed in range(1000)]
+
+
+@pytest.mark.parametrize("trait", sweep.TRAITS)
+def test_overload_long_faults_and_lost_quorums_each_occur_in_5_to_30_percent(sample, trait):
+    assert 50 <= sum(map(sweep.TRAITS[trait], sample)) <= 300
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "duration",
+        "consensus.request_timeout",
+        "consensus.view_change_timeout",
+        "consensus.status_interval",
+        "consensus.block_interval",
+        "consensus.block_max_txs",
+        "network.bandwidth",
+        "cpu.verify",
+        "cpu.execute",
+        "disk.fsync",
+    ],
+)
+def test_middle_90_percent_of_a_generated_setting_span_two_orders_of_magnitude(sample, setting):
+    values = sorted(map(attrgetter(setting), sample))
+    assert values[950] >= 100 * values[50]
+
+
+def test_generated_faults_cover_twenty_kinds_and_last_from_milliseconds_to_hours(sample):
+    faults = [fault for scenario in sample for fault in scenario.faults]
+    lengths = [fault.length_us() for fault in faults if fault.length_us()]
+    assert len({fault.kind for fault in faults}) >= 20
+    assert min(lengths) < 2_000 < 7_200_000_000 < max(lengths)
+
+
+def test_generated_faults_leave_an_honest_quorum_unless_crashes_alone_remove_it(sample):
+    for scenario in sample:
+        n, faults = len(scenario.validators), scenario.faults
+        byzantine = {id_ for f in faults if f.makes_hostile() for id_ in f.selectors()}
+        permanent = {f.node for f in faults if f.length_us() is None and not f.ENDS_THEN}
+        assert len(byzantine) <= max_faulty(n)
+        assert ends_without_quorum(scenario) == (n - len(byzantine | permanent) < quorum_size(n))
+
+
+@given(scenarios(protocols=("qbft",)))
+@settings(max_examples=25)
+def test_scenarios_strategy_draws_valid_files_for_the_given_protocol(scenario):
+    assert scenario.consensus.protocol == "qbft"
+    assert load_text(resolved_toml(scenario)) == scenario
+
+
+def test_sweep_reports_and_saves_a_wrong_verdict_and_resumes(tmp_path, monkeypatch, capsys):
+    calls = []
+    monkeypatch.setattr(sweep, "run", lambda s: calls.append(s) or Run((), 0, "", ExitCode.OK))
+    assert sweep.main(["--seeds", "5:7", "--out", str(tmp_path)]) == 0
+    assert sweep.main(["--seeds", "5:8", "--out", str(tmp_path)]) == 1
+    assert calls == [generate(seed) for seed in (5, 6, 7)]
+    assert "seed 7 qbft wrong-verdict: ends without a quorum" in capsys.readouterr().out
+    assert load(str(tmp_path / "7.toml")) == generate(7)
+
+
+def test_sweep_option_toml_prints_the_scenario_of_a_seed(capsys):
+    assert sweep.main(["--toml", "3"]) == 0
+    assert load_text(capsys.readouterr().out) == generate(3)
