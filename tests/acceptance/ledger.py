@@ -36,7 +36,7 @@ ORACLES = {
     ),
     "log": (
         "the State Bank's log: 14 of 14 rows in every column, and the tied cut-off",
-        (f"{_UNIT}/test_auction.py", "-k", "real_auction or tied_cut_off or holder_pays_once"),
+        (f"{_UNIT}/test_auction.py",),
     ),
     "rfc9162": ("RFC 9162: roots, inclusion, consistency", (f"{_UNIT}/test_merkle.py",)),
     "stdnum": ("python-stdnum: LEI and ISIN", (f"{_UNIT}/test_identifiers.py",)),

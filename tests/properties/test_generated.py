@@ -16,7 +16,7 @@ SLOW_NETWORK = 1017
 """A seed without faults or loss, whose PBFT time-outs are shorter than the time of a block."""
 
 
-def known_false_alarm(seed: int, reason: str):
+def known_wrong(seed: int, reason: str):
     return pytest.param(seed, marks=pytest.mark.xfail(strict=False, reason=reason))
 
 
@@ -30,8 +30,9 @@ def baseline(seed: int) -> Run:
     [
         *range(11),
         21,
-        known_false_alarm(32, "overload is reported as starvation"),
-        known_false_alarm(64, "false alarm of the participation check"),
+        known_wrong(32, "overload is reported as starvation"),
+        known_wrong(64, "false alarm of the participation check"),
+        known_wrong(121, "a quorum lost while no request is open goes unreported"),
     ],
 )
 def test_generated_scenario_gets_the_verdict_that_its_faults_imply(seed: int) -> None:

@@ -86,5 +86,5 @@ def test_invalid_exhaust_option_exits_2(
 def test_unsupported_fault_or_missing_schedule_exits_2(tmp_path: Path) -> None:
     done = exhaust("primary-crash", "--out", tmp_path)
     assert done.exit_code == 2
-    assert "leave it out" in done.output
+    assert "faults[0]: the search covers" in done.output
     assert exhaust(tmp_path / "gone.json").exit_code == 2

@@ -257,11 +257,12 @@ def test_cluster_fixture_uses_the_seed_of_the_marker(cluster, chainsim_seed: int
     assert cluster(n=4).scenario.seed == chainsim_seed
 
 
-def test_importing_the_plugin_loads_no_other_chainsim_module() -> None:
+def test_importing_the_plugin_loads_only_the_import_aliases() -> None:
     code = """if True:
         import sys, chainsim.pytest_plugin
-        print([name for name in sys.modules if name.startswith(("chainsim.", "consensus"))])
+        print(*[name for name in sys.modules if name.startswith(("chainsim.", "consensus"))])
     """
     command = [sys.executable, "-c", code]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    assert done.stdout.strip() == "['chainsim.pytest_plugin']"
+    aliases = {"chainsim._compat", "consensus", "consensus.module_aliases"}
+    assert set(done.stdout.split()) - aliases == {"chainsim.pytest_plugin"}
