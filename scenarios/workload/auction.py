@@ -20,8 +20,17 @@ from nodes.ledger.issuance.allotment import Offer, allot, clearing
 from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
-from scenarios.syntax.conversion import whole
-from scenarios.units import Duration, Money, UnitError, parse_amount, takes_file, ten_thousandths
+from scenarios.syntax.conversion import entries, whole
+from scenarios.units import (
+    Amount,
+    Duration,
+    Money,
+    UnitError,
+    parse_amount,
+    show_amount,
+    takes_file,
+    ten_thousandths,
+)
 from scenarios.workload.base import Context, Submission, Workload
 
 _MILLION_PAISA = 100_000_000
@@ -161,8 +170,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
 
     def _allotment(self, context: Context) -> tx.AuctionAllot:
         """Build the AUCTION_ALLOT that follows from the bids and the cut-off."""
-        log = log_of(self.bids)
-        shares = allot(log, *self.decision(), context.genesis.policies.pro_rata_step)
+        cut_off_e4, accepted = self.decision()
+        step = context.genesis.policies.pro_rata_step
+        shares = allot(log_of(self.bids), cut_off_e4, accepted, step) if accepted else {}
         allotments = tuple(
             tx.Allotment(dealer, bid.reference, shares[bid.reference])
             for dealer, bid in self._bids(context)
@@ -177,9 +187,21 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield from unknown("series", "series", self.series, series)
         yield from context.role_problems("sbp")
         yield from self._dealer_problems(context)
-        yield from self._amount_problems()
+        amount_problems = list(self._amount_problems())
+        yield from amount_problems
         sound = whole(self.bids) and not bid_problems
         yield from self._time_problems(context, len(log_of(self.bids)) if sound else 1)
+        if sound and not amount_problems:
+            yield from self._decision_problems()
+
+    def _decision_problems(self) -> Iterator[ScenarioError]:
+        """Report an accepted amount that cannot fill the bids above the cut-off price."""
+        cut_off_e4, accepted = self.decision()
+        above = sum(bid.amount for bid in log_of(self.bids) if bid.price_e4 > cut_off_e4)
+        if 0 < accepted < above:
+            total = show_amount(Amount(above, "PKR"))
+            message = f"bids above the cut-off total {total}, more than is accepted; raise cut_off"
+            yield ScenarioError("accept" if self.accept else "cut_off", message)
 
     def _bid_problems(self) -> Iterator[ScenarioError]:
         """Report an unknown or empty bid log, duplicate numbers, and invalid amounts or prices."""
@@ -209,6 +231,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     def _dealer_problems(self, context: Context) -> Iterator[ScenarioError]:
         known = {p.id: p.role for p in context.genesis.parties}
         accounts = [account.id for account in context.genesis.accounts]
+        for path, bid in entries("bids", self.bids, BidSpec):
+            yield from unknown(f"{path}.dealer", "party", bid.dealer, known)
         if not self._dealers(context):
             yield ScenarioError("dealers", "genesis has no party with the role dealer")
         for index, dealer in enumerate(self._dealers(context)):

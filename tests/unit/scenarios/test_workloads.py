@@ -22,7 +22,7 @@ from nodes.ledger.transactions import (
 )
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
-from scenarios.loader import load, load_text, shipped
+from scenarios.loader import ScenarioErrors, load, load_text, shipped
 from scenarios.plan.submissions import number, submissions
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
@@ -146,10 +146,27 @@ class TestAuction:
         auction = scenario.workload[1]
         assert isinstance(auction, Auction)
         assert auction.decision() == (949_853, 735_100_000_000)
-        scenario = load("sovereign-day", ["workload[1].accept=5000000000.00 PKR"])
+        scenario = load("sovereign-day", ["workload[1].accept=10000000000.00 PKR"])
         auction = scenario.workload[1]
         assert isinstance(auction, Auction)
-        assert auction.decision()[1] == 500_000_000_000
+        assert auction.decision()[1] == 1_000_000_000_000
+
+    def test_accepting_nothing_allots_nothing(self) -> None:
+        (allot,) = bodies(load("sovereign-day", ["workload[1].accept=0 PKR"]), "AUCTION_ALLOT")
+        assert allot.allotments == ()
+
+    @pytest.mark.parametrize(
+        ("settings", "path"),
+        [
+            (["accept=5000000000 PKR"], "accept"),
+            (["target=5000000000 PKR", "cut_off=90"], "cut_off"),
+            (['bids=[{amount="100000 PKR", price=95, dealer="pd-x"}]'], "bids[0].dealer"),
+        ],
+    )
+    def test_impossible_allotment_or_unknown_bidder_is_a_scenario_error(self, settings, path):
+        with pytest.raises(ScenarioErrors) as caught:
+            load("sovereign-day", [f"workload[1].{setting}" for setting in settings])
+        assert [error.path for error in caught.value.errors] == [f"workload[1].{path}"]
 
     def test_bids_go_to_the_dealers_in_turn(self) -> None:
         found = [s.party for s in plan(load("sovereign-day")) if s.type == "BID"]
