@@ -19,24 +19,24 @@ from consensus.types import Digest, NodeId, Sequence, View
 
 
 class PrePrepare(Proposal, frozen=True, dict=True, tag="pre-prepare"):
-    """The primary's proposal of ``digest`` at (view, sequence); ``batch`` may travel apart."""
+    """The primary's proposal of ``digest`` at (view, sequence); ``batch`` may be omitted."""
 
     TYPE: ClassVar[str] = "pre-prepare"
 
     @lazy
     def header(self) -> PrePrepare:
-        """The same signed statement without its batch, for certificates and O."""
+        """This signed message without its batch, as embedded in certificates and NEW-VIEWs."""
         return self if self.batch is None else msgspec.structs.replace(self, batch=None)
 
 
 class Prepare(Vote, frozen=True, dict=True, tag="prepare"):
-    """A backup's word that it accepted ``digest`` at (view, sequence)."""
+    """A backup's vote that it accepted ``digest`` at (view, sequence)."""
 
     TYPE: ClassVar[str] = "prepare"
 
 
 class Commit(Vote, frozen=True, dict=True, tag="commit"):
-    """A replica's word that ``digest`` is prepared with it at (view, sequence)."""
+    """A replica's vote that it has prepared ``digest`` at (view, sequence)."""
 
     TYPE: ClassVar[str] = "commit"
 
@@ -61,7 +61,7 @@ class PreparedCertificate(msgspec.Struct, frozen=True, dict=True):
 
 
 class CommitCertificate(Certificate, frozen=True, dict=True):
-    """PBFT's: Q matching COMMITs of one view."""
+    """PBFT's proof of a decision: a quorum of matching COMMITs from one view."""
 
     commits: tuple[Commit, ...]
 
@@ -71,7 +71,7 @@ class CommitCertificate(Certificate, frozen=True, dict=True):
 
 
 class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
-    """A replica's wish to enter ``view``, with what it knows (rules 12 and 13).
+    """A replica's request to move to ``view``, with its prepared state (rules 12 and 13).
 
     ``stable`` is h, ``checkpoints`` C (its proof, empty at h = 0), ``prepared`` P in order
     of sequence.
@@ -109,7 +109,7 @@ class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
 
 
 class NewView(Message, frozen=True, dict=True, tag="new-view"):
-    """The new primary's start of ``view`` (rule 14).
+    """The new primary's announcement that ``view`` starts (rule 14).
 
     ``view_changes`` is V as (sender, message digest) in order of sender; ``pre_prepares`` is
     O, individually signed headers in order of sequence.
@@ -138,7 +138,7 @@ class NewView(Message, frozen=True, dict=True, tag="new-view"):
 
 
 class FetchViewChange(Message, frozen=True, dict=True, tag="fetch-view-change"):
-    """Asks for a VIEW-CHANGE that a NEW-VIEW's V names by digest (rule 14)."""
+    """Requests a VIEW-CHANGE that a NEW-VIEW references by digest (rule 14)."""
 
     TYPE: ClassVar[str] = "fetch-view-change"
 

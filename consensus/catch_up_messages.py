@@ -1,4 +1,4 @@
-"""Messages of those who lack something, and of those who send it: STATUS, FETCH and answers."""
+"""Messages for catching up: STATUS, fetch requests and their responses."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from consensus.types import Digest, NodeId, Sequence, View
 
 
 class SlotStatus(msgspec.Struct, frozen=True):
-    """What a replica holds of one unexecuted slot in its active view; votes as masks.
+    """The proposal and votes (as bit masks) that a replica has for one unexecuted slot.
 
     Masks travel as bytes, little-endian: MessagePack's integers end at 64 bits, committees don't.
     """
@@ -24,11 +24,11 @@ class SlotStatus(msgspec.Struct, frozen=True):
 
 
 class Status(Message, frozen=True, dict=True, tag="status"):
-    """Where the sender stands, so that peers can resend what it lacks (rule 17).
+    """The sender's progress, from which peers infer the messages to resend (rule 17).
 
-    ``view`` is the pending view while ``active`` is false; ``view_changes`` is the mask of
-    those whose VIEW-CHANGE for it is held; ``checkpoints`` the mask of those whose
-    CHECKPOINT for the next boundary is held; ``slots`` covers (executed, highest heard of].
+    ``view`` is the pending view while ``active`` is false. ``view_changes`` and ``checkpoints`` are
+    bit masks of the members whose VIEW-CHANGE for that view, or next CHECKPOINT, has arrived.
+    ``slots`` covers (executed, highest known].
     """
 
     TYPE: ClassVar[str] = "status"
@@ -74,7 +74,7 @@ class FetchBatch(Message, frozen=True, dict=True, tag="fetch-batch"):
 
 
 class BatchReply(Message, frozen=True, dict=True, tag="batch"):
-    """The batch asked for; its digest proves it, so the signature covers the digest alone."""
+    """The response to ``FetchBatch``. The signature covers the batch through its digest."""
 
     TYPE: ClassVar[str] = "batch"
 
@@ -110,11 +110,10 @@ class CertifiedBatch(Message, Generic[C], frozen=True, dict=True, tag="certified
 
 
 class StateProof(Message, frozen=True, dict=True, tag="state-proof"):
-    """The stable checkpoints that lead a replica of an earlier epoch, or one that lags, to the
-    newest one: the last of each epoch from the asker's on, then the newest (rules 22 and 29).
+    """A chain of stable checkpoints: the last of each epoch since the requester's, then the newest
+    (rules 22 and 29).
 
-    Each is proven by the committee that the one before it names, so nobody needs to be
-    believed; the signature only says who sent it.
+    Each is signed by the committee that its predecessor names, so the sender need not be trusted.
     """
 
     TYPE: ClassVar[str] = "state-proof"
@@ -130,8 +129,8 @@ class StateProof(Message, frozen=True, dict=True, tag="state-proof"):
 
 
 class FetchProof(Message, frozen=True, dict=True, tag="fetch-proof"):
-    """A client's or an observer's question which committees followed that of ``epoch``, the
-    newest that it knows; answered by a STATE-PROOF to the node ``reply_to`` (rule 29).
+    """A client's or observer's request for the committees after ``epoch``. The response is a
+    STATE-PROOF to the node ``reply_to`` (rule 29).
 
     ``sender`` is a party, which may run a validator and a client under names of their own.
     """
@@ -146,10 +145,9 @@ class FetchProof(Message, frozen=True, dict=True, tag="fetch-proof"):
 
 
 class FetchState(Message, frozen=True, dict=True, tag="fetch-state"):
-    """Asks for one piece of the stable state at ``sequence`` (rule 22).
+    """Requests one piece of the stable state at ``sequence`` (rule 22).
 
-    ``path`` names the piece in the words of the state machine; empty stands for the
-    ``CheckpointState`` itself.
+    The state machine defines ``path``; the empty path denotes the ``CheckpointState``.
     """
 
     TYPE: ClassVar[str] = "fetch-state"
@@ -166,7 +164,7 @@ class FetchState(Message, frozen=True, dict=True, tag="fetch-state"):
 
 
 class State(Message, frozen=True, dict=True, tag="state"):
-    """A piece that was asked for; empty: the sender doesn't hold it (any more).
+    """The response to ``FetchState``; ``piece`` is empty if the sender does not have it.
 
     The piece is checked against what a quorum signed; the signature says whom to blame.
     """

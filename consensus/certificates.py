@@ -1,7 +1,6 @@
-"""Votes as bit masks, and the checks of certificates (rules 2, 4, 5, 13).
+"""Vote bit masks and certificate validation (rules 2, 4, 5, 13).
 
-Everything here is a pure function of the messages, the committee of their epoch and a way to
-ask whether a message is authentic, so that observers and evidence checks can use it too.
+All functions are pure, so observers and evidence checks can use them too.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ def signed_by_member(
 
 
 def mask_of(committee: Committee, senders: Iterable[str]) -> int:
-    """Bit mask of distinct committee members among ``senders`` (rule 2: strangers don't count)."""
+    """Bit mask of the committee members among ``senders``; non-members are ignored (rule 2)."""
     mask = 0
     for sender in senders:
         position = committee.position(sender)
@@ -46,7 +45,7 @@ def mask_of(committee: Committee, senders: Iterable[str]) -> int:
 
 
 def are_a_quorum(messages: Collection[Message], committee: Committee) -> bool:
-    """Whether exactly a quorum of members said them, each one of them (rule 2)."""
+    """Whether ``messages`` come from exactly a quorum of members, one from each (rule 2)."""
     if len(messages) != committee.quorum:
         return False
     return (
@@ -55,12 +54,12 @@ def are_a_quorum(messages: Collection[Message], committee: Committee) -> bool:
 
 
 def mask_to_bytes(mask: int) -> bytes:
-    """A mask as it travels: little-endian, as short as it can be."""
+    """Encode a bit mask for the wire: little-endian, minimal length."""
     return mask.to_bytes((mask.bit_length() + 7) // 8, "little")
 
 
 def in_mask(position: int, mask: bytes) -> bool:
-    """Whether the bit at ``position`` is set in a mask that travelled."""
+    """Whether the bit at ``position`` is set in a wire-encoded mask."""
     byte, bit = divmod(position, 8)
     return byte < len(mask) and bool(mask[byte] >> bit & 1)
 
@@ -68,7 +67,7 @@ def in_mask(position: int, mask: bytes) -> bool:
 def prepared_certificate_is_valid(
     certificate: PreparedCertificate, committee: Committee, authentic: Authentic
 ) -> bool:
-    """PRE-PREPARE by its view's primary and Q-1 matching PREPAREs of distinct backups (rule 4)."""
+    """Check for the primary's PRE-PREPARE and Q-1 matching PREPAREs of backups (rule 4)."""
     proposal = certificate.pre_prepare
     primary = committee.primary(proposal.view)
     if proposal.sender != primary or proposal.view < 0:
@@ -94,7 +93,7 @@ def _prepares(vote: Prepare, certificate: PreparedCertificate) -> bool:
 def commit_certificate_is_valid(
     certificate: Certificate, committee: Committee, authentic: Authentic
 ) -> bool:
-    """Q matching votes of distinct members in one view of the committee's epoch (rule 5)."""
+    """Check for a quorum of matching votes in one view of the committee's epoch (rule 5)."""
     votes = certificate.votes
     if certificate.epoch != committee.epoch or not are_a_quorum(votes, committee):
         return False
@@ -117,9 +116,9 @@ def stable_proof_is_valid(
     committee: Committee,
     authentic: Authentic,
 ) -> bool:
-    """Q matching CHECKPOINTs of distinct members for ``sequence`` (rule 10).
+    """Check for a quorum of matching CHECKPOINTs for ``sequence`` (rule 10).
 
-    ``digest`` None accepts whichever they all name. The genesis state (0) needs no proof.
+    If ``digest`` is None, any common digest is accepted. Genesis (0) needs no proof.
     """
     if sequence == 0:
         return not proof

@@ -1,8 +1,7 @@
-"""The content of a CHECKPOINT's digest (rule 9).
+"""The state summary whose digest a CHECKPOINT signs (rule 9).
 
-A CHECKPOINT names a digest only. Whoever is shown the ``CheckpointState`` behind it knows which
-header and reply table to ask for, and which validators come next: that is how a replica that
-was away, a joiner and an observer follow the chain through changes of the committee.
+It identifies the block header, the reply table and the next committee, so lagging replicas, new
+members and observers can follow the chain across reconfigurations.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from consensus.types import Committee, Digest, Member, NodeId, ScheduledChange, 
 
 
 class CheckpointState(msgspec.Struct, frozen=True, dict=True):
-    """The state after executing ``sequence``, as far as a CHECKPOINT vouches for it.
+    """The summary of the state after block ``sequence`` that a CHECKPOINT signs.
 
     ``epoch`` and ``members`` are the configuration in force from ``sequence + 1``;
     ``scheduled`` the change that was ordered and comes after it.
@@ -28,11 +27,11 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
     members: tuple[Member, ...]
     scheduled: ScheduledChange | None = None
     proposer: NodeId | msgspec.UnsetType = msgspec.UNSET
-    """Who proposed that block first, in protocols in which the next leader depends on that."""
+    """The block's original proposer, in protocols where it determines the next leader."""
 
     @lazy
     def digest(self) -> Digest:
-        """What CHECKPOINTs for this state carry."""
+        """The digest that CHECKPOINTs for this state carry."""
         scheduled = None
         if self.scheduled is not None:
             scheduled = (self.scheduled.effective, _named(self.scheduled.members))
@@ -50,7 +49,7 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def names_committees(self) -> bool:
-        """Whether the members, and those to come, can be committees: somebody, each once."""
+        """Whether the current and scheduled member lists are non-empty and have no duplicates."""
         named = [self.members] if self.scheduled is None else [self.members, self.scheduled.members]
         return all(
             members and len({member.id for member in members}) == len(members) for members in named

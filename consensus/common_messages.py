@@ -1,4 +1,4 @@
-"""What every protocol has: requests and batches, votes and certificates, checkpoints, replies."""
+"""Types that all protocols share: requests, batches, votes, certificates, checkpoints, replies."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from consensus.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 NULL_DIGEST: Final[Digest] = digest_of("null-batch")
-"""The digest of a slot that only advances (rules 3 and 6)."""
+"""The digest of the empty batch that fills a slot without requests (rules 3 and 6)."""
 
 
 class CoSignature(msgspec.Struct, frozen=True):
@@ -25,7 +25,7 @@ class CoSignature(msgspec.Struct, frozen=True):
 
 
 class Message(msgspec.Struct, frozen=True, dict=True):
-    """What every message has: where it belongs, who says it, and the proof."""
+    """Base class of messages, with chain id, epoch and sender."""
 
     TYPE: ClassVar[str] = "message"
 
@@ -43,18 +43,17 @@ class Message(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def uncovered(self) -> str:
-        """In words, what it carries that its signature doesn't cover, so that anybody on the way
-        may have put it there; empty if there is nothing."""
+        """A description of any unsigned content, which a relay could have added; else empty."""
         return ""
 
     @lazy
     def signing_bytes(self) -> bytes:
-        """What the signature is over."""
+        """The canonical bytes that the signature covers."""
         return canonical(self.TYPE, self.chain, self.epoch, self.sender, *self.body())
 
     @lazy
     def digest_bytes(self) -> Digest:
-        """SHA-256 of ``signing_bytes`` under a tag: names this message in V and in fetches."""
+        """Tagged SHA-256 of ``signing_bytes``; identifies the message in NEW-VIEWs and fetches."""
         return digest_of("message", self.signing_bytes)
 
     @lazy
@@ -64,15 +63,15 @@ class Message(msgspec.Struct, frozen=True, dict=True):
 
 
 def uncovered_in(messages: Iterable[Message]) -> str:
-    """What any of ``messages`` carries of that kind, in the same words whatever their order."""
+    """Describe unsigned content in any of ``messages``, independently of their order."""
     return min((words for message in messages if (words := message.uncovered)), default="")
 
 
 class Request(Message, frozen=True, dict=True, tag="request"):
-    """A client's operation. ``sender`` is the client, ``epoch`` is 0, ``number`` its t.
+    """A client's operation. ``sender`` is the client, ``epoch`` is 0, ``number`` is its nonce.
 
-    It authenticates under the public key that it carries; whether that is the client's own
-    key is the state machine's question (rule 3).
+    It verifies under the public key that it carries; the state machine checks that this key belongs
+    to the client (rule 3).
     """
 
     TYPE: ClassVar[str] = "request"
@@ -84,7 +83,7 @@ class Request(Message, frozen=True, dict=True, tag="request"):
     cosignatures: tuple[CoSignature, ...] = ()
 
     def body(self) -> tuple[Any, ...]:
-        # Who countersigns is part of what everybody signs: nobody can strip, add or swap one.
+        # Every signature covers the list of cosigners, so none can be removed, added or swapped.
         cosigners = tuple((c.party, c.public_key) for c in self.cosignatures)
         return self.number, self.operation, self.public_key, cosigners
 
@@ -93,7 +92,7 @@ class Request(Message, frozen=True, dict=True, tag="request"):
 
     @lazy
     def digest(self) -> Digest:
-        """Covers payload and all signatures: stripping a co-signature changes it."""
+        """Hash of the payload and all signatures, including co-signatures."""
         return digest_of(
             "request-digest",
             self.signing_bytes,
@@ -103,12 +102,12 @@ class Request(Message, frozen=True, dict=True, tag="request"):
 
 
 class Batch(msgspec.Struct, frozen=True, dict=True, omit_defaults=True):
-    """What a slot orders: a proposed block time and requests; no requests is the null batch."""
+    """The content of a slot: a proposed block time and requests. A null batch has no requests."""
 
     time_us: int
     requests: tuple[Request, ...]
     proposer: NodeId = ""
-    """Who proposed it first, in protocols whose next leader depends on that (PBFT's doesn't)."""
+    """The original proposer, in protocols where it determines the next leader (not PBFT)."""
 
     @lazy
     def digest(self) -> Digest:
@@ -125,7 +124,7 @@ NULL_BATCH: Final = Batch(0, ())
 
 
 class Statement(Message, frozen=True, dict=True):
-    """Base of what a replica says for ``digest`` at (view, sequence): a proposal or a vote."""
+    """Base class of proposals and votes for ``digest`` at (view, sequence)."""
 
     view: View
     sequence: Sequence
@@ -144,7 +143,7 @@ class Vote(Statement, frozen=True, dict=True):
 
 
 class Proposal(Statement, frozen=True, dict=True):
-    """Base of the proposals of ``digest``; ``batch`` may travel apart."""
+    """Base class of proposals of ``digest``; ``batch`` may be omitted and sent separately."""
 
     batch: Batch | None = None
 
@@ -153,7 +152,7 @@ class Proposal(Statement, frozen=True, dict=True):
         return "" if self.batch is None else "a batch, which no signature covers"
 
     def with_batch(self, batch: Batch | None) -> Self:
-        """The same signed statement carrying its batch; None: alone."""
+        """A copy of this signed proposal with ``batch`` attached, or removed if None."""
         return msgspec.structs.replace(self, batch=batch)
 
 
@@ -176,7 +175,7 @@ class Reply(Message, frozen=True, dict=True, tag="reply"):
 
 
 class Checkpoint(Message, frozen=True, dict=True, tag="checkpoint"):
-    """A replica's word on its state after executing ``sequence`` (rule 9)."""
+    """A replica's signed digest of its state after executing ``sequence`` (rule 9)."""
 
     TYPE: ClassVar[str] = "checkpoint"
 
@@ -201,7 +200,7 @@ class Certificate(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def votes(self) -> tuple[Vote, ...]:
-        """The signed votes that prove it."""
+        """The signed votes that prove the decision."""
         raise NotImplementedError
 
 
@@ -215,8 +214,7 @@ else:  # a default needs Python 3.13
 
     C = TypeVar("C", bound=Certificate)
     M_co = TypeVar("M_co", bound=Message, covariant=True)
-"""The certificates and messages of one protocol: a reader of bytes is made for
-``CertifiedBatch[Its]``."""
+"""Type variables for a protocol's certificate and message types, used to build decoders."""
 
 
 class CertifiedState(msgspec.Struct, frozen=True, dict=True):

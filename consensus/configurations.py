@@ -1,8 +1,7 @@
-"""The committees of all known epochs, each proven by the one before it (rules 27, 29).
+"""The committees of all known epochs, each proven by its predecessor (rules 27, 29).
 
-Replicas, clients and observers start from the committee of genesis. The checkpoint that ends an
-epoch, signed by a quorum of that epoch's committee, names the next one: so whoever trusts the
-first trusts them all, without having seen a block.
+The checkpoint that ends an epoch is signed by a quorum of that epoch's committee and names the next
+one. A node that trusts the genesis committee can thus verify all later ones without blocks.
 """
 
 from __future__ import annotations
@@ -17,7 +16,8 @@ from consensus.types import Committee, Sequence
 
 
 def boundary_after(sequence: Sequence, interval: int, window: int) -> Sequence:
-    """B for a change ordered at ``sequence``: the least multiple of K >= c + L - 1 (rule 27)."""
+    """The epoch's last slot for a committee change ordered at ``sequence``: the first checkpoint at
+    or after ``sequence + window - 1`` (rule 27)."""
     return -(-(sequence + window - 1) // interval) * interval
 
 
@@ -51,11 +51,11 @@ class Configurations:
         return self._committees[0]
 
     def since(self, epoch: int) -> tuple[CertifiedState, ...]:
-        """What leads from ``epoch`` to the newest: the ends of ``epoch`` and of those after it."""
+        """The final checkpoints of ``epoch`` and of all later completed epochs."""
         return tuple(self.boundaries[max(0, epoch - self._committees[0].epoch) :])
 
     def until(self, sequence: Sequence) -> tuple[CertifiedState, ...]:
-        """The ends of all epochs that were over before ``sequence``."""
+        """The final checkpoints of all epochs that ended before ``sequence``."""
         return tuple(ended for ended in self.boundaries if ended.sequence < sequence)
 
     def is_valid(self, certified: CertifiedState) -> bool:
@@ -65,14 +65,14 @@ class Configurations:
         return certified_state_is_valid(certified, committee, authentic)
 
     def ended_at(self, sequence: Sequence) -> CertifiedState | None:
-        """What ended an epoch at ``sequence``, if that is known."""
+        """The checkpoint that ended an epoch at ``sequence``, if known."""
         for ended in self.boundaries:
             if ended.sequence == sequence:
                 return ended
         return None
 
     def learn(self, certified: CertifiedState) -> bool:
-        """Take a valid state of the newest epoch that ends it; whether that was news."""
+        """Add a verified checkpoint if it ends the newest epoch; return whether it was added."""
         state = certified.state
         if state.epoch != self.newest.epoch + 1 or not self._is_above_boundaries(certified):
             return False

@@ -16,9 +16,9 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 
 SEED_SIZE: Final = 32
 MEMO_LIMIT: Final = 1 << 16
-"""Verdicts a ``Verifier`` remembers before it forgets all of them and starts again."""
+"""Maximum number of cached verification results; the cache is cleared when full."""
 MEMO_BYTES: Final = 1 << 26
-"""Bytes of payloads that those verdicts are about, likewise: 64 MiB."""
+"""Maximum total size of the payloads in the verification cache: 64 MiB."""
 
 
 class Signer(Protocol):
@@ -75,7 +75,7 @@ class _MemoisingVerifier:
         return verdict
 
     def remember(self, key: tuple[bytes, bytes, bytes], verdict: bool) -> None:
-        """What is known of (public key, payload, signature) need not be worked out."""
+        """Cache the verification result for (public key, payload, signature)."""
         size = len(key[1])
         self._bytes += size
         if len(self._verdicts) >= MEMO_LIMIT or self._bytes > MEMO_BYTES:
@@ -118,7 +118,7 @@ class Ed25519Scheme:
 
 
 class _FastSigner:
-    """Tells its scheme's verifier what it signs, so that each hash is worked out once."""
+    """Signs with a keyed hash and primes the verifier's cache, so each hash is computed once."""
 
     def __init__(self, secret: bytes, public_key: bytes, verifier: _FastVerifier) -> None:
         self._secret = secret
@@ -144,7 +144,7 @@ class _FastVerifier(_MemoisingVerifier):
 
 
 class FastScheme:
-    """Keyed BLAKE2b with secrets known to the scheme alone: for sweeps, not for the world."""
+    """Keyed BLAKE2b in place of signatures. Only for simulation within one process."""
 
     name = "fast"
 

@@ -1,11 +1,10 @@
-"""What a protocol says of itself, so that nothing above ``consensus`` knows it by name.
+"""A protocol's self-description, so that no layer above ``consensus`` imports a protocol.
 
-What makes its replicas has a ``Declaration`` as the attribute ``DECLARATION``. A protocol that has
-none is taken to speak PBFT's messages.
+A replica factory has a ``Declaration`` as its attribute ``DECLARATION``. A protocol without one is
+assumed to use PBFT's messages.
 
-Messages are known by their base: a ``messages.Proposal`` brings a batch, a ``messages.Vote`` names
-its digest. So ``view`` and ``sequence`` are the fields' names in any protocol; ``words`` has what
-readers see instead.
+Messages are recognised by base class: ``messages.Proposal`` or ``messages.Vote``. Their fields are
+thus named ``view`` and ``sequence`` in every protocol; ``words`` gives the terms for display.
 """
 
 from __future__ import annotations
@@ -43,117 +42,116 @@ from consensus.records import LogRecord
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 Place = tuple[View, Sequence, Digest]
-"""Where a vote belongs, and what it is for."""
+"""The view, sequence and digest of a vote."""
 
 
 Shown = tuple[Sequence, tuple[tuple[Sequence, View], ...]]
 """The last stable or decided sequence, and (sequence, view) of everything prepared above it."""
 
 Opens = Callable[[tuple[bytes, int, NodeId], View, Iterable[Any], Callable[[Any], Any]], Message]
-"""((chain, epoch, sender), view, wishes for it, how to sign) -> what begins the view."""
+"""Builds a new-view message from ((chain, epoch, sender), view, view changes, sign function)."""
 
 Contacts = Callable[[Committee, View], tuple[NodeId, ...]]
 
 
 def rotating(committee: Committee, view: View, _last: NodeId) -> NodeId:
-    """PBFT's rule: the members lead in turn, each for one view."""
+    """PBFT's leader rule: members lead in turn, one view each."""
     return committee.primary(view)
 
 
 def the_primary(committee: Committee, view: View) -> tuple[NodeId, ...]:
-    """PBFT's rule: backups pass a request on to the primary only once it is late."""
+    """PBFT's contact rule: a client sends a new request to the primary only."""
     return (committee.primary(view),)
 
 
 class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
-    """One protocol."""
+    """Describes a protocol's messages, certificates, leader rule, evidence and terminology."""
 
     proposal: type[Proposal] = PrePrepare
-    """How a leader proposes a batch."""
+    """The message type with which a leader proposes a batch."""
     votes: tuple[type[Vote], ...] = (Prepare, Commit)
-    """The votes on a proposal, in their order; a quorum of the last decides."""
+    """The vote types, in phase order; a quorum of the last decides."""
     proposal_votes: bool = True
-    """Whether a leader's proposal stands for its first vote, which it doesn't send then."""
+    """Whether a leader's proposal replaces its first-phase vote."""
     changes: tuple[type[Message], ...] = (ViewChange, NewView)
-    """By which a view is left, and the next one begins, in this order."""
+    """The message types that leave a view and start the next one, in this order."""
     prepared: Callable[[Any], Shown] | None = None
-    """What the first of ``changes`` says that its sender had prepared. Left out: not known."""
+    """Extracts the sender's prepared slots from a view-change message; None if unknown."""
     justification: Callable[[Any], tuple[tuple[Message, ...], tuple[Vote, ...]]] | None = None
     """The ``changes`` that a proposal carries, and the votes that prepared its batch. Those votes
     must be of the highest view that ``prepared`` finds in them. Left out: not checked."""
     opens: Opens | None = None
-    """Makes the second of ``changes`` from several of the first: liars open views, too."""
+    """Builds a new-view message from view-change messages; used by Byzantine behaviours."""
     others: tuple[type[Message], ...] = (FetchViewChange,)
-    """Further messages of its own, besides those that all protocols share."""
+    """Any further protocol-specific message types."""
 
     certificate: type[Certificate] = CommitCertificate
     """The proof of a decision: ``certificates.commit_certificate_is_valid`` verifies it."""
     log_record: Any = LogRecord
-    """The type of the records in its vote log: a tagged union of msgspec structs."""
+    """The type of the vote log's records: a tagged union of msgspec structs."""
     backs: Callable[[Any], Place | None] | None = None
-    """The deciding vote of one's own that a record of the vote log allows; None for other records.
-    A block that rests on such a vote is dropped at boot if its record is lost. Left out: blocks
-    need no record."""
+    """Maps a vote log record to the replica's own deciding vote that it permits, or to None. At
+    boot, a block that relies on such a vote is dropped if the record is lost. If unset, blocks need
+    no record."""
 
     leader: Callable[[Committee, View, NodeId], NodeId] = rotating
-    """Who leads in a view, after a block with this ``Batch.proposer`` ("": none, or unknown)."""
+    """Maps (committee, view, the last block's ``Batch.proposer`` or "") to the leader."""
     contacts: Contacts = the_primary
-    """Whom a client sends a new request to, as far as it knows the view."""
+    """Maps (committee, last known view) to the recipients of a client's new request."""
     rounds: bool = False
     """Whether views are rounds: they count from 0 again after each block."""
 
     milestones: Mapping[str, str] = {}
-    """Its own milestones beyond ``SHARED_MILESTONES``, each with its meaning."""
+    """Protocol-specific milestones beyond ``SHARED_MILESTONES``, each with its meaning."""
     tuning: type[msgspec.Struct] | None = None
-    """Settings of its own: fields with defaults, and a docstring below each. A replica gets them as
-    ``Environment.tuning``; a field in ``_us`` is a duration, one in ``_ppm`` a probability."""
+    """Protocol-specific settings: fields with defaults and docstrings, passed as
+    ``Environment.tuning``. A field ending in ``_us`` is a duration, in ``_ppm`` a probability."""
     evidence: Mapping[str, Judge] = {}
-    """The kinds of misbehaviour that can be proven, each with its judge;
-    ``evidence.conflict`` judges two different votes for one place."""
+    """The verifier of each provable kind of misbehaviour, such as ``evidence.conflict``."""
     forensics: Forensics | None = None
-    """How to find who caused a fork. Left out: nobody is asked."""
+    """Hooks that identify the validators that caused a fork; None disables forensics."""
     specified: bool = False
-    """Whether ``chainsim/specification`` has its rules: then they judge each sweep."""
+    """Whether ``chainsim/specification`` models this protocol, so sweeps check conformance."""
     words: Mapping[str, str] = {}
-    """What reports call things, by PBFT's word: ``{"view": "round", "commit": "seal"}``. Faults
-    that name a message of PBFT's hit the one that is called so here."""
+    """Replacements for PBFT's terms in reports: ``{"view": "round", "commit": "seal"}``. Message
+    types named in faults are translated too."""
 
     @property
     def messages(self) -> tuple[type[Message], ...]:
-        """Its own, in the order in which they are sent."""
+        """The protocol-specific message types, in the order in which they are sent."""
         return (self.proposal, *self.votes, *self.changes, *self.others)
 
     @property
     def course(self) -> tuple[str, ...]:
-        """The types of messages that a transaction meets, in that order, and a checkpoint's."""
+        """Names of the message types from request to reply, in order, then the checkpoint's."""
         return (Request.TYPE, *self.agreement, Reply.TYPE, Checkpoint.TYPE)
 
     @lazy
     def agreement(self) -> tuple[str, ...]:
-        """The types of a proposal and of the votes on it."""
+        """Names of the proposal and vote message types."""
         return (self.proposal.TYPE, *(vote.TYPE for vote in self.votes))
 
     @lazy
     def moves(self) -> tuple[str, ...]:
-        """The types of ``changes``."""
+        """Names of the view-change message types."""
         return tuple(kind.TYPE for kind in self.changes)
 
     def say(self, text: str) -> str:
-        """``text``, written for PBFT, in this protocol's words, and without PBFT's rules."""
-        return _in_words(text, tuple(self.words.items())) if self.words else text
+        """Translate PBFT's terms in ``text`` to this protocol's, and drop PBFT rule numbers."""
+        return _translate(text, tuple(self.words.items())) if self.words else text
 
     @lazy
     def types(self) -> Mapping[str, type[Message]]:
-        """All messages that its replicas and their clients send, by name."""
+        """All message types that the protocol's replicas and clients send, by name."""
         known = (kind for kind in MESSAGE_TYPES if kind in SHARED or kind in self.messages)
         return {kind.TYPE: kind for kind in (*known, *self.messages)}
 
     def own_type(self, name: str) -> str:
-        """The type of message that a fault means by ``name``, which may be PBFT's word for it."""
+        """Translate a message type name, which may be PBFT's, to this protocol's."""
         return name if name in self.types else self.words.get(name, name)
 
     def check_types(self, names: Iterable[str]) -> None:
-        """Raises ``ValueError`` for a name that no message has."""
+        """Raise ``ValueError`` for an unknown message type name."""
         for name in names:
             if name not in self.types:
                 known = ", ".join(self.types)
@@ -161,21 +159,21 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def message(self) -> Any:
-        """The type of all messages that its replicas and their clients send."""
+        """The union type of all messages that the protocol's replicas and clients send."""
         return union_of(self.messages, self.certificate)
 
     @lazy
     def decoder(self) -> msgspec.msgpack.Decoder[Any]:
-        """Reads any of them (see ``messages.read``). Raises ``TypeError`` if two have one tag."""
+        """The decoder for ``messages.read``. Raises ``TypeError`` if two types share a tag."""
         return msgspec.msgpack.Decoder(self.message)
 
 
 _RULES = re.compile(r" \(PBFT rules? [^()]*\)")
-"""Where a text names them."""
+"""Matches a parenthesised reference to PBFT rules."""
 
 
 @lru_cache(1024)
-def _in_words(text: str, words: tuple[tuple[str, str], ...]) -> str:
+def _translate(text: str, words: tuple[tuple[str, str], ...]) -> str:
     terms, text = dict(words), _RULES.sub("", text)
 
     def own(found: re.Match[str]) -> str:
@@ -198,4 +196,4 @@ SHARED_MILESTONES: Mapping[str, str] = {
     "epoch-entered": "a new committee is in force",
     "halted": "it stopped for good",
 }
-"""Events that have one name and one meaning in all protocols; each names those that it has."""
+"""Milestones with one name and meaning in all protocols; a protocol may emit a subset."""

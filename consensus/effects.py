@@ -1,4 +1,4 @@
-"""Effects: what a node asks its host to do. Their order is the contract (law 2).
+"""Effects: the actions that a node asks its host to perform, in order.
 
 A host keeps one FIFO of effects per node across calls. ``Persist`` and ``Compact`` append at
 once; one fsync covers all that was appended when it starts; ``Send`` and ``Broadcast`` wait
@@ -89,9 +89,9 @@ class SupplyBlocks(Effect, frozen=True):
 
 
 class Settle(Effect, frozen=True):
-    """The state at ``certified`` is stable: what leads up to it may be forgotten (rule 10).
+    """Mark the state ``certified`` as stable, so earlier history may be pruned (rule 10).
 
-    ``epochs`` are the ends of all epochs before it: together they prove it to anybody.
+    ``epochs`` are the final checkpoints of all earlier epochs, which prove it from genesis.
     """
 
     certified: CertifiedState
@@ -99,15 +99,15 @@ class Settle(Effect, frozen=True):
 
 
 class Install(Effect, frozen=True):
-    """Take the fetched state, which is complete, in the place of one's own; answered by
-    ``events.Installed`` (rule 22). ``epochs`` as in ``Settle``."""
+    """Replace the local state with the completely fetched one; answered by ``events.Installed``
+    (rule 22). ``epochs`` is as in ``Settle``."""
 
     certified: CertifiedState
     epochs: tuple[CertifiedState, ...]
 
 
 class Milestone(Effect, frozen=True):
-    """Something that the protocol reached; for traces, triggers and checks only.
+    """Announces a protocol step; used only by traces, fault triggers and checks.
 
     ``event``: pre-prepare-accepted, prepared, committed, checkpoint-stable,
     view-change-started, new-view-entered, epoch-entered, halted, state-transfer-started,
@@ -122,7 +122,7 @@ class Milestone(Effect, frozen=True):
 
 
 class Report(Effect, frozen=True):
-    """Provable misbehaviour (rule 33)."""
+    """Report a validator's provable misbehaviour (rule 33)."""
 
     misbehaviour: Misbehaviour
 

@@ -4,18 +4,15 @@ from __future__ import annotations
 
 
 class Elapsed:
-    """Adds up the steps that a clock makes forward; one back takes nothing away.
-
-    What waits for an interval to pass must not wait for as long as a clock was wrong.
-    """
+    """Monotonic time from a clock that may be set back: only forward steps are counted."""
 
     def __init__(self) -> None:
         self.now_us = 0
-        """As of the last reading; equal to it as long as the clock was never set back."""
+        """Elapsed time at the last reading; equals the clock unless that was ever set back."""
         self._reading_us = 0
 
     def at(self, reading_us: int) -> int:
-        """``now_us`` at a new reading."""
+        """Advance to a new clock reading and return the elapsed time."""
         if reading_us > self._reading_us:
             self.now_us += reading_us - self._reading_us
         self._reading_us = reading_us

@@ -1,4 +1,4 @@
-"""Errors are the caller's mistakes; what a peer does wrong is data (see misbehaviour)."""
+"""Exceptions for callers' mistakes. A peer's faults are data instead: see ``misbehaviour``."""
 
 from __future__ import annotations
 
@@ -8,4 +8,4 @@ class ConsensusError(Exception):
 
 
 class ConfigurationError(ConsensusError):
-    """A protocol parameter that can't work, named with its remedy."""
+    """An invalid protocol name or parameter."""

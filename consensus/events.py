@@ -1,4 +1,4 @@
-"""Events: what a host tells a node. Each carries the node's local time in microseconds."""
+"""Events: a node's inputs from its host. Each carries the local time in microseconds."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ class Event(msgspec.Struct, frozen=True):
 
 
 class Boot(Event, frozen=True):
-    """The node starts, with what its disk holds: vote log records and blocks, oldest first.
+    """The node starts, with the vote log records and blocks from its disk, oldest first.
 
-    To a replica its validator adds the stable state from which the blocks lead on, if that isn't
-    genesis, and the ends of the epochs before it.
+    For a replica, ``base`` is the stable state that the blocks follow (None: genesis), and
+    ``epochs`` are the final checkpoints of the epochs before it.
     """
 
     log: tuple[Any, ...] = ()
@@ -44,9 +44,9 @@ class TimerFired(Event, frozen=True):
 
 
 class Submit(Event, frozen=True):
-    """To a client: order ``operation``, countersigned by ``cosigners`` (parties).
+    """Asks a client to submit ``operation``, countersigned by the parties ``cosigners``.
 
-    ``ticket`` is the user's own number of it, from 1, without gaps; 0: nobody counts.
+    ``ticket`` numbers the caller's submissions consecutively from 1; 0 means unnumbered.
     """
 
     operation: bytes

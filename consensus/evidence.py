@@ -1,12 +1,11 @@
-"""Whether misbehaviour is proven: a pure function of signed messages (rules 33 and 34).
+"""Verification of misbehaviour evidence, as a pure function of signed messages (rules 33, 34).
 
-Whoever knows the chain id, the public keys of the committee of that epoch and the window can
-check, years later and without a network. A replica asks before it accuses anybody, ``chainsim
-verify`` asks about a file. Nothing is believed but signatures: what no signature covers (a batch
-that travels with a PRE-PREPARE's header) has no place in evidence.
+It works offline from the chain id, the epoch's public keys and the window. Replicas use it before
+they report a peer, and ``chainsim verify`` uses it on files. Evidence must not contain unsigned
+content, such as the batch attached to a PRE-PREPARE.
 
-An honest validator is never proven guilty, because it never signs what these rules forbid: its
-sign guard is filled again from its vote log after a crash (rules 23 and 24).
+An honest validator is never proven guilty: its sign guard prevents conflicting signatures, and is
+restored from the vote log after a crash (rules 23 and 24).
 """
 
 from __future__ import annotations
@@ -26,26 +25,26 @@ from consensus.types import Committee, Digest, Sequence
 
 
 class Verdict(msgspec.Struct, frozen=True):
-    """``holds``: it is proven. ``why``: in words, either way."""
+    """Whether evidence proves misbehaviour (``holds``), with an explanation (``why``)."""
 
     holds: bool
     why: str
 
 
 class Rules(msgspec.Struct, frozen=True):
-    """What the messages are held against: all of it is public and known beforehand."""
+    """The public parameters against which evidence is verified."""
 
     committee: Committee
-    """Of the epoch that the messages name."""
+    """The committee of the epoch that the messages name."""
     window: Sequence
     """L: how far above its stable checkpoint a VIEW-CHANGE may reach."""
     authentic: Authentic
-    """Whether a message is of that chain and epoch and its sender signed it."""
+    """Checks a message's chain, epoch and signature."""
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool]
-    """Whether CHECKPOINTs make a sequence stable: those with which the epoch began are of the
-    committee before (rule 27)."""
+    """Checks that CHECKPOINTs make a sequence stable. An epoch's initial checkpoint is signed by
+    the previous committee (rule 27)."""
     kinds: Mapping[str, Judge]
-    """What can be proven in this protocol, by name."""
+    """The verifier of each provable kind of misbehaviour, by name."""
 
 
 def public_rules(
@@ -56,7 +55,7 @@ def public_rules(
     verifier: Verifier,
     kinds: Mapping[str, Judge],
 ) -> Rules:
-    """What a third party goes by; ``before`` is the committee of the epoch before, if any."""
+    """Build ``Rules`` for a third party; ``before`` is the previous epoch's committee, if any."""
     authentic = partial(signed_by_member, chain, committee, verifier.verify)
 
     def proves(proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
@@ -69,7 +68,7 @@ def public_rules(
 
 
 def verify(misbehaviour: Misbehaviour, rules: Rules) -> Verdict:
-    """Whether ``misbehaviour`` is proven by the messages that it holds."""
+    """Check whether the messages in ``misbehaviour`` prove it."""
     what = misbehaviour
     judge = rules.kinds.get(what.kind)
     if judge is None:
@@ -85,7 +84,7 @@ def verify(misbehaviour: Misbehaviour, rules: Rules) -> Verdict:
 
 
 def conflict(what: Misbehaviour, rules: Rules) -> Verdict:
-    """Two different messages of that type for one slot, checkpoint or view (rule 24)."""
+    """Two conflicting messages of one type for the same slot, checkpoint or view (rule 24)."""
     first, second = what.first, what.second
     wanted = what.kind.removeprefix("conflicting-")
     if wanted != first.TYPE or wanted != second.TYPE or what.proofs:
@@ -104,12 +103,12 @@ def conflict(what: Misbehaviour, rules: Rules) -> Verdict:
 
 
 Judge = Callable[[Misbehaviour, Rules], Verdict]
-"""Judges one kind of misbehaviour, of which the culprit is a member."""
+"""Verifies one kind of misbehaviour; the culprit is already known to be a member."""
 
 
 def contradiction(commit: type[Vote], *before: type[Statement]) -> Judge:
-    """Judges a vote of the type ``commit`` and an earlier step's statement, of one of the types
-    ``before`` it, that name different digests at the same place."""
+    """Build the verifier for a ``commit`` vote that conflicts with its sender's earlier-phase
+    message (one of the types ``before``) for the same slot."""
     last, earlier = commit.TYPE.upper(), " or ".join(kind.TYPE.upper() for kind in before)
 
     def judged(what: Misbehaviour, rules: Rules) -> Verdict:
@@ -134,7 +133,7 @@ def contradiction(commit: type[Vote], *before: type[Statement]) -> Judge:
 
 
 def unsigned(messages: Iterable[Message], rules: Rules) -> Verdict | None:
-    """A refusal if one of ``messages`` is not authentic."""
+    """Return a negative verdict if any of ``messages`` is not authentic, else None."""
     for message in messages:
         if not rules.authentic(message):
             return no(
@@ -145,7 +144,7 @@ def unsigned(messages: Iterable[Message], rules: Rules) -> Verdict | None:
 
 
 def place_of(message: Message) -> str:
-    """Where it belongs, in words."""
+    """Format the view and sequence of ``message`` for display."""
     view, sequence = message.slot()
     if message.TYPE == "checkpoint":
         return f"sequence {sequence}"
@@ -153,15 +152,15 @@ def place_of(message: Message) -> str:
 
 
 def short(digest: Digest) -> str:
-    """Its beginning, for people."""
+    """Abbreviate a digest for display."""
     return f"{digest.hex()[:12]}…"
 
 
 def yes(why: str) -> Verdict:
-    """It is proven."""
+    """Return the verdict that the misbehaviour is proven."""
     return Verdict(True, why)
 
 
 def no(why: str) -> Verdict:
-    """It is not."""
+    """Return the verdict that the misbehaviour is not proven."""
     return Verdict(False, why)

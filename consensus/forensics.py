@@ -1,15 +1,13 @@
-"""Who broke safety, and the proof: from what honest validators hold (rule 34).
+"""Fork forensics: proves from honest validators' logs which members broke safety (rule 34).
 
-With more than f hostile validators, honest ones may decide two batches for one sequence. Their
-logs then hold enough to convict at least f+1 of the liars, and never an honest one (after Sheng
-et al., "BFT Protocol Forensics", arXiv 2010.06785).
+With more than f Byzantine validators, honest ones may decide two batches for one sequence. Their
+logs then convict at least f+1 Byzantine validators, and never an honest one (after Sheng et al.,
+"BFT Protocol Forensics", arXiv 2010.06785).
 
-If both were decided in one view, two quorums of votes share at least 2Q - n > f signers, and
-whoever signed both is guilty. What votes of two views prove depends on how views change: the
-protocol declares that.
+If both batches were decided in one view, the two quorums share at least 2Q - n > f signers, all
+guilty. Forks across views need the protocol's own ``Forensics``.
 
-Everything is a pure function of the logs, and every finding verifies by itself
-(``consensus.evidence``).
+All functions are pure, and ``consensus.evidence`` can verify each finding on its own.
 """
 
 from __future__ import annotations
@@ -27,13 +25,13 @@ from consensus.types import Digest, NodeId, Sequence, View
 
 
 class Log(msgspec.Struct, frozen=True, kw_only=True):
-    """What one honest validator holds of the past."""
+    """One honest validator's history, as input to fork forensics."""
 
     node: NodeId
     decisions: tuple[Certificate, ...]
-    """Of every block, and of what is decided and not executed yet."""
+    """The certificates of all decided batches, executed or not."""
     records: tuple[Any, ...] = ()
-    """What else its protocol's ``Forensics`` had it recall."""
+    """Further records collected by the protocol's ``Forensics.recall``."""
 
 
 class Decision(msgspec.Struct, frozen=True, kw_only=True):
@@ -54,39 +52,39 @@ class Fork(msgspec.Struct, frozen=True):
 
 
 Blame = Callable[[Fork], Iterator[Misbehaviour]]
-"""Finds who may be guilty of a fork over two views; what proves nothing is left out later."""
+"""Yields candidate evidence for a fork across views; the caller verifies each item."""
 
 
 class Forensics(msgspec.Struct, frozen=True):
-    """How a protocol's past is read."""
+    """A protocol's hooks for collecting history and attributing forks."""
 
     recall: Callable[[Any, str, View, Sequence], Any]
-    """What a replica holds as it reaches the milestone (event, view, sequence): a ``Certificate``
-    of what it decided, a record for ``blame``, or None."""
+    """Extracts history from a replica at a milestone (event, view, sequence): a decision's
+    ``Certificate``, a record for ``blame``, or None."""
     blame: Callable[[Iterable[Any]], Blame]
-    """Takes the records of all honest validators."""
+    """Builds the function that attributes forks, from all honest validators' records."""
 
 
 class Findings(msgspec.Struct, frozen=True, kw_only=True):
-    """What the logs show."""
+    """The forks found in the logs, and the evidence against their culprits."""
 
     forks: tuple[Fork, ...]
-    """In order of sequence; empty if the logs agree."""
+    """The forks, in order of sequence; empty if the logs agree."""
     proofs: tuple[Misbehaviour, ...]
-    """One for each culprit and kind, the earliest first."""
+    """One proof for each culprit and kind of misbehaviour, earliest first."""
 
     @property
     def culprits(self) -> tuple[NodeId, ...]:
-        """Who is proven guilty, in order of the proofs."""
+        """The validators proven guilty, in order of the proofs."""
         return tuple(dict.fromkeys(proof.culprit for proof in self.proofs))
 
 
 def investigate(
     logs: Iterable[Log], rules_of: Callable[[int], Rules | None], forensics: Forensics
 ) -> Findings:
-    """Forks among ``logs``, and who is provably guilty of them.
+    """Find the forks among ``logs`` and the validators that provably caused them.
 
-    ``rules_of`` gives what messages of an epoch are held against, or None for an unknown one.
+    ``rules_of`` returns an epoch's verification rules, or None for an unknown epoch.
     """
     kept = tuple(logs)
     blame = forensics.blame(record for log in kept for record in log.records)

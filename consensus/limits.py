@@ -12,31 +12,31 @@ if TYPE_CHECKING:
     from consensus.messages import Request
 
 MAX_MESSAGE_BYTES: Final = 1 << 23
-"""A message that is longer on the wire is not decoded: 8 MiB. The longest honest one, a
-VIEW-CHANGE of a committee of 100 with a full window of 20, has less than half a megabyte."""
+"""Maximum wire size of a message: 8 MiB. The longest honest one, a VIEW-CHANGE with 100 members and
+a full window of 20, is under half a megabyte."""
 
 MAX_OPERATION_BYTES: Final = 1 << 16
-"""The operation of one request."""
+"""Maximum size of one request's operation."""
 
 BATCH_BYTES: Final = 1 << 18
-"""Operations that an honest primary puts into one batch, if there are more than one: 256 KiB. Two
-hundred payments have a fifth of that; two hundred of the longest would be too long to send."""
+"""Maximum total size of the operations in an honest batch of several requests: 256 KiB. Two hundred
+payments take a fifth of that."""
 
 MAX_COSIGNATURES: Final = 64
-"""Further signatures on one request."""
+"""Maximum number of co-signatures on one request."""
 
 MAX_NAME: Final = 256
-"""Characters in the name of a client or of a cosigner."""
+"""Maximum length of a client's or cosigner's name."""
 
 MAX_MASK_BYTES: Final = 128
-"""A mask of voters that travels: committees of up to 1024."""
+"""Maximum wire size of a voter bit mask; allows committees of up to 1024."""
 
 MAX_VIEW: Final = 1 << 62
-"""Nobody is followed to a higher view: a number must still fit where it is written."""
+"""The highest accepted view number, so that views always fit a 64-bit integer."""
 
 
 def request_is_bounded(request: Request) -> bool:
-    """Whether a request keeps to the limits: asked before its signatures are."""
+    """Whether a request is within the size limits; checked before its signatures."""
     if len(request.cosignatures) > MAX_COSIGNATURES:
         return False
     for cosignature in request.cosignatures:

@@ -130,12 +130,12 @@ MESSAGE_TYPES: Final[tuple[type[Message], ...]] = (
     FetchBalance,
     BalanceProof,
 )
-"""In this order they are numbered in network draws: append, never insert."""
+"""All built-in message types. Their index seeds random network draws: append, never insert."""
 
 SHARED: Final[tuple[type[Message], ...]] = tuple(
     kind for kind in MESSAGE_TYPES if kind.__module__ != "consensus.agreement_messages"
 )
-"""Those that every protocol has."""
+"""The message types that every protocol uses."""
 
 M = TypeVar("M", bound=Message)
 
@@ -169,20 +169,18 @@ def signed(message: M, signer: Signer) -> M:
 
 
 def decode(data: bytes) -> ConsensusMessage:
-    """Reads a message of PBFT from the wire, as ``read`` does."""
+    """Decode a PBFT message from wire bytes; see ``read``."""
     return read(data, _DECODER)
 
 
 def read(data: bytes, decoder: msgspec.msgpack.Decoder[Any]) -> Message:
-    """Reads a message from the wire. Raises ``msgspec.DecodeError`` on anything else.
-
-    What is longer than ``MAX_MESSAGE_BYTES`` is refused unread (rule 32).
-    """
+    """Decode a message from wire bytes. Raises ``msgspec.DecodeError`` if they are malformed or
+    longer than ``MAX_MESSAGE_BYTES`` (rule 32)."""
     if len(data) > MAX_MESSAGE_BYTES:
         raise msgspec.DecodeError(f"a message has at most {MAX_MESSAGE_BYTES:,} bytes")
     try:
         message: Message = decoder.decode(data)
     except (ValueError, OverflowError, RecursionError) as error:
-        # Broken UTF-8 in a tag and deep nesting get out of msgspec as they are.
+        # msgspec does not wrap the errors for invalid UTF-8 in a tag or for deep nesting.
         raise msgspec.DecodeError(str(error)) from None
     return message

@@ -1,4 +1,4 @@
-"""Misbehaviour with both signed messages, so that anybody can check it (rule 33)."""
+"""Evidence of misbehaviour: signed messages that a third party can verify (rule 33)."""
 
 from __future__ import annotations
 
@@ -21,5 +21,4 @@ class Misbehaviour(msgspec.Struct, Generic[M_co], frozen=True):
     first: M_co
     second: M_co
     proofs: tuple[M_co, ...] = ()
-    """Of a NEW-VIEW the VIEW-CHANGEs that its V names, in that order, as far as they are needed:
-    they show that O doesn't follow."""
+    """For an invalid NEW-VIEW, the referenced VIEW-CHANGEs that prove it invalid, in its order."""

@@ -1,4 +1,4 @@
-"""What light observers ask and are shown: headers, receipts and balances, with proofs (rule 29)."""
+"""Light observers' queries and the responses: headers, receipts and balances (rule 29)."""
 
 from __future__ import annotations
 
@@ -12,10 +12,9 @@ from consensus.types import Digest, Sequence, View
 
 
 class FetchHeaders(Message, frozen=True, dict=True, tag="fetch-headers"):
-    """A light observer asks for the headers of blocks ``first`` to ``last`` (rule 29).
+    """A light observer's request for the headers of blocks ``first`` to ``last`` (rule 29).
 
-    Like all its questions it is unsigned: who asks is known by name alone, and gets nothing but
-    what is public and proves itself, in limited numbers.
+    All observer queries are unsigned. Responses are public, self-certifying and rate-limited.
     """
 
     TYPE: ClassVar[str] = "fetch-headers"
@@ -32,10 +31,10 @@ class FetchHeaders(Message, frozen=True, dict=True, tag="fetch-headers"):
 
 
 class Headers(Message, frozen=True, dict=True, tag="headers"):
-    """The headers asked for, in order and up to ``last``; as far down as the sender has them.
+    """The requested headers that the sender still has, in order and ending at ``last``.
 
-    A header is in the words of the state machine. Each is proven by the hash that the one after
-    it names, the last by a stable checkpoint; the signature says whom to blame.
+    The state machine defines their encoding. Each is proven by its successor's parent hash, the
+    last by a stable checkpoint. The signature makes the sender accountable.
     """
 
     TYPE: ClassVar[str] = "headers"
@@ -52,8 +51,8 @@ class Headers(Message, frozen=True, dict=True, tag="headers"):
 
 
 class FetchReceipts(Message, frozen=True, dict=True, tag="fetch-receipts"):
-    """A light observer asks what became of requests that concern ``subject`` (an account, or a
-    party) in blocks ``first`` to ``last`` (rule 29)."""
+    """A light observer's request for the receipts that concern ``subject`` (an account or party) in
+    blocks ``first`` to ``last`` (rule 29)."""
 
     TYPE: ClassVar[str] = "fetch-receipts"
 
@@ -70,10 +69,10 @@ class FetchReceipts(Message, frozen=True, dict=True, tag="fetch-receipts"):
 
 
 class ReceiptEvidence(msgspec.Struct, frozen=True, dict=True):
-    """A receipt, and that it is under the receipts root of its block's header (RFC 9162, 2.1.3).
+    """A receipt with its inclusion proof under the block's receipts root (RFC 9162, 2.1.3).
 
-    ``request`` is what was ordered, under the transactions root; None for what the state machine
-    did by itself.
+    ``request`` is proven under the transactions root; it is None for the state machine's own
+    actions.
     """
 
     height: Sequence
@@ -99,7 +98,7 @@ class ReceiptProof(Message, frozen=True, dict=True, tag="receipt-proof"):
     signature: bytes = b""
 
     def body(self) -> tuple[Any, ...]:
-        # All of it: whoever damages a path on the way must not make an honest server a liar.
+        # Sign the paths too, so that corruption in transit cannot incriminate an honest server.
         return self.first, self.through, self.subject, digest_of("evidence", self.receipts)
 
     def slot(self) -> tuple[View, Sequence]:
@@ -125,10 +124,10 @@ class FetchBalance(Message, frozen=True, dict=True, tag="fetch-balance"):
 
 
 class BalanceProof(Message, frozen=True, dict=True, tag="balance-proof"):
-    """The balance asked for (empty: there is none), and its place under the state root.
+    """The requested balance (empty if absent) with its Merkle proof under the state root.
 
-    ``levels`` are the branches from the root down, each as (which children exist, hashes of those
-    off the path); ``neighbour`` is (path, hash of the value) of what hangs in its place instead.
+    ``levels`` are the branches from the root down, each as (mask of children, sibling hashes). In a
+    proof of absence, ``neighbour`` is (path, value hash) of the leaf found instead.
     """
 
     TYPE: ClassVar[str] = "balance-proof"

@@ -19,7 +19,7 @@ from consensus.messages import CertifiedState, Message, Request
 from consensus.types import Committee, NodeId, Sequence, View
 
 CLOCK_DRIFT_US: Final = 500_000
-"""The drift bound: a validator whose clock is wrong by more counts as hostile."""
+"""The drift bound: a validator whose clock is wrong by more counts as Byzantine."""
 
 
 class Parameters(msgspec.Struct, frozen=True, kw_only=True):
@@ -28,18 +28,18 @@ class Parameters(msgspec.Struct, frozen=True, kw_only=True):
     block_max_txs: int = 200
     block_interval_us: int = 100_000
     checkpoint_interval: int = 10
-    """K: a checkpoint at every multiple."""
+    """K: a checkpoint is taken at every multiple of this sequence number."""
     window: int = 20
     """L: slots that may be in flight above the stable checkpoint; at least 2K."""
     request_timeout_us: int = 2_000_000
     view_change_timeout_us: int = 2_000_000
     status_interval_us: int = 1_000_000
     clock_drift_us: int = CLOCK_DRIFT_US
-    """How far a proposal's block time may lie ahead of the local clock before it is held."""
+    """Maximum lead of a proposal's block time over the local clock; later ones are postponed."""
 
 
 class RequestPool(Protocol):
-    """Requests that wait for an order; kept by the validator, read by its protocol.
+    """Requests that wait to be ordered; owned by the validator and used by its protocol.
 
     ``add`` refuses duplicates, stale numbers and what exceeds the caps. Fair among clients.
     """
@@ -57,8 +57,8 @@ class RequestPool(Protocol):
         ...
 
     def select(self, limit: int) -> tuple[Request, ...]:
-        """Up to ``limit`` unselected requests, fairly among clients; they are now selected. Fewer
-        than there are if their operations are longer than ``limits.BATCH_BYTES``."""
+        """Select up to ``limit`` unselected requests for a proposal, fairly among clients and
+        within ``limits.BATCH_BYTES``."""
         ...
 
     def unproposed(self, limit: int) -> tuple[Request, ...]:
@@ -67,7 +67,7 @@ class RequestPool(Protocol):
         ...
 
     def mark_selected(self, requests: tuple[Request, ...]) -> None:
-        """Somebody else's proposal holds these: don't select them too."""
+        """Exclude ``requests`` from selection, because a proposal already contains them."""
         ...
 
     def release_selected(self) -> None:
@@ -75,11 +75,11 @@ class RequestPool(Protocol):
         ...
 
     def remove(self, requests: tuple[Request, ...]) -> None:
-        """These were executed (or superseded by execution)."""
+        """Remove executed requests, and those that they supersede."""
         ...
 
     def drop_stale(self) -> None:
-        """A later state was installed: what it can't execute any more goes (rule 22)."""
+        """Drop the requests that the current state can no longer execute (rule 22)."""
         ...
 
     def oldest(self) -> Mapping[NodeId, int]:
@@ -95,12 +95,11 @@ class StateStore(Protocol):
     """
 
     def piece(self, sequence: Sequence, path: str) -> bytes | None:
-        """A piece of the state at that checkpoint; None if it isn't held, or never was."""
+        """A piece of the state at checkpoint ``sequence``; None if it is unavailable."""
         ...
 
     def aim(self, state: CheckpointState) -> None:
-        """Begin to put ``state`` together; of an earlier attempt, and of one's own state, what
-        is the same is used."""
+        """Start assembling ``state``, reusing pieces of the local state and earlier attempts."""
         ...
 
     def missing(self) -> Iterable[str]:
@@ -109,36 +108,34 @@ class StateStore(Protocol):
         ...
 
     def add(self, path: str, piece: bytes) -> bool:
-        """Take a missing piece. False if it isn't what the state that was aimed at has there;
-        never raises, whatever the bytes."""
+        """Add a missing piece. Return False if it does not match the target; never raises."""
         ...
 
 
 class Environment(msgspec.Struct, frozen=True, kw_only=True):
-    """Everything that a protocol instance is given: nothing else reaches it but events."""
+    """The dependencies and settings of a replica: its only input besides events."""
 
     id: NodeId
     chain: bytes
     """Genesis hash: the chain id in every message."""
     signer: Signer
-    """One's key: votes only while the committee in force holds its public half (rule 29)."""
+    """The replica's key. It votes only while the committee lists the public key (rule 29)."""
     verifier: Verifier
     parameters: Parameters
     pool: RequestPool
     committee: Committee
-    """Of epoch 0; later ones are learned from the chain."""
+    """The committee of epoch 0; later ones are learned from the chain."""
     store: StateStore | None = None
-    """None: states can't be transferred; who lags executes what others send."""
+    """Checkpoint states for state transfer. If None, lagging replicas fetch blocks only."""
     next_signer: Signer | None = None
-    """A further key, to vote with once the committee holds that one (rule 27)."""
+    """The key to rotate to, used once the committee lists it (rule 27)."""
     observers: frozenset[NodeId] = frozenset()
     """Nodes outside the committee that may ask what was decided (rule 29)."""
     later_signers: tuple[Signer, ...] = ()
-    """Keys that were brought after ``next_signer`` while that wasn't in force: what orders a key
-    may be refused, and the next one not."""
+    """Keys added while ``next_signer`` was still pending. Any one rotation may be rejected."""
     directory: tuple[NodeId, ...] = ()
-    """Every node that keeps the ledger, in office or not: whom to ask once all that were known have
-    left. A name here is an address and no reason to believe anybody (rule 29)."""
+    """All nodes that keep the ledger, members or not; queried when the known committee is silent.
+    An entry is an address and confers no trust (rule 29)."""
     tuning: Any = None
     """The protocol's own settings, of the type ``Declaration.tuning``."""
 
@@ -146,12 +143,12 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
 class ConsensusProtocol(Protocol):
     """A sans-IO replica. ``handle`` never raises, whatever the network delivers (rule 32).
 
-    What makes it may say more about the protocol in the attribute ``DECLARATION`` (a
-    ``declaration.Declaration``): its messages, certificates, milestones and tuning.
+    The replica factory may describe the protocol in its attribute ``DECLARATION``, a
+    ``declaration.Declaration``.
     """
 
     def handle(self, event: Event) -> list[Effect]:
-        """Boot, Receive, TimerFired or Executed in; effects out, in order."""
+        """Handle one event and return its effects, in the order in which they must happen."""
         ...
 
     @property
@@ -176,16 +173,16 @@ class ConsensusProtocol(Protocol):
 
     @property
     def committee(self) -> Committee:
-        """The configuration in force."""
+        """The current committee."""
         ...
 
 
 class FullProtocol(ConsensusProtocol, Protocol):
-    """What a replica may offer besides. ``completed`` adds defaults for what one lacks."""
+    """A replica with all optional members. ``completed`` supplies defaults for missing ones."""
 
     def count(self, message: Message, now_us: int) -> int:
-        """Take a message that changes nothing but a count of votes, at a local time: how many
-        signatures were checked; -1 of any other, which is then for ``handle``."""
+        """Fast path for a vote that only needs counting. Return the number of signatures checked,
+        or -1 if the message must go to ``handle``."""
         ...
 
     def states_since(self, epoch: int) -> tuple[CertifiedState, ...]:
@@ -200,33 +197,33 @@ class FullProtocol(ConsensusProtocol, Protocol):
 
     @property
     def fetching(self) -> bool:
-        """Whether it fetches a later state: it votes on nothing meanwhile (rule 22)."""
+        """Whether a state transfer is running, during which the replica never votes (rule 22)."""
         ...
 
     @property
     def request_timeout_us(self) -> int:
-        """How long a request may wait now before this replica gives up on who leads (rule 18)."""
+        """The current time a request may wait before a view change starts (rule 18)."""
         ...
 
     @property
     def halted(self) -> str:
-        """Why this replica stopped for good; empty while it runs."""
+        """The reason why this replica stopped voting permanently; empty while it runs."""
         ...
 
     def held(self) -> dict[str, int]:
-        """How full its tables of what came too early were at most, by name (rule 32)."""
+        """Peak size of each buffer for early messages, by name (rule 32)."""
         ...
 
     def waits_for(self) -> str:
-        """What it lacks to go on, in words; empty if it can't tell."""
+        """Describe what the replica needs to make progress; empty if unknown."""
         ...
 
     def inside(self, most: int) -> Iterable[tuple[str, str]]:
-        """What it holds, for who looks inside: (label, words) of about ``most`` lines."""
+        """Describe the replica's internal state in about ``most`` (label, text) rows."""
         ...
 
 
-_LACKING: Final[dict[str, Any]] = {
+_DEFAULTS: Final[dict[str, Any]] = {
     "count": lambda _message, _now_us: -1,
     "states_since": lambda _epoch: (),
     "changing": False,
@@ -239,25 +236,24 @@ _LACKING: Final[dict[str, Any]] = {
 }
 
 
-class _Completed:
+class _WithDefaults:
     def __init__(self, replica: ConsensusProtocol) -> None:
         self._replica: Final = replica
 
     def __getattr__(self, name: str) -> Any:
-        if name in _LACKING and not hasattr(self._replica, name):
-            return _LACKING[name]
+        if name in _DEFAULTS and not hasattr(self._replica, name):
+            return _DEFAULTS[name]
         return getattr(self._replica, name)
 
 
 def completed(replica: ConsensusProtocol) -> FullProtocol:
-    """``replica``, able to say all that ``FullProtocol`` asks."""
-    full = all(hasattr(replica, name) for name in _LACKING)
-    return cast(FullProtocol, replica if full else _Completed(replica))
+    """Return ``replica``, wrapped with defaults if it lacks members of ``FullProtocol``."""
+    full = all(hasattr(replica, name) for name in _DEFAULTS)
+    return cast(FullProtocol, replica if full else _WithDefaults(replica))
 
 
 class Shipped(msgspec.Struct, frozen=True):
-    """A protocol of this package: ``path`` leads to what makes its replicas, and is followed once a
-    run wants them."""
+    """A built-in protocol, whose replica factory is imported from ``path`` on first use."""
 
     path: str
 
@@ -269,21 +265,21 @@ PROTOCOLS: Final[dict[str, Shipped]] = {
     "pbft": Shipped("consensus.pbft.replica:Replica"),
     "qbft": Shipped("consensus.qbft.replica:Replica"),
 }
-"""By the name that a scenario uses in ``consensus.protocol``."""
+"""The built-in protocols, by their name in a scenario's ``consensus.protocol``."""
 
 DEFAULT: Final = "pbft"
-"""The protocol of whoever names none, and whose messages one speaks that declares nothing."""
+"""The default protocol; its messages also apply to protocols without a declaration."""
 
 
 def declaration_of(name: str) -> Declaration:
-    """What the protocol ``name`` says of itself.
+    """Return the ``Declaration`` of the protocol ``name``.
 
     Raises ``ConfigurationError`` if there is no such protocol.
     """
     maker: Any = find_protocol(name)
     declared: Declaration = getattr(maker, "DECLARATION", None) or _undeclared()
     if declared.specified and "DECLARATION" not in getattr(maker, "__dict__", ()):
-        # Whoever derives from a replica changes its rules.
+        # A subclass may change the rules, so the specification no longer applies.
         declared = msgspec.structs.replace(declared, specified=False)
     log_record = getattr(maker, "LOG_RECORD", declared.log_record)
     if log_record is declared.log_record:
@@ -292,8 +288,8 @@ def declaration_of(name: str) -> Declaration:
 
 
 def known(name: str) -> Declaration:
-    """Like ``declaration_of``; of a protocol that can't be had (any more) what holds for PBFT. For
-    those who only read what it left."""
+    """Like ``declaration_of``, but falls back to PBFT's if the protocol cannot be imported. For
+    readers of recorded runs."""
     try:
         return declaration_of(name)
     except ConfigurationError:
@@ -302,12 +298,12 @@ def known(name: str) -> Declaration:
 
 @cache
 def _undeclared() -> Declaration:
-    """PBFT's messages, without what only PBFT's own replicas have."""
+    """The default declaration: PBFT's, without forensics and specification checks."""
     return msgspec.structs.replace(declaration_of(DEFAULT), forensics=None, specified=False)
 
 
 def log_record_of(name: str) -> Any:
-    """The type of what replicas of the protocol ``name`` write to their vote logs.
+    """Return the vote log record type of the protocol ``name``.
 
     Raises ``ConfigurationError`` if there is no such protocol.
     """
@@ -315,8 +311,7 @@ def log_record_of(name: str) -> Any:
 
 
 def find_protocol(name: str) -> Callable[[Environment], ConsensusProtocol]:
-    """What makes replicas of the protocol ``name``: a line of ``PROTOCOLS``, or, for
-    ``"package.module:Name"``, what that module (of somebody's own) calls so.
+    """Return the replica factory for a key of ``PROTOCOLS`` or for ``"package.module:Name"``.
 
     Raises ``ConfigurationError`` if there is none.
     """

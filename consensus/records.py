@@ -1,4 +1,4 @@
-"""What a replica writes to its vote log before the message that it protects (rule 23).
+"""Vote log records, each persisted before the message that it protects (rule 23).
 
 Own PREPAREs and COMMITs are not written: an accepted PRE-PREPARE and a prepared certificate
 imply them, and signing them again gives the same statement.
@@ -31,26 +31,26 @@ class AcceptedRecord(msgspec.Struct, frozen=True, tag="accepted"):
 
 
 class PreparedRecord(msgspec.Struct, frozen=True, tag="prepared"):
-    """The certificate behind an own COMMIT."""
+    """The prepared certificate that permits this replica's COMMIT."""
 
     certificate: PreparedCertificate
 
 
 class ViewChangeRecord(msgspec.Struct, frozen=True, tag="view-change"):
-    """An own VIEW-CHANGE: from now on no part in lower views."""
+    """This replica's VIEW-CHANGE, which bars it from lower views."""
 
     view_change: ViewChange
 
 
 class NewViewRecord(msgspec.Struct, frozen=True, tag="new-view"):
-    """A NEW-VIEW that was sent or accepted, with the VIEW-CHANGEs that V names."""
+    """A NEW-VIEW that was sent or accepted, with the VIEW-CHANGEs that it references."""
 
     new_view: NewView
     view_changes: tuple[ViewChange, ...]
 
 
 class CheckpointRecord(msgspec.Struct, frozen=True, tag="checkpoint"):
-    """An own CHECKPOINT."""
+    """A CHECKPOINT that this replica signed."""
 
     checkpoint: Checkpoint
 
@@ -68,25 +68,25 @@ class EpochRecord(msgspec.Struct, frozen=True, tag="epoch"):
 
 
 class HaltedRecord(msgspec.Struct, frozen=True, tag="halted"):
-    """This replica stopped for good (rules 11 and 33): a restart changes nothing."""
+    """Marks the replica as halted permanently, even across restarts (rules 11 and 33)."""
 
     reason: str
 
 
 class MutedRecord(msgspec.Struct, frozen=True, tag="muted"):
-    """This replica never votes again (rule 11), but follows: its state was another's."""
+    """Marks a replica whose state diverged: it follows the chain but never votes (rule 11)."""
 
     reason: str
 
 
 CommonRecord = CheckpointRecord | StableRecord | EpochRecord | HaltedRecord | MutedRecord
-"""What ``consensus.common`` writes, whatever the protocol."""
+"""The record types that ``consensus.common`` writes for every protocol."""
 
 LogRecord = AcceptedRecord | PreparedRecord | ViewChangeRecord | NewViewRecord | CommonRecord
 
 
 class ExecutedBlock(msgspec.Struct, Generic[C], frozen=True):
-    """What a replica needs to know of a block on its own disk when it boots."""
+    """A block replayed from the disk, as passed to a replica at boot."""
 
     sequence: Sequence
     batch: Batch

@@ -28,17 +28,17 @@ ZERO_DIGEST: Final = bytes(DIGEST_SIZE)
 
 
 def max_faulty(n: int) -> int:
-    """Largest number of hostile validators that ``n`` validators tolerate: ``floor((n-1)/3)``."""
+    """Maximum Byzantine validators that ``n`` validators tolerate: ``floor((n-1)/3)``."""
     return (n - 1) // 3
 
 
 def quorum_size(n: int) -> int:
-    """Votes that decide (rule 1): any two such sets share at least one honest validator."""
+    """The votes needed to decide (rule 1); any two quorums share an honest validator."""
     return (n + max_faulty(n) + 2) // 2  # ceil((n + f + 1) / 2)
 
 
 def weak_quorum_size(n: int) -> int:
-    """Votes of which at least one is honest (rule 1): ``f + 1``."""
+    """The smallest number of votes that must include an honest one (rule 1): ``f + 1``."""
     return max_faulty(n) + 1
 
 
@@ -117,21 +117,21 @@ class Committee:
         return self.ids[view % self.n]
 
     def index(self, id_: NodeId) -> int:
-        """Position of ``id_`` in proposer order. Raises ``KeyError`` for a stranger."""
+        """Position of ``id_`` in proposer order. Raises ``KeyError`` for a non-member."""
         return self.positions[id_]
 
     def position(self, id_: NodeId) -> int:
-        """Like ``index``, but -1 for a stranger."""
+        """Like ``index``, but -1 for a non-member."""
         return self.positions.get(id_, -1)
 
     def public_key(self, id_: NodeId) -> bytes:
-        """The key of ``id_`` in this epoch. Raises ``KeyError`` for a stranger."""
+        """The key of ``id_`` in this epoch. Raises ``KeyError`` for a non-member."""
         return self._keys[id_]
 
     def holds(self, id_: NodeId, public_key: bytes) -> bool:
-        """Whether ``id_`` is a member under this very key."""
+        """Whether ``id_`` is a member with exactly this public key."""
         return self._keys.get(id_) == public_key
 
     def others(self, id_: NodeId) -> tuple[NodeId, ...]:
-        """Everybody but ``id_``, in proposer order (all of them for a stranger)."""
+        """All members except ``id_``, in proposer order."""
         return self._others.get(id_, self.ids)

@@ -1,8 +1,7 @@
-"""Limits answers, which may be much larger than the questions (rule 32).
+"""Rate limiting of responses, which may be much larger than the requests (rule 32).
 
-Each asker gets each thing once per half status interval, and only a limited number of things. So
-replaying somebody's question uses up only the answer to that question. An honest asker that gets no
-answer asks again.
+A requester gets a limited number of items per half status interval, each once. A replayed request
+therefore uses up only the response to that request. Honest requesters retry.
 """
 
 from __future__ import annotations
@@ -13,18 +12,18 @@ from consensus.types import NodeId
 
 
 class Answers:
-    """Per asker what it was sent, and when; times in microseconds of local clock."""
+    """Rate limiter that remembers the items sent to each requester, by local time."""
 
     def __init__(self, interval_us: int) -> None:
         self._interval_us: Final = interval_us
         self._given: dict[NodeId, dict[Any, int]] = {}
 
     def allow(self, asker: NodeId, what: Any, now_us: int, limit: int) -> bool:
-        """Whether ``asker`` may have ``what`` now, with at most ``limit`` things per interval."""
+        """Admit sending item ``what`` to ``asker``: once, and ``limit`` items, per interval."""
         given = self._given.setdefault(asker, {})
         while given:
             oldest, at_us = next(iter(given.items()))
-            if 0 <= now_us - at_us < self._interval_us:  # from later: the clock was set back
+            if 0 <= now_us - at_us < self._interval_us:  # negative: the clock was set back
                 break
             del given[oldest]
         if what in given or len(given) >= limit:
@@ -33,5 +32,5 @@ class Answers:
         return True
 
     def forget(self) -> None:
-        """An epoch began: the askers may be others."""
+        """Reset all rate limits, at the start of an epoch."""
         self._given.clear()

@@ -1,5 +1,4 @@
-"""Counting votes: one of each member, and a quorum of those that name the same digest (rules 2 and
-32)."""
+"""Vote counting: one vote per member, and quorums per digest (rules 2 and 32)."""
 
 from __future__ import annotations
 
@@ -13,22 +12,21 @@ from consensus.types import Digest
 V = TypeVar("V", bound=Vote)
 
 MORE: Final = -1
-"""The message needs more than counting."""
+"""Result of the vote-counting fast path for a message that needs full handling."""
 _PROVEN: Final = "proven under"
-"""In the ``__dict__`` of a vote, which is one object for all its receivers: the key under which its
-signature was found valid."""
+"""Entry in a vote's ``__dict__`` that caches, for all receivers, the public key under which its
+signature verified."""
 
 
 class Ballot(Generic[V]):
-    """Verified votes of one kind at one place. The first of each member stays."""
+    """Verified votes of one type for one (view, sequence). A member's first vote counts."""
 
     def __init__(self) -> None:
         self.votes: Final[dict[int, V]] = {}
-        """By the voter's position in the committee."""
+        """Votes, keyed by the voter's position in the committee."""
 
     def take(self, vote: V, core: Core) -> bool:
-        """Whether a member's vote counts: it does if it is authentic and the first. A second one
-        for another digest is reported."""
+        """Count a member's first authentic vote and return True. Report a conflicting one."""
         position = core.committee.positions[vote.sender]
         known = self.votes.get(position)
         if known is not None:
@@ -41,9 +39,9 @@ class Ballot(Generic[V]):
         return True
 
     def take_quietly(self, vote: V, core: Core, needed: int, now_us: int) -> int:
-        """Like ``take``, outside an event, for a vote from which nothing can follow: a member's
-        first, and not the last of the ``needed`` that are awaited (0: none are). Returns how many
-        signatures were checked, or ``MORE`` for any other vote, which is left untouched."""
+        """Fast path of ``take`` for a member's first vote that cannot complete the ``needed`` votes
+        (0: none are awaited). Return the number of signatures checked, or ``MORE`` for any other
+        vote, which is left untouched."""
         committee, votes, sender = core.committee, self.votes, vote.sender
         position = committee.positions.get(sender)
         if position is None or position in votes or sender == core.id:
@@ -52,7 +50,7 @@ class Ballot(Generic[V]):
             return MORE
         if core.halted or core.transfer.due or (needed and len(votes) + 1 >= needed):
             return MORE
-        core.elapsed.at(now_us)  # like any event: time that passed, if the clock is set back later
+        core.elapsed.at(now_us)  # as for any event, in case the clock is set back later
         key = committee.members[position].public_key
         if vote.__dict__.get(_PROVEN) is not key:
             if not core.carries_signature(vote):
@@ -62,7 +60,7 @@ class Ballot(Generic[V]):
         return 1
 
     def count(self, digest: Digest) -> int:
-        """How many voted for ``digest``."""
+        """The number of votes for ``digest``."""
         return sum(vote.digest == digest for vote in self.votes.values())
 
     def matching(self, digest: Digest, count: int) -> tuple[V, ...] | None:
@@ -74,19 +72,19 @@ class Ballot(Generic[V]):
 
     @property
     def mask(self) -> int:
-        """Bit mask of who voted."""
+        """Bit mask of the members that voted."""
         return sum(1 << position for position in self.votes)
 
     def decisive(self, votes: bool) -> tuple[Any, ...]:
-        """What decides what happens next; ``votes``: with those that have led to nothing yet."""
+        """The ballot's part of a state fingerprint: its votes if ``votes``, else nothing."""
         if not votes:
             return ()
         return (frozenset((vote.sender, vote.digest) for vote in self.votes.values()),)
 
 
 def compare(core: Core, held: Iterable[Vote], shown: Iterable[Vote]) -> None:
-    """Report whoever voted in ``shown`` for another digest than at the same place in ``held``. Of
-    several votes of a member in ``held`` the last counts."""
+    """Report members whose votes for one slot conflict between ``held`` and ``shown``. A member's
+    last vote in ``held`` is used."""
     known = {vote.sender: vote for vote in held}
     for vote in shown:
         other = known.get(vote.sender)

@@ -28,13 +28,12 @@ STATUS: Final[TimerKey] = ("status",)
 BLOCKS_PER_RESEND: Final = 64
 """Certified batches sent in answer to one STATUS."""
 SILENCE: Final = 4
-"""After so many intervals without a STATUS, one that reports less than before is accepted. After so
-many without progress and without a STATUS from the committee, all nodes of the directory are
-asked."""
+"""Silent status intervals after which a peer's STATUS may show less progress than before, and after
+which a stalled replica sends its own STATUS to the whole directory."""
 QUESTIONS_PER_FOLLOWER: Final = 16
-"""How many different unsigned STATUS in one name are answered per half status interval."""
+"""Maximum distinct unsigned STATUS messages answered per sender and half status interval."""
 BATCHES_AHEAD: Final = 256
-"""Verified certified batches that are kept until their predecessors arrive."""
+"""Maximum number of certified batches buffered until their predecessors arrive."""
 
 
 def _follows(now: Status, before: Status) -> bool:
@@ -48,7 +47,7 @@ def _follows(now: Status, before: Status) -> bool:
 
 
 class CatchUp(ABC, Generic[C]):
-    """Reports what this replica lacks, and resends what others lack."""
+    """Sends this replica's STATUS, and resends the messages that peers report as missing."""
 
     def __init__(self, core: Core) -> None:
         self.core = core
@@ -59,56 +58,55 @@ class CatchUp(ABC, Generic[C]):
         """The highest sequence that others have provably executed."""
         self._progress: tuple[int, bool, int, int] = (-1, True, -1, -1)
         self._followers: Final = Answers(core.parameters.status_interval_us // 2)
-        """What was sent in answer to unsigned STATUS."""
+        """Rate limiter for responses to unsigned STATUS messages."""
         self._attempts: dict[str, int] = {}
         """Per peer, how many STATUS in a row showed no progress."""
         self._silent = 0
-        """Intervals without progress, and without a STATUS of the committee that is known here."""
+        """Consecutive status intervals without progress and without a STATUS from this epoch."""
 
-    # -- what a protocol adds -----------------------------------------------------------
+    # -- protocol hooks ----------------------------------------------------------------
 
     @abstractmethod
     def agrees(self) -> bool:
-        """Whether something is being agreed on that isn't executed yet."""
+        """Whether agreement is in progress on an unexecuted slot."""
 
     @abstractmethod
     def view_changes(self) -> int:
-        """Bit mask of the members whose wish to change the view is held, while one is changed."""
+        """Bit mask of the members whose request for the pending view has arrived."""
 
     @abstractmethod
     def slots(self) -> tuple[SlotStatus, ...]:
-        """What is held of the slots that are being agreed on."""
+        """The proposal and votes received for each slot in progress."""
 
     @abstractmethod
     def fetch_missing(self) -> None:
-        """A status interval has passed: ask for what nobody resends by himself."""
+        """Request missing data that peers do not resend unasked; called every status interval."""
 
     @abstractmethod
     def resend(self, before: Status, now: Status) -> None:
-        """Resend what a peer of this epoch lacked of the agreement in both STATUS."""
+        """Resend the agreement messages that a peer lacked in two successive STATUS messages."""
 
     @abstractmethod
     def decision(self, sequence: Sequence) -> C | None:
-        """What was decided at ``sequence``, as long as this replica remembers it."""
+        """The certificate that decided ``sequence``, if it is still in memory."""
 
     @abstractmethod
     def compare(self, certificate: C) -> None:
-        """Look for contradictions between a valid certificate and the votes that are held (rule
-        33)."""
+        """Report conflicts between a valid certificate and the stored votes (rule 33)."""
 
-    # -- saying where we stand --------------------------------------------------------
+    # -- sending STATUS ----------------------------------------------------------------
 
     def watch(self) -> None:
         """(Re)arm the status timer."""
         self.core.set_timer(STATUS, self.core.parameters.status_interval_us)
 
     def lagging(self, sequence: Sequence) -> None:
-        """Others are known to have executed ``sequence``."""
+        """Record that peers have executed ``sequence``, which makes it the catch-up target."""
         self._target = max(self._target, sequence)
 
     def behind_epoch(self) -> None:
-        """A message of a later epoch arrived: there are blocks that this replica lacks, and the
-        committee that it knows may have left office."""
+        """Record that a later epoch exists: blocks are missing, and the known committee may have
+        been replaced."""
         self.lagging(self.core.executed + 1)
         self._silent = SILENCE
 
@@ -124,7 +122,7 @@ class CatchUp(ABC, Generic[C]):
         self.watch()
 
     def send_status(self) -> None:
-        """Send this replica's progress to all that may help."""
+        """Broadcast this replica's progress in a STATUS."""
         core = self.core
         status = core.sign(
             Status(
@@ -143,9 +141,8 @@ class CatchUp(ABC, Generic[C]):
             core.out.append(Broadcast(listeners, status))
 
     def _listeners(self) -> tuple[NodeId, ...]:
-        """Who receives STATUS: the committee in force here, and a later one that is proven. After a
-        silence also all nodes of the directory, because the known members may have left office
-        (rule 29)."""
+        """Recipients of STATUS: the current and the newest proven committee. After a silence also
+        the whole directory, because the known members may have been replaced (rule 29)."""
         core = self.core
         listeners = dict.fromkeys((*core.others, *core.configurations.newest.others(core.id)))
         if self._silent >= SILENCE:
@@ -163,7 +160,7 @@ class CatchUp(ABC, Generic[C]):
             or core.executed >= core.checkpoints.next_boundary()
         )
 
-    # -- helping others ---------------------------------------------------------------
+    # -- answering STATUS --------------------------------------------------------------
 
     def on_status(self, message: Status) -> None:
         """Resend what both this STATUS and the previous one report as missing.
@@ -205,9 +202,8 @@ class CatchUp(ABC, Generic[C]):
         self.resend(before, message)
 
     def _answer_follower(self, message: Status) -> None:
-        """Answer a non-member. Its STATUS is unsigned, so anybody can send one in its name.
-        Therefore earlier ones don't count, and a different question in the same name doesn't use up
-        this answer."""
+        """Answer a non-member's unsigned STATUS. It may be forged, so earlier ones are ignored and
+        each distinct request is rate-limited separately."""
         core = self.core
         what = (message.epoch, message.executed, message.stable)
         asker = f"{message.sender} (unsigned)"
@@ -232,8 +228,8 @@ class CatchUp(ABC, Generic[C]):
         )
 
     def is_my_turn(self, now: Status) -> bool:
-        """Whether this replica is among the W members that resend what all of them hold. With every
-        STATUS without progress, other members take their turn."""
+        """Whether this replica is among the f+1 members that resend common data to the sender of
+        ``now``. The set rotates with every STATUS that shows no progress."""
         core = self.core
         n = core.committee.n
         asker = now.sender if now.signature else f"{now.sender} (unsigned)"
@@ -241,13 +237,13 @@ class CatchUp(ABC, Generic[C]):
         return (distance - self._attempts.get(asker, 0)) % n < core.committee.weak_quorum
 
     def has_mine(self, mask: bytes) -> bool:
-        """Whether a peer's mask has this replica's bit; who has no vote has none to send."""
+        """Whether a peer's vote mask has this replica's bit; always true for a non-voter."""
         return not self.core.votes or in_mask(self.core.position, mask)
 
     def _resend_blocks(self, before: Status, now: Status) -> None:
         """Resend the blocks that the peer lacked in both STATUS."""
         core = self.core
-        if now.executed >= core.executed or self._transfers(now):
+        if now.executed >= core.executed or self._needs_state_transfer(now):
             return
         stuck = now.executed == before.executed
         if not stuck and core.executed - now.executed <= core.parameters.window:
@@ -257,7 +253,7 @@ class CatchUp(ABC, Generic[C]):
         last = min(core.executed, now.executed + BLOCKS_PER_RESEND)
         core.out.append(SupplyBlocks(now.sender, now.executed + 1, last))
 
-    def _transfers(self, now: Status) -> bool:
+    def _needs_state_transfer(self, now: Status) -> bool:
         """Whether the peer is so far behind that it fetches the state instead (rule 22)."""
         core = self.core
         return core.store is not None and core.stable - now.executed > core.parameters.window
@@ -273,7 +269,7 @@ class CatchUp(ABC, Generic[C]):
             if now.stable == before.stable == core.stable and own is not None and not had_it:
                 core.send(now.sender, own)
 
-    # -- being helped -----------------------------------------------------------------
+    # -- receiving certified batches ---------------------------------------------------
 
     def on_certified_batch(self, message: CertifiedBatch[C]) -> None:
         """A decided batch with its certificate arrived: execute it in order (rule 12)."""

@@ -25,20 +25,20 @@ class Checkpoints:
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self.certified: CertifiedState | None = None
-        """The stable state at h with its Q CHECKPOINTs; None at h = 0."""
+        """The stable state with its quorum of CHECKPOINTs; None before the first checkpoint."""
         self.own: dict[Sequence, Checkpoint] = {}
-        """Own signed CHECKPOINTs above h."""
+        """This replica's signed CHECKPOINTs above the low watermark."""
         self._votes: dict[Sequence, dict[NodeId, Checkpoint]] = {}
         self._ahead: dict[NodeId, Checkpoint] = {}
-        """Per sender its highest CHECKPOINT beyond H (rule 11)."""
+        """Each sender's highest CHECKPOINT beyond the high watermark (rule 11)."""
         self._states: dict[Sequence, CheckpointState] = {}
-        """The states that own CHECKPOINTs above h refer to."""
+        """This replica's states at checkpoints above the low watermark."""
         self._pending: tuple[Checkpoint, ...] = ()
         """A stable proof for a sequence that isn't executed yet (rule 10)."""
 
     @property
     def proof(self) -> tuple[Checkpoint, ...]:
-        """Q CHECKPOINTs for h; empty at h = 0."""
+        """The quorum of CHECKPOINTs for the low watermark; empty at genesis."""
         return () if self.certified is None else self.certified.proof
 
     def is_boundary(self, sequence: Sequence) -> bool:
@@ -46,7 +46,7 @@ class Checkpoints:
         return sequence % self.core.parameters.checkpoint_interval == 0
 
     def next_boundary(self) -> Sequence:
-        """The first checkpoint above h."""
+        """The sequence of the first checkpoint above the low watermark."""
         interval = self.core.parameters.checkpoint_interval
         return (self.core.stable // interval + 1) * interval
 
@@ -91,7 +91,7 @@ class Checkpoints:
                 self.sign_own(state)
 
     def restore_own(self, vote: Checkpoint, state: CheckpointState) -> None:
-        """An own CHECKPOINT, read from the vote log at boot, and its state."""
+        """Restore this replica's CHECKPOINT and its state from the vote log at boot."""
         self.own[vote.sequence] = vote
         self._states[vote.sequence] = state
         self._count(vote)
@@ -113,7 +113,7 @@ class Checkpoints:
             self._count(message)
 
     def _remember_ahead(self, message: Checkpoint) -> None:
-        """Rule 11: W replicas beyond H show that this replica lags and should ask for blocks.
+        """Store a CHECKPOINT beyond the window; f+1 such senders start a catch-up (rule 11).
 
         Q equal CHECKPOINTs are a stable proof even beyond H. Otherwise a replica that catches up by
         certified batches would stay above its own window, and never vote again.
@@ -146,7 +146,7 @@ class Checkpoints:
         wanted = (message.sequence, message.digest)
         votes = self._votes.get(message.sequence, {})
         if len(self._ahead) + len(votes) < core.committee.quorum:
-            return  # most: nothing that grows with n is done for each of n votes
+            return  # the common case: avoid O(n) work for each of n votes
         held = {**self._ahead, **votes}
         matching = [vote for vote in held.values() if (vote.sequence, vote.digest) == wanted]
         if len(matching) >= core.committee.quorum:
@@ -154,7 +154,7 @@ class Checkpoints:
             self.adopt(tuple(matching[: core.committee.quorum]))
 
     def adopt(self, proof: tuple[Checkpoint, ...]) -> None:
-        """A checkpoint is proven stable: move h there, or first fetch its state (rule 10)."""
+        """Move the low watermark to a proven checkpoint, catching up first if needed (rule 10)."""
         core = self.core
         sequence = proof[0].sequence
         if sequence <= core.stable or core.halted:
@@ -178,7 +178,7 @@ class Checkpoints:
         self.adopt(certified.proof)
 
     def installed(self, certified: CertifiedState) -> None:
-        """The state was fetched and installed, and it is stable."""
+        """Make a state installed by state transfer the stable checkpoint."""
         if self._pending and self._pending[0].sequence <= certified.sequence:
             self._pending = ()
         self._move(certified)
@@ -244,5 +244,5 @@ class Checkpoints:
         self._states.clear()
 
     def voters_mask(self, sequence: Sequence) -> int:
-        """Bit mask of the members whose CHECKPOINT for ``sequence`` is held."""
+        """Bit mask of the members whose CHECKPOINT for ``sequence`` has arrived."""
         return mask_of(self.core.committee, self._votes.get(sequence, ()))

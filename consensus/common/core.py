@@ -1,8 +1,8 @@
-"""The state that all parts of a replica share, and the effects that they have in common.
+"""The state and effect helpers that all components of a replica share.
 
-The parts hold a ``Core`` and reach each other through it. While one event is handled, ``out``
-collects the effects in the order in which the host must carry them out (law 2). A protocol derives
-its own core from this one: the abstract methods say what it does when something happens around it.
+Components reach each other through a ``Core``. While an event is handled, ``out`` collects the
+effects in the order in which the host must carry them out. A protocol subclasses ``Core`` and
+implements its abstract hooks.
 """
 
 from __future__ import annotations
@@ -59,12 +59,11 @@ M = TypeVar("M", bound=Message)
 
 
 REPORTS_KEPT: Final = 1024
-"""How many reported misbehaviours of one validator a replica remembers, so as to report each
-once."""
+"""Maximum misbehaviour reports remembered per validator, to avoid duplicates."""
 
 
 class Core(ABC):
-    """Shared state of one replica. ``h`` is ``stable``; ``H`` is ``high``."""
+    """Shared state of one replica. The watermarks h and H are ``stable`` and ``high``."""
 
     requests: Requests
     checkpoints: Checkpoints
@@ -73,12 +72,12 @@ class Core(ABC):
     membership: Membership
     transfer: StateTransfer
     route: Callable[[Message], None]
-    """Hands a message that passed the first checks to the part for its type."""
+    """Dispatches a message that passed the initial checks to the handler for its type."""
 
     def __init__(
         self, environment: Environment, guard: SignGuard, kinds: Mapping[str, Judge]
     ) -> None:
-        """``kinds`` of misbehaviour can be proven in this protocol."""
+        """``kinds`` maps each provable kind of misbehaviour to its verifier."""
         self.id: Final = environment.id
         self.chain: Final = environment.chain
         self.parameters: Final = environment.parameters
@@ -97,7 +96,7 @@ class Core(ABC):
 
         self.elapsed: Final = Elapsed()
         self.now_us = 0
-        """Local time that has passed; time-outs and intervals are measured by it."""
+        """Monotonic local time, used for time-outs and intervals."""
         self.clock_us = 0
         """The reading of the local clock; block times are compared with it (rule 8)."""
         self.out: list[Effect] = []
@@ -117,13 +116,13 @@ class Core(ABC):
         self.transferring = False
         """A later state is being fetched: no votes meanwhile (rule 22)."""
         self.halted = ""
-        """Why this replica stopped for good (rule 33); empty while it runs."""
+        """The reason why this replica halted permanently (rule 33); empty while it runs."""
         self.muted = ""
         """Why this replica never votes again but still follows the others (rule 11); else empty."""
         self.suspect = False
-        """Its own state is known to be wrong: it executes nothing on top of it."""
+        """Whether the local state differs from a quorum's, which suspends execution."""
 
-    # -- what a protocol brings -------------------------------------------------------
+    # -- protocol hooks ----------------------------------------------------------------
 
     @property
     @abstractmethod
@@ -133,16 +132,16 @@ class Core(ABC):
     @property
     @abstractmethod
     def leader(self) -> NodeId:
-        """Who proposes at present, as far as is known here."""
+        """The current proposer, as known to this replica."""
 
     @property
     @abstractmethod
     def request_timeout_us(self) -> int:
-        """How long a request may wait at present before this replica wants another leader."""
+        """The current time a request may wait before this replica starts a view change."""
 
     @abstractmethod
     def propose_soon(self) -> None:
-        """Something may have to be proposed: do it, if it is this replica's turn and time."""
+        """Propose pending work, now or after the block interval, if this replica leads."""
 
     @abstractmethod
     def deliver_next(self) -> None:
@@ -150,60 +149,60 @@ class Core(ABC):
 
     @abstractmethod
     def request_waiting(self, request: Request) -> None:
-        """``request`` entered the pool: it has to be executed in time."""
+        """Start the execution deadline of a request that entered the pool."""
 
     @abstractmethod
     def fill_waiting(self) -> None:
-        """The last slots of an epoch are to be filled (rule 27), in time as well."""
+        """Start the deadline for filling the last slots of the epoch (rule 27)."""
 
     @abstractmethod
     def restart_deadlines(self) -> None:
-        """This replica jumped over what others did in time: everything has its full time again."""
+        """Restart all deadlines with their full time-out after a state transfer."""
 
     @abstractmethod
     def stable_moved(self) -> None:
-        """h moved: drop all agreement up to there."""
+        """Drop agreement state up to the new low watermark."""
 
     @abstractmethod
     def window_moved(self) -> None:
-        """h moved within the epoch, and its log is compact: go on with what waited for that."""
+        """Resume work that waited for the window to advance; called after log compaction."""
 
     @abstractmethod
     def records(self) -> Iterable[Any]:
-        """What the vote log must keep of the agreement above h (rule 23)."""
+        """The protocol's vote log records that must survive compaction (rule 23)."""
 
     @abstractmethod
     def epoch_reset(self) -> None:
-        """Another committee is in force: agree from its first view on, with an empty log."""
+        """Reset agreement to view 0 and an empty log for a new committee."""
 
     @abstractmethod
     def epoch_left(self) -> None:
-        """Drop what was kept or held back for the committee before."""
+        """Drop the messages buffered for the previous committee."""
 
     @abstractmethod
     def epoch_entered(self) -> None:
-        """The epoch begins where the one before ended: start to propose."""
+        """Start proposing in an epoch that was reached without a state transfer."""
 
     @abstractmethod
     def installed(self, state: CheckpointState) -> None:
-        """A later state was installed: nothing is proposed below it."""
+        """Continue agreement above a state installed by state transfer."""
 
     @abstractmethod
     def vote_again(self) -> None:
-        """A transfer is over: vote on what was accepted meanwhile."""
+        """Vote on the proposals accepted during a state transfer that has now ended."""
 
     # -- watermarks -------------------------------------------------------------------
 
     @property
     def high(self) -> Sequence:
-        """H = h + L, but nothing beyond the last slot of the epoch (rule 27)."""
+        """The high watermark H = h + L, capped at the last slot of the epoch (rule 27)."""
         high = self.stable + self.parameters.window
         return high if self.boundary is None else min(high, self.boundary)
 
     # -- the committee ----------------------------------------------------------------
 
     def set_committee(self, committee: Committee) -> None:
-        """``committee`` is in force; it may hold one of this replica's keys, or none."""
+        """Make ``committee`` current, and select this replica's key in it, if any."""
         self.committee = committee
         self._keys = {member.id: member.public_key for member in committee.members}
         self.others: tuple[NodeId, ...] = committee.others(self.id)
@@ -214,11 +213,11 @@ class Core(ABC):
                 self._signer = signer
                 self.position = committee.position(self.id)
         self.votes = self.position >= 0
-        """Whether this replica is a member under the key that it has."""
+        """Whether the committee lists this replica under one of its own keys."""
 
     def erase_keys(self, past: Iterable[Committee]) -> None:
-        """Forget the keys that served in ``past`` epochs and serve no more (rule 29). Keep all
-        others, older ones too: the changes that introduce them may be ordered in any order."""
+        """Erase retired keys of ``past`` epochs (rule 29). Unused keys stay, even older ones,
+        because the changes that introduce them may execute in any order."""
         served = [each.public_key(self.id) for each in past if self.id in each]
         self._own_keys = tuple(
             key
@@ -350,7 +349,7 @@ class Core(ABC):
             self.out.append(Report(misbehaviour))
 
     def halt(self, reason: str) -> None:
-        """Stop for good, because a quorum contradicts what this replica executed."""
+        """Halt permanently, because a quorum contradicts this replica's executed history."""
         self.halted = reason
         self.persist(HaltedRecord(reason))
         self.milestone("halted", self.view, self.executed, cause=reason)

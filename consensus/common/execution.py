@@ -1,4 +1,4 @@
-"""Executing what was decided: one batch at a time, strictly in order (rule 6)."""
+"""Execution of decided batches: one at a time, strictly in order (rule 6)."""
 
 from __future__ import annotations
 
@@ -16,30 +16,29 @@ class Execution:
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self._batch: Batch | None = None
-        """The batch that is being executed; only one at a time (law 1)."""
+        """The batch that is being executed, if any."""
 
     @property
     def running(self) -> bool:
-        """Whether a batch is out for execution."""
+        """Whether a batch is being executed."""
         return self._batch is not None
 
     @property
     def may_begin(self) -> bool:
-        """Whether the next batch may be executed as soon as it is decided. What follows the last
-        slot of an epoch is the next committee's: it waits until the checkpoint that names that one
-        is stable."""
+        """Whether the next batch may execute once decided. The first batch of an epoch waits until
+        the previous epoch's last checkpoint is stable."""
         core = self.core
         if self._batch is not None or core.halted or core.suspect:
             return False
         return core.boundary is None or core.executed < core.boundary
 
     def begin(self, batch: Batch, certificate: Certificate) -> None:
-        """Have the next batch executed, which ``certificate`` decided."""
+        """Deliver the next batch, decided by ``certificate``, for execution."""
         self._batch = batch
         self.core.deliver(Deliver(self.core.executed + 1, certificate.view, batch, certificate))
 
     def ended(self, event: Executed) -> Batch:
-        """The validator executed the batch."""
+        """Record that the validator executed the delivered batch, and return that batch."""
         core = self.core
         batch, self._batch = self._batch, None
         assert batch is not None

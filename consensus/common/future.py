@@ -1,9 +1,8 @@
-"""Messages of agreement that arrive before it has come that far, with a limit per sender.
+"""A buffer for agreement messages that arrive early, with a limit per sender.
 
 A vote may overtake what it votes for, and a faster replica may be ahead of this one. One sender's
 flood never displaces another's message, and the first valid message of a sender for one (type,
-view, sequence) stays (rule 32). What exceeds the limit is dropped; after a STATUS it is sent
-again.
+view, sequence) stays (rule 32). Excess messages are dropped, and resent after a STATUS.
 """
 
 from __future__ import annotations
@@ -18,11 +17,11 @@ M = TypeVar("M", bound=Message)
 
 
 class FutureMessages(Generic[M]):
-    """Messages by sender and (type, view, sequence)."""
+    """Buffered early messages, by sender and (type, view, sequence)."""
 
     def __init__(self, cap: int) -> None:
         self.cap: Final = cap
-        """Messages kept per sender."""
+        """Maximum number of messages buffered per sender."""
         self._kept: dict[NodeId, dict[tuple[str, View, Sequence], M]] = {}
         self._peak = 0
 
@@ -31,31 +30,31 @@ class FutureMessages(Generic[M]):
 
     @property
     def peak(self) -> int:
-        """The most that any one sender had waiting here at one time."""
+        """The largest number of messages ever buffered for one sender."""
         # Messages leave only by pick and clear, which remember how many there were before.
         return max([self._peak, *map(len, self._kept.values())])
 
     def is_full(self, sender: NodeId) -> bool:
-        """Whether ``sender`` has used up its share."""
+        """Whether ``sender`` has reached its buffer limit."""
         return len(self._kept.get(sender, ())) >= self.cap
 
     def known(self, message: M) -> M | None:
-        """What its sender said before under the same (type, view, sequence), if that is kept."""
+        """The buffered message with the sender, type, view and sequence of ``message``, if any."""
         return self._kept.get(message.sender, {}).get((message.TYPE, *message.slot()))
 
     def add(self, message: M) -> None:
-        """Keep a verified message, unless the sender's share is used up."""
+        """Buffer a verified message, unless its sender has reached the limit."""
         if not self.is_full(message.sender):
             key = (message.TYPE, *message.slot())
             self._kept.setdefault(message.sender, {}).setdefault(key, message)
 
     def clear(self) -> None:
-        """Another committee begins: drop what the last one said."""
+        """Drop all buffered messages, at the end of an epoch."""
         self._peak = self.peak
         self._kept.clear()
 
     def pick(self, is_early: Callable[[M], bool], is_due: Callable[[M], bool]) -> list[M]:
-        """Remove and return what is due; forget what is neither early nor due."""
+        """Remove and return the due messages; drop those that are neither early nor due."""
         self._peak = self.peak
         due: list[M] = []
         for sender in sorted(self._kept):

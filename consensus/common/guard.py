@@ -14,12 +14,11 @@ from consensus.messages import Message
 from consensus.types import Digest, Sequence, View
 
 CHECKPOINT: Final = "checkpoint"
-"""Signed whatever is being agreed on."""
+"""The one guarded message type that may be signed regardless of the current view."""
 
 
 def statement(message: Message) -> Digest:
-    """What ``message`` commits its sender to under its guard key: the digest that it votes for, or
-    all that it says."""
+    """The digest that ``message`` votes for or, if it has none, the message's own digest."""
     digest: Digest | None = getattr(message, "digest", None)
     return message.digest_bytes if digest is None else digest
 
@@ -31,18 +30,18 @@ def guard_key(message: Message) -> tuple[str, int, View, Sequence]:
 
 
 class SignGuard:
-    """Remembers what was signed under each key."""
+    """Refuses to sign a message that conflicts with one signed earlier."""
 
     TYPES: ClassVar[frozenset[str]]
-    """Messages that promise something; all others may be signed freely."""
+    """The guarded message types; all others may be signed freely."""
 
     def __init__(self) -> None:
         self._signed: dict[tuple[str, int, int, int], Digest] = {}
         self._stage: tuple[int, ...] = (0, 0)
-        """The highest stage in which anything was signed."""
+        """The highest ``stage`` (such as epoch and view) of any signed message."""
 
     def stage(self, message: Message) -> tuple[int, ...]:
-        """How far an honest replica has come when it signs ``message``: the epoch and its view."""
+        """The (epoch, view) of ``message``, which never decreases for an honest signer."""
         return message.epoch, message.slot()[0]
 
     def allows(self, message: Message) -> bool:
@@ -55,7 +54,7 @@ class SignGuard:
         return self._signed.setdefault(guard_key(message), digest) == digest
 
     def is_over(self, message: Message) -> bool:
-        """Whether ``message`` is of a stage that was left behind."""
+        """Whether ``message`` belongs to a past stage. A later stage becomes the current one."""
         if message.TYPE == CHECKPOINT:
             return False
         now = self.stage(message)

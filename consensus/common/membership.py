@@ -32,21 +32,20 @@ ACROSS_EPOCHS: Final[tuple[type[Message], ...]] = (
     FetchState,
     State,
 )
-"""Messages that are accepted from any epoch: questions, and answers that prove themselves (rule
-29)."""
+"""Message types accepted from any epoch: queries and self-certifying responses (rule 29)."""
 MESSAGES_PER_SLOT: Final = 3
-"""A proposal and two votes: what one sender says about one slot in one view."""
+"""Messages of one sender per slot and view: a proposal and two votes."""
 EPOCHS_PER_PROOF: Final = 64
-"""States in one STATE-PROOF; the next question continues where the last one ended."""
+"""Maximum epochs in one STATE-PROOF; a further request fetches the rest."""
 
 
 class Membership:
-    """Knows which epoch this replica is in, and brings it into the next."""
+    """Tracks the replica's epoch and performs the transition to the next one."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self.scheduled: ScheduledChange | None = None
-        """The committee after the boundary, while B isn't executed."""
+        """The committee change that is ordered but not yet in force."""
         self._coming: Committee | None = None
         self.early: dict[NodeId, dict[Digest, Message]] = {}
         """Messages of the next epoch, verified, under a cap per sender (rule 32)."""
@@ -56,7 +55,7 @@ class Membership:
 
     @property
     def must_fill(self) -> bool:
-        """Whether slots up to the boundary are still to be executed."""
+        """Whether a pending committee change still waits for the epoch's last slots."""
         boundary = self.core.boundary
         return boundary is not None and self.core.executed < boundary
 
@@ -74,12 +73,18 @@ class Membership:
     # -- the switch ----------------------------------------------------------------------
 
     def ended(self, certified: CertifiedState) -> None:
-        """The last checkpoint of the epoch is stable here: the next epoch begins."""
+        """Enter the next epoch, now that the last checkpoint of this one is stable."""
         core = self.core
         core.configurations.learn(certified)
         self.enter(certified.state.committee)
         core.out.append(Compact(tuple(core.checkpoints.live_records())))
-        core.milestone("epoch-entered", 0, certified.sequence, certified.state.digest, self._who())
+        core.milestone(
+            "epoch-entered",
+            0,
+            certified.sequence,
+            certified.state.digest,
+            self._describe_committee(),
+        )
         core.epoch_entered()
         self._early_peak = self.early_peak
         early, self.early = self.early, {}
@@ -88,8 +93,7 @@ class Membership:
                 core.route(message)
 
     def jumped(self, certified: CertifiedState) -> None:
-        """A later state was installed: its epoch is in force, with its pending change if it has
-        one."""
+        """Adopt the epoch and pending committee change of a transferred state."""
         core = self.core
         state = certified.state
         if state.epoch > core.committee.epoch:
@@ -98,12 +102,14 @@ class Membership:
             self._early_peak = self.early_peak
             self.early.clear()
             core.epoch_left()
-            core.milestone("epoch-entered", 0, state.sequence, state.digest, self._who())
+            core.milestone(
+                "epoch-entered", 0, state.sequence, state.digest, self._describe_committee()
+            )
         self.scheduled = self._coming = core.boundary = None
         self.ordered(state)
 
     def enter(self, committee: Committee) -> None:
-        """The new epoch begins: nothing of the last one counts any more."""
+        """Switch to ``committee`` and discard the previous epoch's state."""
         core = self.core
         core.set_committee(committee)
         core.erase_keys(filter(None, map(core.configurations.of_epoch, range(committee.epoch))))
@@ -111,7 +117,7 @@ class Membership:
         core.checkpoints.epoch_entered()
         core.epoch_reset()
 
-    def _who(self) -> str:
+    def _describe_committee(self) -> str:
         committee = self.core.committee
         return f"epoch {committee.epoch}: {', '.join(committee.ids)}"
 
@@ -133,7 +139,7 @@ class Membership:
         if coming is None or message.epoch != coming.epoch or message.sender not in coming:
             return
         kept = self.early.setdefault(message.sender, {})
-        # A replay of one message takes no second place.
+        # A replayed message is not stored twice.
         if message.digest_bytes in kept or len(kept) >= self.early_limit:
             return
         if self.core.authentic_of(coming)(message):
@@ -141,20 +147,19 @@ class Membership:
 
     @property
     def early_limit(self) -> int:
-        """Messages of one sender that wait for the next epoch."""
+        """Maximum number of next-epoch messages buffered per sender."""
         return MESSAGES_PER_SLOT * self.core.parameters.window
 
     @property
     def early_peak(self) -> int:
-        """The most that any one sender had waiting for the next epoch at one time."""
+        """The largest number of next-epoch messages ever buffered for one sender."""
         return max([self._early_peak, *map(len, self.early.values())])
 
     def may_ask(self, message: Status | FetchState) -> bool:
-        """Whether to answer a question. Members of any epoch sign theirs.
+        """Whether to answer a query. Members of any epoch sign their queries.
 
-        Observers, future and former members, and members that lost their key ask unsigned. They get
-        answers too: all of that is public, proves itself, and has a rate limit of its own for
-        unsigned questions.
+        Observers, future and former members, and members that lost their key query unsigned. They
+        are answered under a separate rate limit, as the data is public and self-certifying.
         """
         core = self.core
         if not message.signature:

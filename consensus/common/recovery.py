@@ -1,7 +1,7 @@
 """Booting from the disk (rules 23, 24 and 26).
 
-The vote log is read in order. What follows from it is signed again. That says the same as before
-the crash, so a replica never contradicts itself.
+The vote log is replayed in order and the votes that it implies are signed again. They equal the
+votes before the crash, so a replica never contradicts itself.
 """
 
 from __future__ import annotations
@@ -31,24 +31,24 @@ class Recovery(ABC):
 
     core: Core
 
-    # -- what a protocol wrote ----------------------------------------------------------
+    # -- protocol hooks ----------------------------------------------------------------
 
     @abstractmethod
     def read(self, record: Any) -> None:
-        """Take a record of the protocol's own, in the order of the log."""
+        """Apply one protocol-specific record; called in log order."""
 
     @abstractmethod
     def restore(self, event: Boot) -> None:
-        """All is read, and h is known: be where the log ends, and vote again as before."""
+        """Restore agreement state and repeat earlier votes, once the whole log is read."""
 
     @abstractmethod
     def resume(self) -> None:
-        """CHECKPOINTs are signed again: go on to agree."""
+        """Resume agreement, as the last step of recovery."""
 
-    # -- what all have in common --------------------------------------------------------
+    # -- shared recovery ---------------------------------------------------------------
 
     def boot(self, event: Boot) -> None:
-        """Take what the disk holds, oldest first."""
+        """Rebuild the replica from the log records and blocks in ``event``."""
         core, blocks, base = self.core, event.blocks, event.base
         core.executed = base.sequence if base is not None else 0
         if blocks:
@@ -56,7 +56,7 @@ class Recovery(ABC):
         states = {block.sequence: block.state for block in blocks}
         for record in event.log:
             self._apply(record, states)
-        if core.halted or not self._may_go_on(states):
+        if core.halted or not self._verify_replayed_state(states):
             return
         behind = base is not None and base.sequence > core.stable
         if base is not None and base.sequence >= core.stable:
@@ -68,14 +68,14 @@ class Recovery(ABC):
         if certified is not None:
             core.checkpoints.adopt_state(certified)  # blocks or the state itself may be lost (25)
         self.resume()
-        if behind:  # what follows in the log must follow the mark that it stands on
+        if behind:  # log the newer checkpoint before any record that depends on it
             core.out.append(Compact(tuple(core.checkpoints.live_records())))
         core.catch_up.watch()
         if event.log or blocks:
             core.catch_up.send_status()
 
     def _apply(self, record: Any, states: Mapping[Sequence, CheckpointState]) -> None:
-        """Take one record of the log, in order."""
+        """Apply one record of the vote log."""
         core = self.core
         match record:
             case StableRecord():
@@ -97,8 +97,8 @@ class Recovery(ABC):
             case _:
                 self.read(record)
 
-    def _may_go_on(self, states: Mapping[Sequence, CheckpointState]) -> bool:
-        """Rule 26: the state from the blocks must equal the one that a quorum signed (rule 11)."""
+    def _verify_replayed_state(self, states: Mapping[Sequence, CheckpointState]) -> bool:
+        """Compare the replayed state with the stable one; False if that halts (rules 11, 26)."""
         core = self.core
         certified = core.checkpoints.certified
         own = states.get(core.stable)
@@ -109,7 +109,7 @@ class Recovery(ABC):
         return not core.halted
 
     def _start_from(self, base: CertifiedState, epochs: tuple[CertifiedState, ...]) -> None:
-        """The state on the disk is proven stable, by a proof that may be newer than the log's."""
+        """Adopt the stable state on the disk, which may be newer than the vote log's."""
         core = self.core
         for ended in epochs:
             core.configurations.learn(ended)

@@ -1,5 +1,4 @@
-"""The frame of every replica: takes one event, passes it to the part in charge, returns effects in
-order."""
+"""Base class of replicas: dispatches each event to a component and returns the effects."""
 
 from __future__ import annotations
 
@@ -44,7 +43,7 @@ def check_parameters(parameters: Parameters) -> None:
 
 
 class Replica(ABC):
-    """A ``ConsensusProtocol``, as far as it is the same for all. ``core`` has all its parts."""
+    """The protocol-independent part of a ``ConsensusProtocol``."""
 
     core: Core
 
@@ -54,9 +53,8 @@ class Replica(ABC):
         messages: dict[type[Message], Callable[[Any], None]],
         timers: dict[str, Callable[[], None]],
     ) -> None:
-        """``core`` has the protocol's own parts; those that are the same for all are added.
-        ``messages`` and ``timers`` say who handles those of the protocol's own, by type and by the
-        first part of the key."""
+        """Add the shared components to ``core``. ``messages`` and ``timers`` are the protocol's
+        handlers, by message type and by the first item of the timer key."""
         check_parameters(core.parameters)
         core.checkpoints = Checkpoints(core)
         core.execution = Execution(core)
@@ -85,23 +83,23 @@ class Replica(ABC):
 
     @abstractmethod
     def on_executed(self, event: Executed) -> None:
-        """The validator executed the delivered block."""
+        """Continue after the validator has executed the delivered block."""
 
     @abstractmethod
     def held(self) -> dict[str, int]:
-        """How full the tables for early messages were at most since the start (rule 32)."""
+        """Peak size of each buffer for early messages, by name (rule 32)."""
 
     @abstractmethod
     def waits_for(self) -> str:
-        """What this replica lacks to go on, in words, for the report of a stall."""
+        """Describe what this replica needs to make progress, for stall reports."""
 
     def inside(self, most: int) -> Iterable[tuple[str, str]]:
-        """See ``FullProtocol``."""
+        """Describe the internal state in about ``most`` (label, text) rows; none by default."""
         del most
         return ()
 
     def status(self) -> tuple[View, bool, Sequence, Sequence]:
-        """(view, active, executed, stable)."""
+        """Return (view, whether it is active, last executed sequence, stable checkpoint)."""
         core = self.core
         return core.view, core.active, core.executed, core.stable
 
@@ -127,7 +125,7 @@ class Replica(ABC):
 
     @property
     def committee(self) -> Committee:
-        """The configuration in force."""
+        """The current committee."""
         return self.core.committee
 
     def states_since(self, epoch: int) -> tuple[CertifiedState, ...]:
@@ -142,21 +140,21 @@ class Replica(ABC):
 
     @property
     def fetching(self) -> bool:
-        """Whether it fetches a later state: it votes on nothing meanwhile (rule 22)."""
+        """Whether a state transfer is running, during which the replica never votes (rule 22)."""
         return self.core.transferring
 
     @property
     def request_timeout_us(self) -> int:
-        """How long a request may wait now before this replica gives up on who leads (rule 18)."""
+        """The current time a request may wait before a view change starts (rule 18)."""
         return self.core.request_timeout_us
 
     @property
     def halted(self) -> str:
-        """Why this replica stopped for good; empty while it runs."""
+        """The reason why this replica stopped voting permanently; empty while it runs."""
         return self.core.halted or self.core.muted
 
     def handle(self, event: Event) -> list[Effect]:
-        """Take one event; effects in the order in which they must happen."""
+        """Handle one event and return its effects, in the order in which they must happen."""
         core = self.core
         core.begin(event.now_us)
         if not core.halted:
@@ -176,8 +174,7 @@ class Replica(ABC):
         return core.finish()
 
     def _receive(self, message: Message) -> None:
-        """Cheap checks before signatures: type, chain, epoch, membership, and that it isn't an own
-        message."""
+        """Route a message after the cheap checks: type, chain, sender, epoch and membership."""
         core = self.core
         if type(message) is Request:
             core.requests.on_request(message)

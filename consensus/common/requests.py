@@ -1,4 +1,4 @@
-"""Clients' requests on their way to the primary (rules 3 and 21)."""
+"""Admission of client requests and their forwarding to the primary (rules 3 and 21)."""
 
 from __future__ import annotations
 
@@ -13,8 +13,7 @@ from consensus.types import Digest
 FORWARD: Final[TimerKey] = ("forward",)
 """The timer after which requests that no proposal contains are forwarded again."""
 FORWARDS_KEPT: Final = 65_536
-"""Requests forwarded in one interval. If one doesn't fit, its client sends it to all validators
-again."""
+"""Maximum requests forwarded per status interval; clients retransmit any excess."""
 
 
 class Requests:
@@ -24,7 +23,7 @@ class Requests:
         self.core: Final = core
         self._forwarded: dict[Digest, int] = {}
         self._due_us: int | None = None
-        """When the timer fires; None: it doesn't run."""
+        """Expiry time of the forward timer; None if it is not armed."""
 
     def on_request(self, request: Request) -> None:
         """Queue a client's request, set its deadline, and make sure that the primary has it."""
@@ -39,7 +38,7 @@ class Requests:
             self.pass_on(request)
 
     def pass_on(self, request: Request) -> None:
-        """A request came to a replica that doesn't propose at present."""
+        """Handle a request that arrived at a replica other than the proposer."""
         self.forward(request)
 
     def forward(self, request: Request) -> None:
@@ -60,12 +59,11 @@ class Requests:
             self.watch()
 
     def send(self, request: Request) -> None:
-        """Give a request to whoever may propose it."""
+        """Send a request to the current proposer."""
         self.core.send(self.core.leader, request)
 
     def watch(self) -> None:
-        """Look again in half a request time-out whether it is in a proposal; sooner than planned if
-        time-outs fell meanwhile, because deadlines fell with them."""
+        """Arm the forward timer for half a request time-out, unless it already fires sooner."""
         wait_us = self.core.request_timeout_us // 2
         due_us = self.core.now_us + wait_us
         if self._due_us is None or due_us < self._due_us:
@@ -87,13 +85,12 @@ class Requests:
                 self.forward(request)
 
     def timer_fired(self) -> None:
-        """Half a request time-out has passed."""
+        """Forward the unproposed requests again, after half a request time-out."""
         self._due_us = None
         self.forward_waiting()
 
     def executed(self) -> None:
-        """A block was executed, and time-outs may have fallen: stop the timer if nothing waits any
-        more."""
+        """After a block, adapt the forward timer to the time-out, or stop it if nothing waits."""
         if self._due_us is None:
             return
         if len(self.core.pool):
@@ -106,7 +103,7 @@ class Requests:
         self.core.cancel_timer(FORWARD)
 
     def is_authentic(self, request: Request) -> bool:
-        """All signatures verify under the keys that the envelope carries (rule 3)."""
+        """Whether the request is within limits and signed by the keys that it carries (rule 3)."""
         if request.chain != self.core.chain or request.epoch != 0:
             return False
         if not request_is_bounded(request):
@@ -120,7 +117,7 @@ class Requests:
         return True
 
     def known_authentic(self, request: Request) -> bool:
-        """Whether its signatures were verified before, or verify now."""
+        """Whether the request is in the pool, hence already verified, or verifies now."""
         return request in self.core.pool or self.is_authentic(request)
 
     def view_left(self) -> None:

@@ -1,7 +1,7 @@
 """State transfer: fetching a stable state instead of executing the blocks before it (rule 22).
 
 If a replica lags by more than a window, no other one has the blocks that it lacks. W matching
-CHECKPOINTs tell it that there is a later state, or Q of them (STATE-PROOF) that this state is
+CHECKPOINTs show that there is a later state, or Q of them (STATE-PROOF) that this state is
 stable. It fetches the state in pieces from several members at once. The ``StateStore`` checks each
 piece against the signed digest; a member that sent a wrong one isn't asked again. Once all pieces
 and Q CHECKPOINTs are there, the validator installs the state in one step with reply table and
@@ -25,20 +25,20 @@ from consensus.types import Digest, NodeId, Sequence
 
 TRANSFER: Final[TimerKey] = ("transfer",)
 PIECES_PER_SOURCE: Final = 4
-"""Pieces that are asked of one member at a time."""
+"""Maximum outstanding piece requests per member."""
 MAX_PIECE_BYTES: Final = 1 << 20
-"""A larger piece is refused unread."""
+"""Maximum size of a state piece; larger ones are rejected unread."""
 MAX_PATH: Final = 128
-"""Characters; whoever asks for a longer path gets no answer."""
+"""Maximum length of a piece's path; requests for longer ones are ignored."""
 ANSWERS_PER_INTERVAL: Final = 1024
-"""Pieces sent to one asker in half a status interval, each once."""
+"""Maximum pieces sent to one requester per half status interval."""
 MANIFEST: Final = ""
-"""The path of the ``CheckpointState`` itself."""
+"""The piece path that denotes the ``CheckpointState``."""
 
 
 class Target(msgspec.Struct, frozen=True):
-    """A state to fetch: ``state`` is what ``digest`` stands for, once known; ``proof`` the Q
-    CHECKPOINTs that make it stable, empty as long as only W are held."""
+    """A state to fetch. ``state`` is the preimage of ``digest``, once known. ``proof`` is its
+    quorum of CHECKPOINTs, empty until that many have arrived."""
 
     sequence: Sequence
     digest: Digest
@@ -47,29 +47,28 @@ class Target(msgspec.Struct, frozen=True):
 
 
 class StateTransfer:
-    """Knows which state this replica needs and whom it asked for which piece, and serves others."""
+    """Fetches a stable state in pieces from peers, and serves their piece requests."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self.target: Target | None = None
-        """What is being fetched; None: nothing."""
+        """The state being fetched, if any."""
         self.due = False
-        """Whether ``proceed`` has something to do."""
+        """Whether ``proceed`` must run at the end of the current event."""
         self._later: Target | None = None
-        """A newer target, for the case that no member has the pieces of this one any more."""
+        """A fallback target, in case no member still has the current target's pieces."""
         self._asked: dict[str, dict[NodeId, int]] = {}
-        """For each missing piece, who was asked for it and when. The replica waits for the last
-        one."""
+        """For each missing piece, the members asked and when; the last request is outstanding."""
         self._refused: dict[NodeId, None] = {}
-        """Who sent a wrong piece."""
+        """Members that sent an invalid piece."""
         self._without: dict[NodeId, None] = {}
-        """Who said that it doesn't have this state."""
+        """Members that reported not having the target state."""
         self._fresh = False
-        """Whether a piece came since the timer was armed."""
+        """Whether a valid piece arrived since the timer was armed."""
         self._turn = 0
         self._answers: Final = Answers(core.parameters.status_interval_us // 2)
 
-    # -- what to fetch ------------------------------------------------------------------
+    # -- choosing a target -------------------------------------------------------------
 
     def is_far(self, sequence: Sequence) -> bool:
         """Whether ``sequence`` is too far ahead to reach by executing blocks, or the own state is
@@ -86,8 +85,7 @@ class StateTransfer:
         proof: tuple[Checkpoint, ...] = (),
         state: CheckpointState | None = None,
     ) -> None:
-        """Others have this state: W said so, or Q if there is a ``proof``. Fetch it if it is far
-        ahead."""
+        """Fetch a state that f+1 peers attest (a quorum, with ``proof``) if it is far ahead."""
         if not self.is_far(sequence):
             return
         found = Target(sequence, digest, proof, state)
@@ -118,7 +116,7 @@ class StateTransfer:
             core.store.aim(target.state)
 
     def _learn(self, found: Target) -> None:
-        """Add newly learnt facts about the state that is being fetched."""
+        """Merge a newly learnt proof or state summary into the current target."""
         assert self.target is not None
         known = self.target.state
         self.target = Target(
@@ -135,7 +133,7 @@ class StateTransfer:
     # -- fetching -----------------------------------------------------------------------
 
     def proceed(self) -> None:
-        """Ask for what is missing, or install what is complete."""
+        """Request the missing pieces, or install the state once it is complete."""
         self.due = False
         core = self.core
         if self.target is None or core.halted:
@@ -220,7 +218,7 @@ class StateTransfer:
         self.due = True
 
     def _take(self, path: str, piece: bytes) -> bool:
-        """Whether ``piece`` is the right one at ``path`` of the target."""
+        """Verify and store the target's piece at ``path``; return whether it was valid."""
         core, target = self.core, self.target
         assert core.store is not None
         assert target is not None
@@ -242,8 +240,7 @@ class StateTransfer:
         self.core.milestone("state-piece-refused", self.core.view, message.sequence, cause=cause)
 
     def _ask_others(self, source: NodeId) -> None:
-        """``source`` can't help: ask others for its pieces, or change to a newer state if none is
-        left."""
+        """Reassign the piece requests outstanding at ``source`` to other members."""
         waiting = [path for path, asked in self._asked.items() if next(reversed(asked)) == source]
         for path in waiting:
             self._asked[path].pop(source)
@@ -274,10 +271,10 @@ class StateTransfer:
             for source in newest.others(core.id)
             if source not in self._refused and source not in self._without
         ]
-        # No more than f are left that may have it: all of them may only pretend to hurry.
+        # With at most f possible sources left, all of them may be Byzantine and stalling.
         lone = len(left) < newest.weak_quorum
         if not left:
-            self._refused.clear()  # more liars than the model has: none is worse than another
+            self._refused.clear()  # no source is left: try all of them again
             self._without.clear()
         if self._later is not None and (lone or not self._fresh):
             self._aim(self._later)
@@ -290,10 +287,10 @@ class StateTransfer:
         self._fresh = False
         self.due = True
 
-    # -- the end --------------------------------------------------------------------------
+    # -- finishing ---------------------------------------------------------------------
 
     def _stop(self) -> None:
-        """The transfer is over or no longer needed."""
+        """End the transfer and resume voting."""
         core = self.core
         self.target = self._later = None
         self._asked.clear()
@@ -330,7 +327,7 @@ class StateTransfer:
     # -- serving others -------------------------------------------------------------------
 
     def on_fetch_state(self, message: FetchState) -> None:
-        """Answer with the piece, or say that there is none; so many per interval and asker."""
+        """Send the requested piece, or an empty one if it is unavailable; rate-limited."""
         core = self.core
         if core.store is None or len(message.path) > MAX_PATH or not self._may_answer(message):
             return

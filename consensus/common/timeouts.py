@@ -1,4 +1,4 @@
-"""What holds for the time-outs of every protocol."""
+"""Bounds on time-outs that all protocols share."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from typing import Final
 from consensus.protocol import Parameters
 
 BLOCK_TIMES: Final = 4
-"""A block takes two rounds of votes. A request needs two messages more (to the primary, and the
-proposal), a new view three. The rest is a margin."""
+"""Minimum time-out, in block times. A block takes two rounds of votes; a request needs two more
+message delays, a new view three. The rest is margin."""
 MAX_DOUBLINGS: Final = 40
-"""2 s doubled forty times is 70,000 years: the cap only keeps integers small."""
+"""Cap on time-out doublings, only to keep integers small: 2 s would become 70,000 years."""
 
 
 def least_us(parameters: Parameters, block_us: int) -> int:
-    """What a time-out must allow where the last block took ``block_us`` from its proposal on."""
+    """The minimum time-out, given that the last block took ``block_us`` from its proposal."""
     return parameters.block_interval_us + BLOCK_TIMES * block_us

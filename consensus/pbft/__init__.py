@@ -3,12 +3,12 @@
 Sources: Castro & Liskov, OSDI '99 and TOCS '02; Castro's thesis. Rule numbers are those of
 ``consensus/pbft/README.md``.
 
-**The problem.** n validators, of which at most f = floor((n-1)/3) are hostile, must execute the
+**The problem.** n validators, of which at most f = floor((n-1)/3) are Byzantine, must execute the
 same batches in the same order. A decision needs Q = ceil((n+f+1)/2) votes: two sets of Q
 validators share at least f+1, hence an honest one, so two decisions can't contradict each other
 (rule 1). A statement of W = f+1 validators has at least one honest author.
 
-**Views.** In view v the validator v mod n is the primary and proposes. Everybody else is a
+**Views.** In view v the validator v mod n is the primary and proposes. Every other one is a
 backup. If the primary doesn't bring a client's request to execution in time, the backups move
 to the next view.
 
@@ -21,7 +21,7 @@ to the next view.
       |            |<-- prepare -->|   "I accepted d at (v, n)": Q-1 of them and the
       |            |               |    PRE-PREPARE make a prepared certificate; no other
       |            |               |    digest can have one in this view
-      |            |<-- commit --->|   "d is prepared with me": Q of them decide; a quorum
+      |            |<-- commit --->|   "d is prepared here": Q of them decide; a quorum
       |            |               |    holds certificates, so every later view knows d
       |<-- reply --|-- reply ------|   after execution; the client accepts f+1 equal ones
 
@@ -33,7 +33,7 @@ slots up to H = h + L may be proposed.
 19). A replica that gives up on view v signs VIEW-CHANGE(v+1) with its stable checkpoint C and, for
 each slot above it, the prepared certificate of the highest view (P). From Q of those the new
 primary computes what its view must start with: for each slot the digest of the highest certificate,
-or null. Everybody computes the same from the same VIEW-CHANGEs, so backups check a NEW-VIEW by
+or null. The result depends only on the VIEW-CHANGEs, so backups check a NEW-VIEW by
 computing it again. A decided slot has a prepared certificate at Q replicas. Any Q VIEW-CHANGEs
 include one of an honest replica among them, so the decision survives.
 
@@ -78,5 +78,5 @@ that knows the first committee can follow these checkpoints to the newest, witho
                  change ordered  ^ CHECKPOINT(B) stable: everybody switches
 
 ``replica`` only routes events to these modules; ``core`` is the state that they share.
-``waits`` says in words what a replica lacks to go on.
+``waits`` describes what a stalled replica needs.
 """

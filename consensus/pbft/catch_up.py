@@ -1,5 +1,4 @@
-"""What PBFT resends to those who report that they lack it: votes, proposals, view changes (rules 16
-and 17)."""
+"""PBFT's retransmission of votes, proposals and view-change messages (rules 16 and 17)."""
 
 from __future__ import annotations
 
@@ -12,22 +11,19 @@ from consensus.types import Sequence
 
 
 class CatchUp(catch_up.CatchUp[CommitCertificate]):
-    """Reports what this replica lacks of the log and of view changes, and resends it to others."""
+    """Reports missing slots and view changes in STATUS, and resends those that peers lack."""
 
     core: Core
 
     def agrees(self) -> bool:
-        """Whether there are slots above the last executed one."""
         return any(sequence > self.core.executed for sequence in reversed(self.core.slots))
 
     def view_changes(self) -> int:
-        """Bit mask of the members whose VIEW-CHANGE for the pending view is held."""
         core = self.core
         held = () if core.active else core.views.received.items()
         return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
 
     def slots(self) -> tuple[SlotStatus, ...]:
-        """What is held of each slot above the last executed one, in the active view."""
         if not self.core.active:
             return ()
         return tuple(
@@ -42,17 +38,14 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
         )
 
     def fetch_missing(self) -> None:
-        """Ask for what the NEW-VIEWs name and this replica lacks."""
         self.core.entrance.fetch_missing()
         self.core.entrance.check_entries()
 
     def decision(self, sequence: Sequence) -> CommitCertificate | None:
-        """What was decided at a slot above h."""
         slot = self.core.slots.get(sequence)
         return None if slot is None else slot.decision
 
     def compare(self, certificate: CommitCertificate) -> None:
-        """Look for contradictions with the COMMITs in the log."""
         compare_commits(self.core, certificate)
 
     def resend(self, before: Status, now: Status) -> None:
@@ -63,7 +56,7 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
             self._resend_votes(before, now)
 
     def _resend_view(self, before: Status, now: Status) -> None:
-        """NEW-VIEW for a peer that isn't in our view yet; our VIEW-CHANGE for one that waits."""
+        """Resend the NEW-VIEW, or this replica's VIEW-CHANGE, to a peer that lacks it."""
         core = self.core
         if core.active:
             late = (now.view, now.active) < (core.view, True)
@@ -86,7 +79,7 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
             core.send(now.sender, own)
 
     def _resend_votes(self, before: Status, now: Status) -> None:
-        """Own proposals and votes that the peer lacked in both STATUS."""
+        """Resend this replica's proposals and votes that both STATUS messages show as missing."""
         core = self.core
         empty = SlotStatus(0, False, b"", b"")
         then = {slot.sequence: slot for slot in before.slots}

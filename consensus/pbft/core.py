@@ -1,4 +1,4 @@
-"""The state that the parts of a PBFT replica share, and what PBFT does when something happens.
+"""The shared state of a PBFT replica's components, and PBFT's protocol hooks.
 
 Normal case, view change and time-outs hold a ``Core`` and reach each other, and the parts that all
 protocols have in common (``consensus.common``), through it.
@@ -45,9 +45,9 @@ class Core(common.Core):
         self.slot_view: View = 0
         """The last view entered: votes in ``slots`` are of this view."""
         self.slots: dict[Sequence, Slot] = {}
-        """The log above h, in order of sequence."""
+        """The log slots above the low watermark, in order of sequence."""
         self.slots_peak = 0
-        """The most slots that the log ever held."""
+        """The peak number of slots in the log."""
 
     @property
     def is_primary(self) -> bool:
@@ -66,7 +66,7 @@ class Core(common.Core):
         return self.committee.primary(self.view)
 
     def slot(self, sequence: Sequence) -> Slot | None:
-        """The slot at ``sequence``, made on demand; None outside (h, H] (rule 3)."""
+        """The slot at ``sequence``, created on demand; None outside the watermarks (rule 3)."""
         slot = self.slots.get(sequence)
         if slot is None and self.stable < sequence <= self.high:
             comes_last = sequence > next(reversed(self.slots), 0)
@@ -76,7 +76,7 @@ class Core(common.Core):
             self.slots_peak = max(self.slots_peak, len(self.slots))
         return slot
 
-    # -- what happens around agreement --------------------------------------------------
+    # -- protocol hooks ----------------------------------------------------------------
 
     @property
     def request_timeout_us(self) -> int:
@@ -126,8 +126,7 @@ class Core(common.Core):
         self.normal.vote_again()
 
     def records(self) -> Iterable[LogRecord]:
-        """Certificates and proposals above h, and the last view changes, in the order in which a
-        boot reads them."""
+        """The certificates, proposals and view changes that survive compaction, in boot order."""
         for slot in self.slots.values():
             if slot.certificate is not None:
                 yield PreparedRecord(slot.certificate)

@@ -1,4 +1,4 @@
-"""The view that a replica is in, or has left for (rules 12, 15 and 23).
+"""A replica's active or pending view (rules 12, 15 and 23).
 
 Nothing else changes ``Core.view``, ``Core.active`` and ``Core.slot_view``, which all parts read.
 """
@@ -12,17 +12,17 @@ from consensus.records import NewViewRecord, ViewChangeRecord
 
 
 class CurrentView:
-    """Leaves and enters views, and holds what the vote log must keep of that."""
+    """Leaves and enters views, and keeps the vote log records of the latest transitions."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self.left: ViewChangeRecord | None = None
         """The last VIEW-CHANGE signed here, until its view or a higher one is entered."""
         self.began: NewViewRecord | None = None
-        """What began the last view entered; None in view 0 of an epoch."""
+        """The NEW-VIEW of the last view entered; None in view 0 of an epoch."""
 
     def leave(self, record: ViewChangeRecord) -> None:
-        """Take no part in lower views any more. None is active until the next one is entered."""
+        """Persist a VIEW-CHANGE and stop taking part in lower views."""
         core = self.core
         self._leave(record)
         core.entrance.forget(core.view - 1)
@@ -38,7 +38,7 @@ class CurrentView:
         self._enter(record)
         core.entrance.forget(core.view)
         core.views.forget(core.view)
-        if record.new_view.sender != core.id:  # who made it persisted it before sending it
+        if record.new_view.sender != core.id:  # its author persisted it before sending it
             core.persist(record)
 
     def enter_epoch(self) -> None:
@@ -49,7 +49,7 @@ class CurrentView:
         self.left = self.began = None
 
     def restore(self, record: ViewChangeRecord | NewViewRecord) -> None:
-        """Be where the vote log says, at boot. What was signed then is known to the guard again."""
+        """Restore the view and the sign guard from a vote log record at boot."""
         core = self.core
         if isinstance(record, ViewChangeRecord):
             self._leave(record)
@@ -62,8 +62,7 @@ class CurrentView:
                 core.guard.allows(proposal)
 
     def restore_unfinished(self) -> None:
-        """The process ended before all was accepted that this view begins with: it must be entered
-        again."""
+        """Mark the view as pending again, because a crash interrupted entering it."""
         self.core.active = False
 
     def _leave(self, record: ViewChangeRecord) -> None:

@@ -1,4 +1,4 @@
-"""What PBFT says of itself; its messages, certificate and leaders are the defaults."""
+"""PBFT's ``Declaration``. Its messages, certificate and leader rule are the defaults."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from consensus.types import Sequence, View
 
 
 def _backs(record: Any) -> Place | None:
-    """The prepared certificate behind an own COMMIT (rule 23)."""
+    """The (view, sequence, digest) of the COMMIT that a prepared record permits (rule 23)."""
     if not isinstance(record, PreparedRecord):
         return None
     proposal = record.certificate.pre_prepare
@@ -23,7 +23,7 @@ def _backs(record: Any) -> Place | None:
 
 
 def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
-    """Its decisions, and every NEW-VIEW that it enters."""
+    """Collect a replica's decisions and entered NEW-VIEWs for forensics."""
     core = replica.core
     if event == "committed":
         slot = core.slots.get(sequence)
@@ -33,7 +33,7 @@ def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
 
 
 def _prepared(message: ViewChange) -> Shown:
-    """P of a VIEW-CHANGE."""
+    """The stable checkpoint and the prepared (sequence, view) pairs of a VIEW-CHANGE."""
     return message.stable, tuple((held.sequence, held.view) for held in message.prepared)
 
 

@@ -16,7 +16,7 @@ from consensus.pbft.core import Core
 
 
 def compare_prepared(core: Core, message: ViewChange, others: Iterable[ViewChange]) -> None:
-    """Compare the P of a valid VIEW-CHANGE with the log and with the P of ``others``."""
+    """Report conflicts of a VIEW-CHANGE's prepared certificates with the log or ``others``."""
     shown = {certificate.sequence: certificate for certificate in message.prepared}
     for sequence, certificate in shown.items():
         _against_slot(core, sequence, certificate)
@@ -41,7 +41,7 @@ def _against_slot(core: Core, sequence: int, shown: PreparedCertificate) -> None
 
 
 def _against(core: Core, held: PreparedCertificate, shown: PreparedCertificate) -> None:
-    """Report everybody who signed in both of two contradicting certificates of one view."""
+    """Report the members that signed both of two conflicting certificates of one view."""
     if held.view != shown.view or held.digest == shown.digest:
         return
     core.report("conflicting-pre-prepare", held.pre_prepare, shown.pre_prepare)

@@ -1,4 +1,4 @@
-"""PBFT's kinds of misbehaviour beyond conflicting votes, and what proves each (rules 33 and 34)."""
+"""Verifiers for PBFT's kinds of misbehaviour beyond conflicting votes (rules 33 and 34)."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def _selection(message: NewView, voters: list[ViewChange], started: str) -> Verd
 
 
 def _forgotten_commit(what: Misbehaviour, rules: Rules) -> Verdict:
-    """A COMMIT, and a later VIEW-CHANGE that hides what must have been prepared (rule 34)."""
+    """A COMMIT, and a later VIEW-CHANGE that omits its prepared certificate (rule 34)."""
     vote, change = what.first, what.second
     if not isinstance(vote, Commit) or not isinstance(change, ViewChange) or what.proofs:
         return no("a COMMIT and a VIEW-CHANGE are wanted, and nothing else")
@@ -120,4 +120,4 @@ KINDS: Final[Mapping[str, Judge]] = {
     "forgotten-commit": _forgotten_commit,
     "contradicted-commit": contradiction(Commit, PrePrepare, Prepare),
 }
-"""What can be proven, by name; the last two are found by forensics (rule 34)."""
+"""The verifier of each kind of misbehaviour; forensics finds the last two (rule 34)."""

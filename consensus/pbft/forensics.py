@@ -1,4 +1,4 @@
-"""Who broke PBFT's safety over several views, and the proof (rule 34).
+"""Attribution of PBFT forks that span several views (rule 34).
 
 Batches were decided for one sequence in views v < v''. Take the first NEW-VIEW after v whose O
 lacks the digest d that v decided at n, although its min-s is below n. Its V and the quorum of
@@ -21,24 +21,23 @@ from consensus.types import Digest, Sequence
 
 
 def blame(records: Iterable[NewViewRecord]) -> Blame:
-    """``records``: every NEW-VIEW that honest validators entered or were shown, with the
-    VIEW-CHANGEs that V names."""
+    """Build the function that attributes forks, from the NEW-VIEWs of honest validators."""
     known = {record.new_view.digest_bytes: record for record in records}
     new_views = sorted(
         known.values(), key=lambda r: (r.new_view.epoch, r.new_view.view, r.new_view.digest_bytes)
     )
 
     def guilty(fork: Fork) -> Iterator[Misbehaviour]:
-        lost = [record for record in new_views if _loses(record, fork.first)]
+        lost = [record for record in new_views if _omits_decision(record, fork.first)]
         for record in lost:
-            if record.new_view.view == lost[0].new_view.view:  # a lying primary may have made two
-                yield from _forgetful(record, fork.first)
+            if record.new_view.view == lost[0].new_view.view:  # a faulty primary may have sent two
+                yield from _evidence_in(record, fork.first)
 
     return guilty
 
 
-def _loses(record: NewViewRecord, decided: Decision) -> bool:
-    """Whether a NEW-VIEW after the decision lacks it, with min-s below it (rule 34)."""
+def _omits_decision(record: NewViewRecord, decided: Decision) -> bool:
+    """Whether a later NEW-VIEW omits a decision that lies above its checkpoint (rule 34)."""
     message = record.new_view
     if message.epoch != decided.epoch or message.view <= decided.view:
         return False
@@ -51,8 +50,8 @@ def _offered(message: NewView, sequence: Sequence) -> Digest | None:
     return next((p.digest for p in message.pre_prepares if p.sequence == sequence), None)
 
 
-def _forgetful(record: NewViewRecord, decided: Decision) -> Iterator[Misbehaviour]:
-    """Those who signed the decision and whose VIEW-CHANGE hides it, or shows that they lied."""
+def _evidence_in(record: NewViewRecord, decided: Decision) -> Iterator[Misbehaviour]:
+    """Yield evidence against the decision's signers that omitted or contradicted it later."""
     for change in record.view_changes:
         vote = decided.votes.get(change.sender)
         shown = _entry(change, decided)
@@ -63,7 +62,7 @@ def _forgetful(record: NewViewRecord, decided: Decision) -> Iterator[Misbehaviou
 
 
 def _entry(change: ViewChange, decided: Decision) -> PreparedCertificate | None:
-    """What P holds at the sequence, of the decision's view or a later one."""
+    """The VIEW-CHANGE's certificate for the decided sequence, of that view or a later one."""
     for certificate in change.prepared:
         if certificate.sequence == decided.sequence and certificate.view >= decided.view:
             return certificate

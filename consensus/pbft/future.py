@@ -20,13 +20,13 @@ WINDOWS_KEPT: Final = 2
 
 
 class FutureMessages(future.FutureMessages[Vote]):
-    """Votes of later views and windows."""
+    """Buffer for the proposals and votes of later views and windows."""
 
     def __init__(self, window: int) -> None:
         super().__init__(MESSAGES_PER_SLOT * WINDOWS_KEPT * window)
 
     def take(self, view: View, high: Sequence) -> list[Vote]:
-        """Remove and return what is due in ``view`` up to ``high``; forget lower views."""
+        """Remove and return the messages of ``view`` up to ``high``; drop lower views."""
         due = self.pick(
             lambda m: m.view > view or (m.view == view and m.sequence > high),
             lambda m: m.view == view,

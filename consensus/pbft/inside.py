@@ -1,4 +1,4 @@
-"""A replica's log, certificates and checkpoint in words, for who looks inside while it runs."""
+"""A text view of a running replica's log, certificates and checkpoint."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ HEAD: Final = "   seq view phase         prepares commits prepared-cert. decided
 
 
 def inside(core: Core, most: int) -> Iterator[tuple[str, str]]:
-    """(label, words) of each line, in about ``most`` lines."""
+    """Describe the replica's state in about ``most`` (label, text) rows."""
     lines = [*_state(core)]
     yield from lines
     yield HEAD, ""

@@ -1,4 +1,4 @@
-"""What a new view must start with, as pure functions of the VIEW-CHANGEs (rules 13 to 15)."""
+"""Pure functions that validate VIEW-CHANGEs and derive a NEW-VIEW from them (rules 13 to 15)."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 
 class Selection(msgspec.Struct, frozen=True):
-    """What a quorum of VIEW-CHANGEs selects."""
+    """The checkpoint and re-proposals that follow from a quorum of VIEW-CHANGEs."""
 
     min_sequence: Sequence
-    """min-s: the highest stable checkpoint in V."""
+    """The highest stable checkpoint among the VIEW-CHANGEs (min-s)."""
     proof: tuple[Checkpoint, ...]
-    """C of a VIEW-CHANGE with that checkpoint."""
+    """The CHECKPOINTs that prove ``min_sequence`` stable."""
     proposals: tuple[tuple[Sequence, Digest], ...]
-    """O's (n, digest) for every n in (min-s, max-s], the null digest where P has nothing."""
+    """(sequence, digest) of each slot to re-propose (O); the null digest if none was prepared."""
 
     @property
     def max_sequence(self) -> Sequence:
-        """max-s: the highest n in any P above min-s (or min-s itself)."""
+        """The highest re-proposed sequence (max-s), or ``min_sequence`` if there is none."""
         return self.proposals[-1][0] if self.proposals else self.min_sequence
 
 
 def select(view_changes: Iterable[ViewChange]) -> Selection:
-    """O from V (rule 14): per n the certificate of the highest view, else null."""
+    """Select each slot's prepared digest of the highest view, or the null digest (rule 14)."""
     voters = list(view_changes)
     base = max(voters, key=lambda vc: vc.stable)
     best: dict[Sequence, tuple[int, Digest]] = {}
@@ -62,10 +62,9 @@ def view_change_is_valid(
     authentic: Authentic,
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool],
 ) -> bool:
-    """Every embedded signature, distinctness, v < v' and h < n <= h + L (rule 13).
+    """Check a VIEW-CHANGE's signatures, certificates, and view and sequence ranges (rule 13).
 
-    ``proves`` says whether C makes its sequence stable: the checkpoint that began the epoch was
-    signed by the committee before (rule 27).
+    ``proves`` checks its checkpoint proof, which the previous committee may have signed (rule 27).
     """
     if not _is_plausible(message, committee, window) or not authentic(message):
         return False
@@ -94,7 +93,7 @@ def _is_plausible(message: ViewChange, committee: Committee, window: int) -> boo
 def new_view_is_well_formed(
     message: NewView, committee: Committee, window: int, authentic: Authentic
 ) -> bool:
-    """V names a quorum of distinct members; O is at most L PRE-PREPAREs of the new primary."""
+    """Whether a NEW-VIEW names a quorum and has at most ``window`` proposals, all its own."""
     senders = {sender for sender, _ in message.view_changes if sender in committee}
     if len(senders) != committee.quorum or len(message.view_changes) != len(senders):
         return False
@@ -109,11 +108,11 @@ def new_view_is_well_formed(
 def opened(
     head: tuple[bytes, int, NodeId],
     view: View,
-    wishes: Iterable[ViewChange],
+    view_changes: Iterable[ViewChange],
     sign: Callable[[Any], Any],
 ) -> NewView:
-    """The NEW-VIEW that follows from these VIEW-CHANGEs (rule 14)."""
-    voters = tuple(wishes)
+    """Build the signed NEW-VIEW that follows from the given VIEW-CHANGEs (rule 14)."""
+    voters = tuple(view_changes)
     proposals = tuple(
         sign(PrePrepare(*head, view, sequence, digest))
         for sequence, digest in select(voters).proposals

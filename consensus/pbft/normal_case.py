@@ -49,7 +49,7 @@ class NormalCase:
             return
         batch = message.batch
         if batch is None or batch.digest != message.digest:
-            return  # somebody relays the header alone: it must not take the true one's place
+            return  # a relayed bare header must not displace the complete proposal
         if len(batch.requests) > core.parameters.block_max_txs:
             return
         if slot is None:
@@ -72,10 +72,10 @@ class NormalCase:
         return batch.time_us > self.core.clock_us + self.core.parameters.clock_drift_us
 
     def _hold(self, message: PrePrepare) -> None:
-        """Rule 8: keep a proposal from the future until its time has come, one per slot."""
+        """Buffer a proposal until the local clock nears its block time, one per slot (rule 8)."""
         if message.sequence in self._held or message.batch is None:
             return
-        # Slots that were decided without it leave it behind: at most a window is held.
+        # Drop entries below the stable checkpoint, so that at most one window is buffered.
         self._held = {n: held for n, held in self._held.items() if n > self.core.stable}
         self._held[message.sequence] = message
         earliest = min(held.batch.time_us for held in self._held.values() if held.batch)
@@ -191,7 +191,7 @@ class NormalCase:
         core.execution.begin(batch, decision)
 
     def on_executed(self, event: Executed) -> None:
-        """The validator executed the delivered block."""
+        """Update timers and checkpoints after a block has executed, and deliver the next one."""
         core = self.core
         batch = core.execution.ended(event)
         core.proposer.skip_to(core.executed + 1)
@@ -208,7 +208,7 @@ class NormalCase:
     # -- views ------------------------------------------------------------------------
 
     def view_left(self) -> None:
-        """A view change began: nothing is proposed, held or forwarded any more."""
+        """Stop proposing and forwarding, and drop postponed proposals, as a view change starts."""
         self.core.proposer.view_left()
         self._held.clear()
         self.core.requests.view_left()
@@ -219,7 +219,7 @@ class NormalCase:
         self.epoch_left()
         core.proposer.begin_at(core.stable + 1)
         core.proposer.propose_soon()
-        # What came to the last primary while the epoch ended is known to nobody else.
+        # Requests that reached the old primary at the end of the epoch may exist nowhere else.
         core.requests.forward_waiting()
 
     def epoch_left(self) -> None:
@@ -229,7 +229,7 @@ class NormalCase:
         self.core.pool.release_selected()
 
     def vote_again(self) -> None:
-        """A transfer is over: vote on what was accepted meanwhile."""
+        """Vote on the proposals accepted during a state transfer that has now ended."""
         core = self.core
         for slot in list(core.slots.values()):
             proposal = slot.pre_prepare
@@ -250,7 +250,7 @@ class NormalCase:
         self.deliver_next()
 
     def view_entered(self, max_sequence: Sequence) -> None:
-        """A view began whose NEW-VIEW re-proposed up to ``max_sequence``."""
+        """Resume the normal case in a view whose NEW-VIEW re-proposed up to ``max_sequence``."""
         core = self.core
         core.proposer.begin_at(max(max_sequence, core.stable, core.executed) + 1)
         self.replay_future()

@@ -1,4 +1,4 @@
-"""What a primary proposes, and when (rule 7)."""
+"""The primary's batching and proposal timing (rule 7)."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ class Proposer:
         because several at once could take longer to send than the time-outs allow."""
 
     def begin_at(self, sequence: Sequence) -> None:
-        """The next free slot is this one: a view, an epoch or a process begins."""
+        """Set the next slot to propose, at the start of a view or epoch or after boot."""
         self._next = sequence
         self._large = 0
 
     def skip_to(self, sequence: Sequence) -> None:
-        """Everything below was decided."""
+        """Skip the slots below ``sequence``, which are already decided."""
         self._next = max(self._next, sequence)
 
     def view_left(self) -> None:

@@ -1,4 +1,4 @@
-"""Booting from the disk: what PBFT's part of the vote log says (rules 16, 23 and 24)."""
+"""Recovery of PBFT's views and slots from the vote log (rules 16, 23 and 24)."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class Recovery(recovery.Recovery):
                     slot.certificate_batch = self._batches.get(record.certificate.digest)
 
     def restore(self, event: Boot) -> None:
-        """Slots above h that were executed keep their decision: agreement on them may be redone."""
+        """Restore accepted proposals, and the decisions of executed slots still in the window."""
         for block in event.blocks:
             slot = self.core.slot(block.sequence)
             if slot is not None:

@@ -1,4 +1,4 @@
-"""A PBFT replica: its parts, and which of them handles what.
+"""The PBFT replica: wires its components to message types and timers.
 
 See ``consensus/pbft/__init__.py`` for where each rule lives.
 """
@@ -90,17 +90,14 @@ class Replica(replica.Replica):
         )
 
     def boot(self, event: Boot) -> None:
-        """Rebuild the replica from its vote log and blocks."""
         boot(self.core, event)
 
     def on_executed(self, event: Executed) -> None:
-        """The validator executed the delivered block."""
         self.core.normal.on_executed(event)
 
     def held(self) -> dict[str, int]:
-        """How full the tables for early messages were at most since the start (rule 32): votes of
-        one sender for later views (``future``) and for the next epoch (``early``), and slots of the
-        log."""
+        """Peak sizes (rule 32) of one sender's buffers for later views (``future``) and the next
+        epoch (``early``), and of the log (``slots``)."""
         core = self.core
         return {
             "future": core.normal.future.peak,
@@ -109,9 +106,7 @@ class Replica(replica.Replica):
         }
 
     def inside(self, most: int) -> Iterable[tuple[str, str]]:
-        """Its log, certificates and checkpoint, in words."""
         return inside(self.core, most)
 
     def waits_for(self) -> str:
-        """What this replica lacks to go on, in words, for the report of a stall."""
         return waits_for(self.core)

@@ -1,4 +1,4 @@
-"""One sequence number: what was proposed there and who voted for what."""
+"""The log entry for one sequence number: its proposal, votes and certificates."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from consensus.types import Digest, Sequence, View
 
 
 class Phase(StrEnum):
-    """How far a slot has come in its view."""
+    """A slot's progress within its view."""
 
     EMPTY = "empty"
     PRE_PREPARED = "pre-prepared"
@@ -32,13 +32,13 @@ TRANSITIONS: Final[dict[Phase, frozenset[Phase]]] = {
     Phase.PREPARED: frozenset({Phase.COMMITTED}),
     Phase.COMMITTED: frozenset(),
 }
-"""Within one view; entering a new view puts a slot back to EMPTY."""
+"""Allowed phase transitions within a view; a new view resets a slot to EMPTY."""
 
 
 class Slot:
     """The log entry for one sequence number.
 
-    What belongs to one view (``pre_prepare``, votes, ``phase``) is dropped by ``reset``; the
+    Per-view state (``pre_prepare``, votes, ``phase``) is dropped by ``reset``; the
     highest prepared certificate and the decision survive until garbage collection (rule 13).
     """
 
@@ -75,19 +75,18 @@ class Slot:
         self.commits: Ballot[Commit] = Ballot()
 
     def advance(self, phase: Phase) -> None:
-        """Move to ``phase`` along the table."""
+        """Move to ``phase``, asserting that ``TRANSITIONS`` allows it."""
         assert phase in TRANSITIONS[self.phase], f"{self.phase} -> {phase} at {self.sequence}"
         self.phase = phase
 
     def decisive(self, votes: bool) -> tuple[Any, ...]:
-        """All that decides what happens next in this slot; ``votes``: with those that have led to
-        nothing yet."""
+        """The slot's part of a state fingerprint; includes individual votes if ``votes``."""
         held = self.pre_prepare, self.certificate, self.decision
         cast = *self.prepares.decisive(votes), *self.commits.decisive(votes)
         return (self.sequence, self.view, self.phase, *held, *cast)
 
     def known_batch(self, digest: Digest) -> Batch | None:
-        """The batch with ``digest``, if it was ever seen here (bounded: three at most)."""
+        """The slot's proposed, prepared or decided batch with ``digest``, if any."""
         candidates = (
             self.pre_prepare.batch if self.pre_prepare is not None else None,
             self.certificate_batch,

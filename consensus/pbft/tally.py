@@ -1,7 +1,7 @@
-"""A short path for votes that only need to be counted, which are most of them.
+"""A fast path for votes that only need to be counted, which are most of them.
 
 It takes a PREPARE or COMMIT if its slot is open and the vote can't complete a quorum. All others
-are left to ``NormalCase``, untouched. Every vote could take the long path instead, with the same
+are left to ``NormalCase``, untouched. Every vote could take the full path instead, with the same
 result: ``tests/unit/explore/test_short_ways.py`` compares the two.
 """
 
@@ -21,7 +21,7 @@ _PRE_PREPARED: Final = Phase.PRE_PREPARED
 
 
 class Tally:
-    """Finds the ballot of a vote in the log of one replica."""
+    """Fast path that counts votes which cannot complete a quorum."""
 
     def __init__(self, core: Core) -> None:
         self._core: Final = core

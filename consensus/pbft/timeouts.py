@@ -18,8 +18,7 @@ from consensus.types import NodeId
 REQUEST: Final[TimerKey] = ("request",)
 NEW_VIEW: Final[TimerKey] = ("new-view",)
 FILL: Final[NodeId] = ""
-"""The key, among those of clients, of the deadline for the next slot that must be filled to end the
-epoch (rule 27)."""
+"""Pseudo client id for the deadline of the next slot to fill at the end of an epoch (rule 27)."""
 
 
 class Timeouts:
@@ -29,7 +28,7 @@ class Timeouts:
         self.core: Final = core
         self.doublings = 0
         self.block_us = 0
-        """How long the last block decided here took, from proposal to execution."""
+        """Time from proposal to execution of the last block that this replica decided."""
         self._left_waiting: dict[NodeId, int] = {}
         """Each client's oldest request when a view was last left."""
         self._deadlines: dict[NodeId, tuple[int, int]] = {}
@@ -38,18 +37,18 @@ class Timeouts:
 
     @property
     def request_timeout_us(self) -> int:
-        """How long a request may wait in the active view."""
+        """The time a request may wait in the active view, including back-off."""
         return self.core.parameters.request_timeout_us << self.doublings
 
     @property
     def view_change_timeout_us(self) -> int:
-        """How long a new view may take to execute a request."""
+        """The time a new view has to execute a request, including back-off."""
         return self.core.parameters.view_change_timeout_us << self.doublings
 
     # -- request deadlines (rule 18) --------------------------------------------------
 
     def request_waiting(self, request: Request) -> None:
-        """A request entered the pool. Non-members can't start a view change."""
+        """Start a deadline for a pooled request, unless its client has one. Members only."""
         if not self.core.active or not self.core.votes or request.sender in self._deadlines:
             return
         self._deadlines[request.sender] = (
@@ -69,7 +68,7 @@ class Timeouts:
             self._arm()
 
     def executed(self, batch: Batch, fresh: bool) -> None:
-        """``batch`` was executed and left the pool; ``fresh`` if it held a waiting request."""
+        """Update the deadlines after ``batch`` executed; ``fresh`` stops the new-view timer."""
         if fresh and self._new_view_running and self.core.active:
             self.stop_new_view()
         if not self.core.active:
@@ -106,7 +105,7 @@ class Timeouts:
         self._arm()
 
     def epoch_entered(self) -> None:
-        """A new committee begins, with the configured time-outs."""
+        """Reset to the configured time-outs for a new committee."""
         self.doublings = 0
         self._left_waiting.clear()
         self.stop_new_view()
@@ -172,13 +171,13 @@ class Timeouts:
     # -- the new-view timer (rule 20) -------------------------------------------------
 
     def quorum_wants_view(self) -> None:
-        """Q replicas' latest VIEW-CHANGE is for the pending view or higher."""
+        """Start the new-view timer, as a quorum requested the pending view or a higher one."""
         if not self._new_view_running:
             self._new_view_running = True
             self.core.set_timer(NEW_VIEW, self.view_change_timeout_us)
 
     def stop_new_view(self) -> None:
-        """A request executed in the new view, or none waits."""
+        """Cancel the new-view timer if it is running."""
         if self._new_view_running:
             self._new_view_running = False
             self.core.cancel_timer(NEW_VIEW)
@@ -213,8 +212,8 @@ class Timeouts:
 
         They double if no NEW-VIEW came, or if a request still waits that already waited when the
         view before was left. So no request starves, however well other clients are served. They
-        also double if blocks take longer than they allow, but only once per view, because a hostile
-        primary may have delayed those blocks.
+        also double if blocks take longer than they allow, but only once per view, because a
+        Byzantine primary may have delayed those blocks.
         """
         core = self.core
         if not core.active or self._still_waits() or self._needed_doublings() > self.doublings:
@@ -232,7 +231,7 @@ class Timeouts:
         )
 
     def _needed_doublings(self) -> int:
-        """How often the configured time-outs must double to reach the floor (``least_us``)."""
+        """The number of doublings that lift the configured time-outs above ``least_us``."""
         parameters = self.core.parameters
         shortest_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
         needed_us = least_us(parameters, self.block_us)

@@ -30,7 +30,7 @@ class ViewChanger:
         """The highest valid VIEW-CHANGE of each member, one's own included (rule 32)."""
 
     def epoch_entered(self) -> None:
-        """Drop what was collected in the previous epoch (rule 27)."""
+        """Drop the previous epoch's VIEW-CHANGEs (rule 27)."""
         self.received = {}
 
     # -- leaving a view ---------------------------------------------------------------
@@ -62,7 +62,7 @@ class ViewChanger:
         """Keep a valid VIEW-CHANGE for a higher (or the pending) view, one per sender."""
         core = self.core
         if message.uncovered:
-            return  # somebody who relays it put it there: batches travel apart (rule 32)
+            return  # a relay may have added it: batches travel apart (rule 32)
         core.entrance.supply(message)
         if message.view < core.view or (message.view == core.view and core.active):
             return
@@ -89,7 +89,7 @@ class ViewChanger:
         )
 
     def _join(self) -> None:
-        """Rule 19: W others want higher views: join the smallest of them at once."""
+        """If f+1 peers request higher views, join the lowest of those views at once (rule 19)."""
         core = self.core
         while True:
             higher = [
@@ -105,7 +105,8 @@ class ViewChanger:
                 return
 
     def _count(self) -> None:
-        """Rule 20: start the timer at a quorum; rule 14: the new primary acts on one."""
+        """At a quorum of VIEW-CHANGEs, start the new-view timer (rule 20) and, as the new primary,
+        send the NEW-VIEW (rule 14)."""
         core = self.core
         if core.active:
             return

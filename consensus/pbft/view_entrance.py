@@ -1,4 +1,4 @@
-"""Entering a view: checking a NEW-VIEW, and fetching what that takes (rules 15 and 16)."""
+"""Entering a view: validating a NEW-VIEW and fetching the data it references (rules 15, 16)."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ from consensus.types import Digest, NodeId, Sequence, View
 
 
 class Entry:
-    """A NEW-VIEW that is being checked: what it names, and what is still missing."""
+    """A NEW-VIEW under validation, with the VIEW-CHANGEs and batches collected for it."""
 
     def __init__(self, new_view: NewView, voters: Iterable[ViewChange] = ()) -> None:
         self.new_view: Final = new_view
         self.view_changes = {voter.sender: voter for voter in voters}
         self.selection: Selection | None = None
-        """Set once V is complete and O follows from it."""
+        """The re-proposals, set once all referenced VIEW-CHANGEs are present and confirm them."""
         self.batches: dict[Digest, Batch] = {}
 
 
@@ -52,8 +52,8 @@ class Entrance:
         self._answers.forget()
 
     def resume(self, record: NewViewRecord, accepted: Mapping[Sequence, PrePrepare]) -> None:
-        """After boot in a view whose NEW-VIEW is durable: enter it again if the crash came
-        before all of O was accepted."""
+        """After boot, re-enter a persisted view if the crash came before all of its re-proposals
+        were accepted."""
         core, new_view = self.core, record.new_view
         has_all = all(
             p.sequence <= core.stable or p.sequence in accepted for p in new_view.pre_prepares
@@ -75,7 +75,7 @@ class Entrance:
         if not core.view <= message.view <= MAX_VIEW or (core.active and message.view == core.view):
             return
         if message.uncovered:
-            return  # somebody who relays it put it there: no reason to accuse the primary
+            return  # a relay may have added it: no reason to accuse the primary
         held = self.entries.get(message.sender)
         if held is not None and held.new_view.view >= message.view:
             known = held.new_view
@@ -96,12 +96,11 @@ class Entrance:
         self.check_entries()
 
     def made(self, new_view: NewView, voters: list[ViewChange]) -> None:
-        """This replica made a NEW-VIEW: it is checked like anybody's."""
+        """Validate and enter this replica's own NEW-VIEW like any other."""
         self.entries[self.core.id] = Entry(new_view, voters)
         self.check_entries()
 
     def _is_well_formed(self, message: NewView) -> bool:
-        """V names a quorum of distinct members, O is signed by the new primary, in order."""
         core = self.core
         return new_view_is_well_formed(
             message, core.committee, core.parameters.window, core.authentic
@@ -140,7 +139,7 @@ class Entrance:
                 entry.view_changes[message.sender] = message
             self.check_entries()
         elif core.authentic(message):
-            for entry in wanting:  # it counted what no honest primary counts
+            for entry in wanting:  # its primary counted an invalid VIEW-CHANGE
                 self._refuse(entry.new_view, (message,))
 
     def fetch_missing(self) -> None:
@@ -176,7 +175,7 @@ class Entrance:
         known = slot.known_batch(digest) if slot is not None else None
         return entry.batches.get(digest) if known is None else known
 
-    # -- serving what others miss -----------------------------------------------------
+    # -- serving fetch requests --------------------------------------------------------
 
     def on_fetch_view_change(self, message: FetchViewChange) -> None:
         core, began = self.core, self.core.current_view.began
@@ -204,7 +203,7 @@ class Entrance:
             core.send(message.sender, reply)
 
     def _may_have(self, asker: NodeId, what: Any) -> bool:
-        """The limit per half status interval: twice what a NEW-VIEW may lack (rule 32)."""
+        """Rate-limit fetch responses to twice the items that one NEW-VIEW references (rule 32)."""
         core = self.core
         limit = 2 * (core.committee.n + core.parameters.window)
         return self._answers.allow(asker, what, core.now_us, limit)
@@ -220,14 +219,13 @@ class Entrance:
     # -- entering a view --------------------------------------------------------------
 
     def check_entries(self) -> None:
-        """Something arrived, was executed or became stable: check whether a NEW-VIEW is complete
-        now."""
+        """Check each pending NEW-VIEW, highest first, and enter its view if it is complete."""
         for entry in sorted(self.entries.values(), key=lambda e: -e.new_view.view):
             if self.entries.get(entry.new_view.sender) is entry and not self.core.halted:
                 self._check_entry(entry)
 
     def _check_entry(self, entry: Entry) -> None:
-        """Enter the view if V is complete, O follows from it, and nothing is missing."""
+        """Enter the view if its NEW-VIEW is valid and all referenced data has arrived."""
         core = self.core
         if entry.selection is None:
             if len(entry.view_changes) < core.committee.quorum:
@@ -240,7 +238,7 @@ class Entrance:
                 self._refuse(entry.new_view, voters)
                 return
             if self._contradicts_history(entry.new_view.view, selection):
-                # O follows from V: the liars are among V's senders or the deciders (rule 34).
+                # O follows from V, so the culprits signed V or the decision (rule 34).
                 core.halt(f"NEW-VIEW for {entry.new_view.view} contradicts what was executed")
                 return
             entry.selection = selection
@@ -256,7 +254,7 @@ class Entrance:
             self._enter(entry, selection)
 
     def _contradicts_history(self, view: View, selection: Selection) -> bool:
-        """Rule 33: what was decided before ``view`` above min-s must be proposed again."""
+        """Whether ``selection`` omits or replaces a batch executed before ``view`` (rule 33)."""
         core = self.core
         offered = dict(selection.proposals)
         return any(
@@ -268,7 +266,7 @@ class Entrance:
         )
 
     def _enter(self, entry: Entry, selection: Selection) -> None:
-        """Enter the view: first persist it, then agree on O again (rules 15 and 23)."""
+        """Persist and enter the view, then agree on its re-proposals (rules 15 and 23)."""
         core = self.core
         new_view = entry.new_view
         batches = {

@@ -1,8 +1,8 @@
-"""What a replica lacks to go on, in words, for whoever looks into a stall.
+"""Stall diagnosis: describes what a PBFT replica needs to make progress.
 
-It names the first thing that is missing, who could send it, and the rule that it follows from. It
-only reads: nothing is kept for it while a run goes on, so it looks into tables that the other
-modules otherwise have to themselves. Replicas that lack the same thing say the same words.
+The text names the first missing item, its possible senders and the relevant rule. Replicas that
+lack the same item give equal texts. To cost nothing during a run, this module keeps no state and
+reads other components' private tables.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from consensus.pbft.timeouts import FILL
 from consensus.pbft.view_entrance import Entry
 from consensus.types import NodeId, Sequence, View
 
-NAMED: Final = 4
-"""Members that are named; the rest are counted."""
+MAX_NAMES: Final = 4
+"""Maximum number of members listed by name in a diagnosis; the rest are counted."""
 
 
 def waits_for(core: Core) -> str:
-    """Completes "it waits for …". With nothing to wait for it begins with "nothing"."""
+    """Describe what the replica waits for. The text starts with "nothing" if it is idle."""
     if core.halted:
         return f"nothing: halted, because {core.halted} (rule 33)"
     if core.muted:
@@ -60,7 +60,7 @@ def _state(core: Core) -> str:
 
 
 def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
-    """The first missing piece, who was asked for it, and for how long."""
+    """Describe the first missing state piece, the members asked for it, and the wait so far."""
     transfer = core.transfer
     asked = transfer._asked.get(missing[0], {})
     words = f'piece "{missing[0] or "manifest"}" of the state at {sequence}'
@@ -84,7 +84,7 @@ def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
 
 
 def _next_view(core: Core) -> str:
-    """What is missing to enter the pending view, or the one in which the others are."""
+    """Describe what is missing to enter the pending view, or the view that peers are in."""
     view, there = _view_of_others(core)
     known = len(there) >= core.committee.weak_quorum
     for entry in core.entrance.entries.values():
@@ -104,7 +104,7 @@ def _next_view(core: Core) -> str:
 
 
 def _pending_view(core: Core) -> str:
-    """What is missing for a NEW-VIEW of the view that this replica has left for."""
+    """Describe what is missing for the pending view's NEW-VIEW."""
     at_least = {s: change.view for s, change in core.views.received.items()}
     lacking = [id_ for id_ in core.committee.ids if at_least.get(id_, -1) < core.view]
     more = core.committee.quorum - (core.committee.n - len(lacking))
@@ -122,7 +122,7 @@ def _pending_view(core: Core) -> str:
 
 
 def _elsewhere(core: Core, lacking: list[NodeId]) -> str:
-    """Where those are whose VIEW-CHANGE is missing, as their last STATUS says."""
+    """Describe, from their last STATUS, the views of members whose VIEW-CHANGE is missing."""
     statuses = core.catch_up._previous
     known = [statuses[id_] for id_ in lacking if id_ in statuses]
     left = [status.sender for status in known if not status.active and status.view >= core.view]
@@ -149,8 +149,8 @@ def _flaw(core: Core) -> str:
 
 
 def _view_of_others(core: Core) -> tuple[View, list[NodeId]]:
-    """A view that others work in and this replica hasn't entered, and who does, as far as their
-    votes and STATUS tell; of several views the one with the most members."""
+    """The view not yet entered in which most peers are active, by their votes and STATUS, and those
+    peers."""
     lowest = core.view + core.active
     seen: dict[View, set[NodeId]] = {}
     for sender, votes in core.normal.future._kept.items():
@@ -165,7 +165,7 @@ def _view_of_others(core: Core) -> tuple[View, list[NodeId]]:
 
 
 def _entry(core: Core, entry: Entry) -> str:
-    """What a NEW-VIEW names and this replica lacks (rule 15)."""
+    """Describe the missing data that a pending NEW-VIEW references (rule 15)."""
     new_view = entry.new_view
     named = f"the NEW-VIEW of view {new_view.view} by {new_view.sender}"
     unknown = [sender for sender, _ in new_view.view_changes if sender not in entry.view_changes]
@@ -187,7 +187,7 @@ def _entry(core: Core, entry: Entry) -> str:
 
 
 def _block(core: Core) -> str:
-    """What keeps the next block from being executed, if anybody is at work on it."""
+    """Describe what delays the next block; empty if no block is in progress."""
     sequence = core.executed + 1
     slot = core.slots.get(sequence)
     if slot is not None and slot.decision is not None and not core.suspect:
@@ -206,7 +206,7 @@ def _block(core: Core) -> str:
 
 
 def _behind(core: Core, least: int) -> str:
-    """The next block, if at least so many others say that they executed it."""
+    """Describe the missing next block, if at least ``least`` peers report having executed it."""
     statuses = core.catch_up._previous
     members = core.configurations.newest.ids
     ahead = [id_ for id_ in members if id_ in statuses and statuses[id_].executed > core.executed]
@@ -219,7 +219,7 @@ def _behind(core: Core, least: int) -> str:
 
 
 def _checkpoint(core: Core, sequence: Sequence, why: str) -> str:
-    """Votes for a checkpoint without which nothing more can be ordered."""
+    """Describe the missing votes for a checkpoint that blocks further ordering."""
     mask = core.checkpoints.voters_mask(sequence)
     lacking = [id_ for position, id_ in enumerate(core.committee.ids) if not mask >> position & 1]
     more = core.committee.quorum - (core.committee.n - len(lacking))
@@ -232,7 +232,7 @@ def _checkpoint(core: Core, sequence: Sequence, why: str) -> str:
 
 
 def _agreement(core: Core, slot: Slot) -> str:
-    """The votes that are missing for a proposal."""
+    """Describe the missing votes for the slot's proposal."""
     proposal, committee = slot.pre_prepare, core.committee
     assert proposal is not None
     place = f"slot {slot.sequence} in view {slot.view}"
@@ -258,7 +258,7 @@ def _agreement(core: Core, slot: Slot) -> str:
 
 
 def _proposal(core: Core, sequence: Sequence) -> str:
-    """A proposal that is missing while others know of it, or of later ones."""
+    """Describe a missing proposal that votes, later slots or the epoch's end call for."""
     primary = core.committee.primary(core.view)
     place = f"slot {sequence} in view {core.view}"
     if sequence in core.normal._held:
@@ -280,7 +280,7 @@ def _proposal(core: Core, sequence: Sequence) -> str:
 
 
 def _request(core: Core) -> str:
-    """The oldest request that nobody proposes."""
+    """Describe the oldest request that is in no proposal."""
     oldest = core.pool.oldest()
     if not oldest:
         return ""
@@ -293,7 +293,7 @@ def _request(core: Core) -> str:
 
 
 def _unwatched(core: Core) -> bool:
-    """Whether requests wait here, and nothing would make this replica leave the view."""
+    """Whether requests are pending without any timer that could start a view change."""
     timeouts = core.timeouts
     watched = timeouts._new_view_running or (
         timeouts._armed and any(client != FILL for client in timeouts._deadlines)
@@ -301,20 +301,20 @@ def _unwatched(core: Core) -> bool:
     return core.votes and bool(core.pool.oldest()) and not watched
 
 
-# -- words -----------------------------------------------------------------------------------
+# -- formatting ------------------------------------------------------------------------
 
 
 def _votes(core: Core, more: int, name: str, lacking: list[NodeId]) -> str:
-    """``2 more COMMITs, has none of v1, v2``. Replicas of which each has its own alone say the
-    same."""
+    """Format missing votes: ``2 more COMMITs, has none of v1, v2``. Replicas that have only their
+    own vote all give one text."""
     whose = "any other" if lacking == list(core.others) else _names(lacking) or "nobody new"
     return f"{more} more {name}{'s' if more > 1 else ''}, has none of {whose}"
 
 
 def _names(ids: Iterable[NodeId]) -> str:
     names = list(ids)
-    more = len(names) - NAMED
-    return ", ".join(names[:NAMED]) + (f" and {more} more" if more > 0 else "")
+    more = len(names) - MAX_NAMES
+    return ", ".join(names[:MAX_NAMES]) + (f" and {more} more" if more > 0 else "")
 
 
 def _numbers(slots: list[Sequence]) -> str:

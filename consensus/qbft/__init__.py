@@ -4,7 +4,7 @@ Sources: Moniz, "The Istanbul BFT consensus algorithm" (arXiv 2002.03613), and t
 the Enterprise Ethereum Alliance with its formal model. Rule numbers are those of
 ``consensus/qbft/README.md``.
 
-**The problem** is PBFT's: n validators, of which at most f = floor((n-1)/3) are hostile, must
+**The problem** is PBFT's: n validators, of which at most f = floor((n-1)/3) are Byzantine, must
 execute the same blocks in the same order. Two sets of Q = ceil(2n/3) validators share an honest
 one.
 
@@ -16,7 +16,7 @@ one.
       |            |-------------->|
       |            |<-- prepare -->|     "I accepted d": a quorum, the proposer included; no other
       |            |               |     block can have one in this round
-      |            |<-- commit --->|     a seal, "d is prepared with me": a quorum of one round
+      |            |<-- commit --->|     a seal, "d is prepared here": a quorum of one round
       |            |               |     decides, and is the proof
       |<-- reply --|-- reply ------|     the next height begins, with the next member as proposer
 
@@ -24,7 +24,7 @@ one.
 leaves for the next one, which has twice the time and another proposer. Its ROUND-CHANGE shows the
 block that was prepared in the highest round, with the PREPAREs that prove it. The new proposer
 collects a quorum of them. It must propose the highest prepared block again, and sends what shows
-that with its proposal. Only if nobody prepared anything, it may make a new one. A block that was
+that with its proposal. It may make a new block only if none was prepared. A block that was
 decided had been prepared by a quorum, and any quorum of ROUND-CHANGEs has an honest one of those
 among it, so the decision survives::
 
@@ -35,11 +35,11 @@ among it, so the decision survives::
 There is no message that starts a round, and nothing is locked. A validator takes part in any later
 round whose proposal is justified, whatever it prepared before.
 
-**Who proposes** (``declaration``; rule 2) follows from the last block, which names its first
+**The proposer** (``declaration``; rule 2) follows from the last block, which names its first
 proposer. Validators that decided it in different rounds must agree on the next one.
 
-**What PBFT has too** is in ``consensus.common``: checkpoints, catching up by certified blocks,
+**Shared components** are in ``consensus.common``: checkpoints, catching up by certified blocks,
 state transfer, changes of the committee, the sign guard (rules 12 to 17).
 
-``replica`` only says which part handles what; ``core`` is the state that they share.
+``replica`` only routes events to these modules; ``core`` is the state that they share.
 """

@@ -30,9 +30,9 @@ class Agreement:
         self.current = Height(core.height)
         self.early: Final = EarlyMessages(core)
         self.decisions: dict[Sequence, Seals] = {}
-        """What was decided above h (rule 15)."""
+        """Certificates of the heights decided above the stable checkpoint (rule 15)."""
         self.restored: Height | None = None
-        """Where the vote log ends, as long as the blocks before it are missing (rule 12)."""
+        """The last height in the vote log, kept until the blocks before it arrive (rule 12)."""
         self._decided: Batch | None = None
         """The block of this height, once it is decided."""
         self._held: Proposal | None = None
@@ -68,7 +68,7 @@ class Agreement:
             return
         batch = message.batch
         if batch is None or batch.digest != message.digest:
-            return  # somebody relays the statement alone
+            return  # a relay stripped or replaced the block
         if len(batch.requests) > core.parameters.block_max_txs:
             return
         if not core.authentic(message) or not is_justified(message, core.committee, core.authentic):
@@ -84,7 +84,7 @@ class Agreement:
         self.accept(message)
 
     def _hold(self, message: Proposal, batch: Batch) -> None:
-        """Keep a block from the future until its time has come: that of the latest round."""
+        """Buffer the latest round's proposal until the local clock nears its block time."""
         core, held = self.core, self._held
         if held is not None and (held.sequence, held.view) >= (message.sequence, message.view):
             return
@@ -92,7 +92,7 @@ class Agreement:
         core.set_timer(HELD, batch.time_us - core.parameters.clock_drift_us - core.clock_us)
 
     def held_timer_fired(self) -> None:
-        """The time of the block that was held has come."""
+        """Handle the postponed proposal, whose block time is now acceptable."""
         held, self._held = self._held, None
         if held is not None:
             self.on_proposal(held)
@@ -111,7 +111,7 @@ class Agreement:
     # -- PREPARE and COMMIT (rules 5 and 6) -----------------------------------------------
 
     def on_vote(self, message: Prepare | Commit) -> None:
-        """Count a vote, even for what is decided: so whoever votes twice is noticed (rule 15)."""
+        """Count a vote, even for the last decided height, to detect double voting (rule 15)."""
         core, height = self.core, self.current
         if message.sequence < core.height:
             if self.passed.height is None:
@@ -125,7 +125,7 @@ class Agreement:
             self.go_on()
 
     def compare(self, shown: tuple[Prepare, ...]) -> None:
-        """Look for members who prepared another block here than what a valid message shows."""
+        """Report members whose PREPAREs in ``shown`` conflict with those received directly."""
         current = self.current
         held: Iterable[Prepare] = current.prepares.votes.values()
         if current.prepared is not None and shown[0].view == current.prepared.view:
@@ -167,7 +167,7 @@ class Agreement:
             core.milestone("prepared", proposal.view, proposal.sequence, proposal.digest)
 
     def _check_decided(self, view: View) -> None:
-        """Whether a quorum sealed, in this one round, the block that was accepted there."""
+        """Decide the block accepted in round ``view`` if that round has a quorum of COMMITs."""
         core, current = self.core, self.current
         proposal = current.accepted_in(view)
         if proposal is None or proposal.batch is None or self._decided is not None:
@@ -211,8 +211,7 @@ class Agreement:
         self.open()
 
     def begin_height(self) -> None:
-        """Round 0 of the height after the last executed one; or the round in which the vote log
-        ends, if that is at this height."""
+        """Start the next height in round 0, or in the round restored from the vote log."""
         core, restored = self.core, self.restored
         self._decided = None
         ended = self.current.sequence == core.executed
@@ -225,7 +224,7 @@ class Agreement:
         core.rounds.begin_height(self.current.view)
 
     def open(self) -> None:
-        """The height may be decided now, as far as is known here: take part."""
+        """Start work on the height: replay buffered messages, vote, arm the timer and propose."""
         self.early.take()
         self.go_on()
         self.deliver_next()
@@ -233,6 +232,6 @@ class Agreement:
         self.core.proposer.propose_soon()
 
     def settle(self) -> None:
-        """A checkpoint is stable: what was decided up to there is settled."""
+        """Drop the decisions at or below the stable checkpoint."""
         stable = self.core.stable
         self.decisions = {n: seals for n, seals in self.decisions.items() if n > stable}

@@ -1,4 +1,4 @@
-"""What QBFT resends to those who report that they lack it (rule 16)."""
+"""QBFT's retransmission of proposals, votes and ROUND-CHANGEs (rule 16)."""
 
 from __future__ import annotations
 
@@ -16,21 +16,18 @@ NOTHING: Final = SlotStatus(0, False, b"", b"")
 
 
 class CatchUp(catch_up.CatchUp[Seals]):
-    """Reports what this replica lacks at its height, and resends it to others."""
+    """Reports the current height's missing messages in STATUS, and resends those peers lack."""
 
     core: Core
 
     def agrees(self) -> bool:
-        """Whether something was proposed at this height, or a round was left."""
         return self.core.view > 0 or self.core.agreement.current.proposal is not None
 
     def view_changes(self) -> int:
-        """Bit mask of the members whose ROUND-CHANGE for this round or a later one is held."""
         core, held = self.core, self.core.agreement.current.changes.items()
         return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
 
     def slots(self) -> tuple[SlotStatus, ...]:
-        """What is held of this round."""
         core, current = self.core, self.core.agreement.current
         return (
             SlotStatus(
@@ -42,10 +39,9 @@ class CatchUp(catch_up.CatchUp[Seals]):
         )
 
     def fetch_missing(self) -> None:
-        """Everything is resent by others."""
+        """Do nothing: QBFT peers resend all missing messages in response to STATUS."""
 
     def resend(self, before: Status, now: Status) -> None:
-        """Resend what a peer at this height lacked of its round in both STATUS."""
         core = self.core
         if not core.executed == now.executed == before.executed:
             return
@@ -76,11 +72,9 @@ class CatchUp(catch_up.CatchUp[Seals]):
                 core.send(now.sender, commit)
 
     def decision(self, sequence: Sequence) -> Seals | None:
-        """What was decided above h."""
         return self.core.agreement.decisions.get(sequence)
 
     def compare(self, certificate: Seals) -> None:
-        """Look for two COMMITs of one member that contradict each other."""
         core, current = self.core, self.core.agreement.current
         held: list[Vote] = []
         if certificate.sequence == current.sequence and certificate.view in current.commits:

@@ -1,4 +1,4 @@
-"""The state that the parts of a QBFT replica share, and what QBFT does when something happens."""
+"""The shared state of a QBFT replica's components, and QBFT's protocol hooks."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 
 
 class SignGuard(guard.SignGuard):
-    """Nothing is signed for a height or a round that was left (rule 13)."""
+    """QBFT's sign guard, which also refuses to sign for past heights and rounds (rule 13)."""
 
     TYPES: ClassVar = frozenset({"proposal", "prepare", "commit", "round-change", "checkpoint"})
 
     def stage(self, message: Message) -> tuple[int, ...]:
-        """The epoch, the height and its round."""
+        """The (epoch, height, round) of ``message``."""
         view, sequence = message.slot()
         return message.epoch, sequence, view
 
@@ -47,9 +47,9 @@ class Core(core.Core):
     def __init__(self, environment: Environment) -> None:
         super().__init__(environment, SignGuard(), KINDS)
         self.last: NodeId = ""
-        """Who proposed the last block first; empty before the first one."""
+        """The original proposer of the last block; empty before the first block."""
         self.decided: Sequence = 0
-        """What the vote log says was decided when it was last compacted."""
+        """The highest decided height that the vote log recorded at its last compaction."""
 
     @property
     def height(self) -> Sequence:
@@ -64,12 +64,12 @@ class Core(core.Core):
 
     @property
     def passed(self) -> Sequence:
-        """Up to here everything was decided, even if blocks were lost since. What was signed there
-        is forgotten, so nothing more may be (rule 13)."""
+        """The highest height known to be decided, even if its block was lost. Votes up to it are no
+        longer in the log, so the replica must not sign there again (rule 13)."""
         return max(self.stable, self.decided)
 
     def proposer_in(self, view: View) -> NodeId:
-        """Who proposes in round ``view`` of this height (rule 2)."""
+        """The proposer of round ``view`` at the current height (rule 2)."""
         return proposer_of(self.committee, view, self.last)
 
     @property
@@ -87,7 +87,7 @@ class Core(core.Core):
         """Whether this replica proposes in this round."""
         return self.may_vote and self.leader == self.id
 
-    # -- what happens around agreement --------------------------------------------------
+    # -- protocol hooks ----------------------------------------------------------------
 
     @property
     def request_timeout_us(self) -> int:
@@ -134,8 +134,8 @@ class Core(core.Core):
         self.agreement.go_on()
 
     def records(self) -> Iterable[LogRecord]:
-        """How far heights are decided; then what is prepared, the last own ROUND-CHANGE and what is
-        accepted, in this order."""
+        """The records that survive compaction, in boot order: decided height, prepared block, last
+        own ROUND-CHANGE, accepted proposal."""
         yield DecidedRecord(max(self.executed, self.passed))
         for height in (self.agreement.current, self.agreement.restored):
             if height is None:

@@ -1,4 +1,4 @@
-"""What QBFT says of itself: its messages, its words, and who proposes."""
+"""QBFT's ``Declaration``: its messages, terminology and proposer rule."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from consensus.types import Committee, NodeId, Sequence, View
 
 
 def proposer_of(committee: Committee, view: View, last: NodeId) -> NodeId:
-    """Rule 2: the members take turns, block after block, and round after round within a height. Who
-    proposed the last block is followed by the next one; a stranger, or nobody, by the first."""
+    """The proposer of round ``view``, in round-robin order after ``last``, the previous block's
+    proposer. If ``last`` is no member, the rotation starts at the first member (rule 2)."""
     return committee.ids[(committee.position(last) + 1 + view) % committee.n]
 
 
-def _everybody(committee: Committee, _view: View) -> tuple[NodeId, ...]:
-    """Rule 3: proposers change with every block, so clients tell all."""
+def _all_members(committee: Committee, _view: View) -> tuple[NodeId, ...]:
+    """Clients contact all members, because the proposer changes with every block (rule 3)."""
     return committee.ids
 
 
 def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
-    """Its decisions, and what justified each proposal of a later round that it accepted."""
+    """Collect a replica's decisions and its accepted proposals after round 0 for forensics."""
     agreement = replica.core.agreement
     if event == "committed":
         return agreement.decisions.get(sequence)
@@ -41,7 +41,7 @@ def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
 
 
 def _prepared(change: RoundChange) -> Shown:
-    """Rule 8: at the height that it speaks of, in which round."""
+    """The decided height and the prepared (height, round), if any, of a ROUND-CHANGE (rule 8)."""
     view = change.prepared_view
     return change.sequence - 1, () if view is None else ((change.sequence, view),)
 
@@ -57,7 +57,7 @@ QBFT: Final = Declaration(
     certificate=Seals,
     log_record=LogRecord,
     leader=proposer_of,
-    contacts=_everybody,
+    contacts=_all_members,
     rounds=True,
     evidence=KINDS,
     forensics=Forensics(_recall, blame),

@@ -11,15 +11,15 @@ from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 HeightMessage = Proposal | Prepare | Commit | RoundChange
 
 HEIGHTS_AHEAD: Final = 4
-"""Messages for so many heights after this one are kept; who is further behind gets the blocks."""
+"""Number of future heights whose messages are buffered; a larger lag needs a catch-up."""
 EARLY_PER_SENDER: Final = 4 * (HEIGHTS_AHEAD + 1)
-"""Messages of one sender: one of each type for each height, if rounds don't change."""
+"""Buffer limit per sender: one message of each type for each height."""
 ORDER: Final = (Proposal, Prepare, Commit, RoundChange)
-"""In which they are taken once their time has come."""
+"""The order in which buffered message types are replayed."""
 
 
 class EarlyMessages:
-    """What was said about later heights, and votes for later rounds of this one."""
+    """Buffer for messages of later heights, and for votes of later rounds at this height."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
@@ -54,5 +54,5 @@ class EarlyMessages:
 
 
 def _statement(message: HeightMessage) -> HeightMessage:
-    """What is signed of it."""
+    """The message without its unsigned attachments."""
     return message if isinstance(message, Prepare | Commit) else message.header

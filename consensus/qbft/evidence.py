@@ -1,4 +1,4 @@
-"""QBFT's kinds of misbehaviour, and what proves each (rule 15)."""
+"""Verifiers for QBFT's kinds of misbehaviour (rule 15)."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from consensus.qbft.messages import Commit, Prepare, RoundChange
 
 
 def keeps(change: RoundChange, vote: Commit) -> bool:
-    """Whether an honest validator may sign both: who sealed a block had it prepared, and names it
-    in each later round until another one is prepared in a later round."""
+    """Whether an honest validator may sign both messages. After a COMMIT, its ROUND-CHANGEs must
+    name that block until it prepares another one in a later round."""
     if change.sequence != vote.sequence or change.view <= vote.view:
         return True
     if change.prepared_view is None or change.prepared_view < vote.view:
@@ -32,7 +32,7 @@ def keeps(change: RoundChange, vote: Commit) -> bool:
 
 
 def _forgotten_commit(what: Misbehaviour, rules: Rules) -> Verdict:
-    """A COMMIT, and a ROUND-CHANGE for a later round that hides what must have been prepared."""
+    """A COMMIT, and a ROUND-CHANGE for a later round that omits the committed block."""
     vote, change = what.first, what.second
     if not isinstance(vote, Commit) or not isinstance(change, RoundChange) or what.proofs:
         return no("a COMMIT and a ROUND-CHANGE are wanted, and nothing else")
@@ -60,4 +60,4 @@ KINDS: Final[Mapping[str, Judge]] = {
     "forgotten-commit": _forgotten_commit,
     "contradicted-commit": contradiction(Commit, Prepare),
 }
-"""What can be proven, by name; the last two are found by forensics."""
+"""The verifier of each kind of misbehaviour; forensics finds the last two."""

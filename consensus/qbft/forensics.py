@@ -1,4 +1,4 @@
-"""Who broke QBFT's safety over several rounds, and the proof.
+"""Attribution of QBFT forks that span several rounds.
 
 Blocks were decided at one height in rounds r < r''. Take the first round after r whose proposal is
 not the block d that r decided. The quorum of ROUND-CHANGEs that justifies it shares f+1 members
@@ -18,7 +18,7 @@ from consensus.qbft.messages import Commit, Proposal
 
 
 def blame(proposals: Iterable[Proposal]) -> Blame:
-    """``proposals``: all those of later rounds that honest validators accepted, without blocks."""
+    """Build the function that attributes forks, from the proposals accepted after round 0."""
     known = {proposal.digest_bytes + proposal.signature: proposal for proposal in proposals}
     ordered = sorted(known.values(), key=lambda p: (p.epoch, p.sequence, p.view, p.digest))
 

@@ -1,4 +1,4 @@
-"""What a replica holds of the height that is being decided."""
+"""A replica's proposals and votes for the height that is being decided."""
 
 from __future__ import annotations
 
@@ -13,20 +13,20 @@ from consensus.types import NodeId, Sequence, View
 
 
 class Prepared(msgspec.Struct, frozen=True):
-    """A block that a quorum accepted in one round; it comes along into every later one (rule 8)."""
+    """A block that a quorum accepted in one round; it carries over to later rounds (rule 8)."""
 
     proposal: Proposal
     prepares: tuple[Prepare, ...]
 
     @property
     def view(self) -> View:
-        """The round."""
+        """The round in which the block was prepared."""
         return self.proposal.view
 
 
 class Height:
-    """What was said at one height. Votes of a round are dropped when it is left, except for COMMITs
-    of the round in which a block was prepared here: they may still decide it."""
+    """The messages of one height. Leaving a round drops its votes, except the COMMITs for the
+    prepared block, which may still decide the height."""
 
     def __init__(self, sequence: Sequence) -> None:
         self.sequence: Final = sequence
@@ -37,16 +37,16 @@ class Height:
         self.changes: dict[NodeId, RoundChange] = {}
         """The highest valid ROUND-CHANGE of each member, one's own included."""
         self.commits: dict[View, Ballot[Commit]] = {}
-        """Of this round, and of that in which ``prepared`` was."""
+        """COMMITs of the current round and of the prepared block's round."""
         self.enter(0)
 
     def enter(self, view: View) -> None:
-        """Another round begins."""
+        """Start round ``view`` without a proposal or votes."""
         self.view = view
         self.proposal: Proposal | None = None
-        """Accepted in this round."""
+        """The proposal accepted in the current round."""
         self.accepted_us: int | None = None
-        """Local time at which it was; None after a restart."""
+        """Local time at which ``proposal`` was accepted; None after a restart."""
         self.prepares: Ballot[Prepare] = Ballot()
         kept = None if self.prepared is None else self.prepared.view
         self.commits = {at: ballot for at, ballot in self.commits.items() if at == kept}
@@ -60,17 +60,17 @@ class Height:
         return prepared.proposal if prepared is not None and prepared.view == view else None
 
     def ballot(self, vote: Vote) -> Ballot[Any] | None:
-        """Where ``vote`` counts; None if its round isn't held."""
+        """The ballot that counts ``vote``; None if votes of its round are not kept."""
         if isinstance(vote, Commit):
             return self.commits.get(vote.view)
         return self.prepares if vote.view == self.view else None
 
 
 class Passed(msgspec.Struct, frozen=True):
-    """The height before. Votes for it decide nothing now, but show who votes twice (rule 15)."""
+    """The previous height, kept only to detect double voting (rule 15)."""
 
     height: Height | None = None
 
     def decisive(self, _votes: bool) -> tuple[Any, ...]:
-        """Nothing of it decides what happens next."""
+        """Contribute nothing to a state fingerprint: a past height cannot affect agreement."""
         return ()

@@ -1,4 +1,4 @@
-"""What justifies a proposal after round 0, as pure functions of signed messages (rules 8 and 9)."""
+"""Pure functions that validate ROUND-CHANGEs and justify proposals (rules 8 and 9)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def prepares_are_valid(
     committee: Committee,
     authentic: Authentic,
 ) -> bool:
-    """Whether a quorum of distinct members prepared this very block in this very round."""
+    """Whether a quorum of distinct members signed PREPAREs for the (round, height, digest)."""
     if not are_a_quorum(prepares, committee):
         return False
     return all(
@@ -24,7 +24,7 @@ def prepares_are_valid(
 
 
 def round_change_is_valid(message: RoundChange, committee: Committee, authentic: Authentic) -> bool:
-    """Whether what it says is prepared comes with its block and with the PREPAREs behind it."""
+    """Whether a ROUND-CHANGE is authentic and proves any block that it claims as prepared."""
     if message.prepared_view is None:
         if message.prepared_digest or message.batch is not None or message.prepares:
             return False
@@ -38,20 +38,20 @@ def round_change_is_valid(message: RoundChange, committee: Committee, authentic:
 
 
 def highest_prepared(changes: Iterable[RoundChange]) -> RoundChange | None:
-    """The one with the highest prepared round; None if nothing is prepared."""
+    """The ROUND-CHANGE with the highest prepared round; None if nothing is prepared."""
     prepared = [change for change in changes if change.prepared_view is not None]
     return max(prepared, key=lambda change: change.prepared_view or 0, default=None)
 
 
 def is_justified(proposal: Proposal, committee: Committee, authentic: Authentic) -> bool:
-    """Whether a quorum's ROUND-CHANGEs for its round allow this block: any, if none of them has
-    something prepared, else the one of the highest prepared round among them."""
+    """Whether the proposal's quorum of ROUND-CHANGEs allows its block: the one prepared in the
+    highest round or, if none is prepared, a new one."""
     changes = proposal.changes
     if proposal.view == 0:
         return not changes and not proposal.prepares and _is_new(proposal)
     if not are_a_quorum(changes, committee):
         return False
-    if not all(_wants(change, proposal) and authentic(change) for change in changes):
+    if not all(_supports(change, proposal) and authentic(change) for change in changes):
         return False
     best = highest_prepared(changes)
     if best is None or best.prepared_view is None:
@@ -62,8 +62,8 @@ def is_justified(proposal: Proposal, committee: Committee, authentic: Authentic)
     return prepares_are_valid(proposal.prepares, place, committee, authentic)
 
 
-def _wants(change: RoundChange, proposal: Proposal) -> bool:
-    """Whether ``change`` is a bare statement for the round of ``proposal``."""
+def _supports(change: RoundChange, proposal: Proposal) -> bool:
+    """Whether ``change`` is a ROUND-CHANGE without attachments for the proposal's round."""
     if change.batch is not None or change.prepares:
         return False
     if change.prepared_view is not None and not 0 <= change.prepared_view < change.view:
@@ -72,5 +72,5 @@ def _wants(change: RoundChange, proposal: Proposal) -> bool:
 
 
 def _is_new(proposal: Proposal) -> bool:
-    """A block that nobody has prepared names its proposer: the next one follows from that."""
+    """Whether the block names the sender as its proposer, as every new block must."""
     return proposal.batch is not None and proposal.batch.proposer == proposal.sender

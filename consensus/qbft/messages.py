@@ -13,26 +13,26 @@ from consensus.messages import Batch, Certificate, Message, Vote
 from consensus.types import Digest, Sequence, View
 
 _UNSIGNED: Final = "what no signature covers"
-"""Of a message that carries what proves or justifies it."""
+"""The ``uncovered`` text of a message with an unsigned proof or justification attached."""
 
 
 class Prepare(Vote, frozen=True, dict=True, tag="prepare"):
-    """A validator's word that it accepted the block ``digest`` in this round."""
+    """A validator's vote that it accepted the block ``digest`` in this round."""
 
     TYPE: ClassVar[str] = "prepare"
 
 
 class Commit(Vote, frozen=True, dict=True, tag="commit"):
-    """A validator's seal: the block ``digest`` is prepared with it in this round."""
+    """A validator's seal: its vote that it has prepared the block ``digest`` in this round."""
 
     TYPE: ClassVar[str] = "commit"
 
 
 class RoundChange(Message, frozen=True, dict=True, tag="round-change"):
-    """A validator's wish for round ``view``, with what it has prepared at this height (rule 8).
+    """A validator's request for round ``view``, naming its prepared block if any (rule 8).
 
-    The signature covers which block that is; ``batch`` and ``prepares`` prove it, and travel only
-    to those who may have to propose it again.
+    ``batch`` and ``prepares`` prove that block. They are unsigned, and are stripped when the
+    message is embedded in a proposal.
     """
 
     TYPE: ClassVar[str] = "round-change"
@@ -57,7 +57,7 @@ class RoundChange(Message, frozen=True, dict=True, tag="round-change"):
 
     @lazy
     def header(self) -> RoundChange:
-        """The signed statement alone."""
+        """This message without its unsigned block and PREPAREs."""
         return msgspec.structs.replace(self, batch=None, prepares=())
 
 
@@ -76,7 +76,7 @@ class Proposal(messages.Proposal, frozen=True, dict=True, tag="proposal"):
 
     @lazy
     def header(self) -> Proposal:
-        """The signed statement alone."""
+        """This message without its unsigned block and justification."""
         return msgspec.structs.replace(self, batch=None, changes=(), prepares=())
 
 

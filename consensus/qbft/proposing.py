@@ -1,4 +1,4 @@
-"""What a proposer proposes, and when (rules 3 and 9)."""
+"""The proposer's choice of block and proposal timing (rules 3 and 9)."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Proposer:
             self.core.cancel_timer(BLOCK)
 
     def timer_fired(self) -> None:
-        """The block interval has passed."""
+        """Try to propose, now that the block interval has passed."""
         self._armed = False
         self.propose_soon()
 

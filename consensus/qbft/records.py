@@ -1,4 +1,4 @@
-"""What a QBFT replica writes to its vote log before the message that it protects (rule 12).
+"""QBFT's vote log records, each persisted before the message that it protects (rule 12).
 
 Own PREPAREs and COMMITs are not written: they follow from an accepted proposal and from what is
 prepared, and signing them again gives the same statement.
@@ -26,13 +26,13 @@ class PreparedRecord(msgspec.Struct, frozen=True, tag="prepared"):
 
 
 class RoundChangeRecord(msgspec.Struct, frozen=True, tag="round-change"):
-    """An own ROUND-CHANGE: from now on no part in lower rounds of its height."""
+    """This replica's ROUND-CHANGE, which bars it from lower rounds of that height."""
 
     round_change: RoundChange
 
 
 class DecidedRecord(msgspec.Struct, frozen=True, tag="decided"):
-    """All heights up to this one are decided, and what was signed there is no longer in the log."""
+    """Marks all heights up to ``sequence`` as decided, and their votes as compacted away."""
 
     sequence: Sequence
 

@@ -1,4 +1,4 @@
-"""Booting from the disk: what QBFT's part of the vote log says (rules 12 and 13)."""
+"""Recovery of QBFT's height and round from the vote log (rules 12 and 13)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class Recovery(recovery.Recovery):
     def __init__(self, core: Core) -> None:
         self.core = core
         self._last: Height | None = None
-        """The highest one that the log speaks of."""
+        """The highest height read from the log so far."""
 
     def read(self, record: Any) -> None:
         core = self.core
@@ -56,7 +56,7 @@ class Recovery(recovery.Recovery):
         return self._last
 
     def _signed(self, kind: type[Statement], what: Statement) -> None:
-        """This replica voted so, or may have."""
+        """Register with the sign guard a vote that this replica may have sent before the crash."""
         core = self.core
         place = (what.view, what.sequence, what.digest)
         core.guard.allows(kind(core.chain, what.epoch, core.id, *place))

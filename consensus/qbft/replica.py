@@ -1,4 +1,4 @@
-"""A QBFT replica: its parts, and which of them handles what."""
+"""The QBFT replica: wires its components to message types and timers."""
 
 from __future__ import annotations
 
@@ -49,18 +49,14 @@ class Replica(replica.Replica):
         )
 
     def boot(self, event: Boot) -> None:
-        """Rebuild the replica from its vote log and blocks."""
         Recovery(self.core).boot(event)
 
     def on_executed(self, event: Executed) -> None:
-        """The validator executed the delivered block."""
         self.core.agreement.on_executed(event)
 
     def held(self) -> dict[str, int]:
-        """How full the tables for early messages were at most since the start (rule 14)."""
         core = self.core
         return {"future": core.agreement.early.kept.peak, "early": core.membership.early_peak}
 
     def waits_for(self) -> str:
-        """What this replica lacks to go on, in words, for the report of a stall."""
         return waits_for(self.core)

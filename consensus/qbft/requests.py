@@ -1,4 +1,4 @@
-"""Clients' requests, which go to everybody (rule 3)."""
+"""QBFT's forwarding of client requests (rule 3)."""
 
 from __future__ import annotations
 
@@ -7,12 +7,11 @@ from consensus.messages import Request
 
 
 class Requests(requests.Requests):
-    """Shares requests that may be known here alone.
+    """Forwards requests that other validators may have missed.
 
-    Clients tell all validators, because proposers change with every block. So a request that comes
-    in isn't forwarded. One that no proposal contains half a time-out later is sent to the proposer,
-    and once a round was left for it, to everybody: it starts their timers, so that nobody goes
-    through rounds alone.
+    Clients send to all validators, so a new request is not forwarded. If it is still unproposed
+    after half a time-out, it goes to the proposer. After round 0 it goes to all members, to start
+    their timers, so that no replica changes rounds alone.
     """
 
     def pass_on(self, request: Request) -> None:

@@ -1,4 +1,4 @@
-"""From one round to the next: the timer, ROUND-CHANGEs, and who may propose (rules 8 to 11)."""
+"""Round changes: the round timer, ROUND-CHANGE messages and their quorum (rules 8 to 11)."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ from consensus.qbft.records import RoundChangeRecord
 from consensus.types import View
 
 ROUND: Final[TimerKey] = ("request", "round")
-"""The timer until this round is left."""
+"""The timer that ends the current round."""
 
 
 class Rounds:
-    """Leaves a round that takes too long, and follows others who do."""
+    """Changes round on a time-out, or to follow f+1 peers."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self._running = False
-        """Whether the timer runs."""
+        """Whether the round timer is armed."""
         self._first_us = core.parameters.request_timeout_us
-        """What a first round has, but for the block interval."""
+        """The time-out of round 0, excluding the block interval."""
 
     # -- the timer (rule 10) ------------------------------------------------------------
 
     @property
     def timeout_us(self) -> int:
-        """How long this round may take to decide a block.
+        """The time that the current round has to decide a block.
 
-        What was measured here lengthens the first round only. It differs from validator to
-        validator: if it went on in later rounds, some would be rounds ahead of the others.
+        Measured block times extend round 0 only. They differ between validators, so using them in
+        later rounds would make the validators drift apart.
         """
         parameters, view = self.core.parameters, self.core.view
         if view == 0:
@@ -44,9 +44,11 @@ class Rounds:
         return parameters.request_timeout_us << min(view, MAX_DOUBLINGS)
 
     def decided(self, took_us: int) -> None:
-        """A block took so long from proposal to decision. On a slow network the next height has
-        more time from the start, but at most twice as much: one block may be late by chance. If it
-        took no time, its votes had been waiting here, which says nothing."""
+        """Adapt the round-0 time-out to a block's time from proposal to decision.
+
+        It at most doubles, as one block may be late by chance. A time of zero is ignored: the votes
+        were already buffered.
+        """
         if not took_us:
             return
         parameters = self.core.parameters
@@ -54,9 +56,8 @@ class Rounds:
         self._first_us = max(parameters.request_timeout_us, min(needed_us, 2 * self._first_us))
 
     def learnt(self, view: View) -> None:
-        """The block of this height was decided in round ``view``. If that was left here, it was
-        too early: begin the next height as patiently as this one ends. Whoever is too patient
-        follows f+1 others (rule 11), but nobody waits for those who run ahead."""
+        """If this replica left the deciding round ``view`` too early, keep its current time-out for
+        the next height. A slow replica follows f+1 peers (rule 11); a hasty one is left alone."""
         if view < self.core.view:
             self._first_us = max(self._first_us, self.timeout_us)
 
@@ -72,7 +73,7 @@ class Rounds:
         )
 
     def watch(self) -> None:
-        """Run the timer while something waits, and only then."""
+        """Arm the round timer if there is anything to decide, else cancel it."""
         core = self.core
         wanted = core.may_vote and self.something_waits
         if wanted and not self._running:
@@ -82,14 +83,14 @@ class Rounds:
         self._running = wanted
 
     def restart(self) -> None:
-        """The round has its full time from now on."""
+        """Restart the round timer with its full time-out."""
         if self._running:
             self._running = False
             self.core.cancel_timer(ROUND)
         self.watch()
 
     def timer_fired(self) -> None:
-        """The round took too long."""
+        """Move to the next round if there is still anything to decide."""
         self._running = False
         self.core.pool.drop_stale()
         if self.something_waits:
@@ -99,7 +100,7 @@ class Rounds:
     # -- entering a round -----------------------------------------------------------------
 
     def begin_height(self, view: View) -> None:
-        """Another height begins in round ``view``."""
+        """Start a new height in round ``view``."""
         core = self.core
         core.pool.release_selected()  # another block may have been decided than was accepted here
         if core.view != view:
@@ -108,7 +109,7 @@ class Rounds:
         self.restart()
 
     def enter(self, view: View) -> None:
-        """Be in a later round of this height."""
+        """Enter a later round of the current height."""
         core = self.core
         core.view = view
         core.agreement.current.enter(view)
@@ -117,7 +118,7 @@ class Rounds:
         core.agreement.early.take()
 
     def accepted(self) -> None:
-        """A proposal was accepted in this round."""
+        """After a proposal is accepted, record entering its round and arm the round timer."""
         core = self.core
         if core.view:
             core.milestone("new-view-entered", core.view, core.executed)
@@ -126,7 +127,7 @@ class Rounds:
     # -- ROUND-CHANGE (rules 8 and 11) ------------------------------------------------------
 
     def leave(self, view: View, cause: str) -> None:
-        """Leave for round ``view``, and say what is prepared here."""
+        """Move to round ``view`` and broadcast a ROUND-CHANGE with the prepared block, if any."""
         core, current = self.core, self.core.agreement.current
         if core.halted or view <= core.view or not core.agreement.is_undecided:
             return

@@ -1,4 +1,4 @@
-"""What a replica lacks to go on, in words, for whoever looks into a stall."""
+"""Stall diagnosis: describes what a QBFT replica needs to make progress."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from consensus.types import NodeId
 
 
 def waits_for(core: Core) -> str:
-    """Completes "it waits for …". With nothing to wait for it begins with "nothing"."""
+    """Describe what the replica waits for. The text starts with "nothing" if it is idle."""
     if core.halted:
         return f"nothing: halted, because {core.halted} (rule 15)"
     found = _state(core) or _height(core)
@@ -28,7 +28,7 @@ def _state(core: Core) -> str:
 
 
 def _height(core: Core) -> str:
-    """What keeps this height from being decided, if anybody is at work on it."""
+    """Describe what delays the current height; empty if there is nothing to decide."""
     if core.executed < core.passed:
         return f"the blocks up to {core.passed}, which it had before"
     if not core.is_open:
@@ -37,8 +37,8 @@ def _height(core: Core) -> str:
     current, quorum = core.agreement.current, core.committee.quorum
     where = f"height {core.height}, round {core.view}"
     if current.proposal is None:
-        if core.view and len(_wanting(core)) < quorum:
-            names = ", ".join(id_ for id_ in core.committee.ids if id_ not in _wanting(core))
+        if core.view and len(_requesters(core)) < quorum:
+            names = ", ".join(id_ for id_ in core.committee.ids if id_ not in _requesters(core))
             return f"{where}: ROUND-CHANGEs, has none of {names} (rule 9)"
         if core.view or core.rounds.something_waits:
             return f"{where}: the proposal of {core.leader} (rule 4)"
@@ -48,8 +48,8 @@ def _height(core: Core) -> str:
     return f"{where}: COMMITs, has none of {_lacking(core, current.commits[core.view])} (rule 6)"
 
 
-def _wanting(core: Core) -> list[NodeId]:
-    """Whose ROUND-CHANGE for this very round is here."""
+def _requesters(core: Core) -> list[NodeId]:
+    """The members whose ROUND-CHANGE for exactly the current round has arrived."""
     changes = core.agreement.current.changes
     return [sender for sender, change in changes.items() if change.view == core.view]
 
