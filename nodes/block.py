@@ -1,4 +1,4 @@
-"""Blocks: a header chained by hash, the batch that was ordered, and what executing it gave.
+"""Blocks: a hash-chained header, the ordered batch, and its execution results.
 
 The hashed header holds no view, proposer, certificate or signature: those differ between
 honest nodes (rule 7).
@@ -19,7 +19,7 @@ from nodes.ledger.receipts import Receipt
 
 
 class Header(msgspec.Struct, frozen=True, dict=True):
-    """What every honest validator derives alike from the same chain of batches."""
+    """A block header; all honest validators derive equal headers from equal batches."""
 
     height: Sequence
     parent: Digest
@@ -51,14 +51,14 @@ HEADERS: Final = msgspec.msgpack.Decoder(Header)
 
 
 class Block(msgspec.Struct, Generic[C], frozen=True, dict=True, tag="block"):
-    """One executed slot, as it lies in a validator's block store."""
+    """One executed slot, as kept in a validator's block store."""
 
     header: Header
     batch: Batch
     receipts: tuple[Receipt, ...]
-    """One per request of the batch, in order."""
+    """One receipt per request of the batch, in order."""
     reply_root: Digest
     certificate: C
     system_receipts: tuple[Receipt, ...] = ()
-    """What the ledger did by itself at the start of the block (expired DvPs released); in the
-    receipts root they come last."""
+    """Receipts of the ledger's own actions at the start of the block, such as releasing expired
+    DvPs. They come last under the receipts root."""

@@ -9,17 +9,17 @@ from nodes.block import Block, Header
 
 
 class Chain:
-    """Consecutive blocks up to the tip; below the first there may have been others."""
+    """A validator's consecutive blocks up to the tip; older ones may have been pruned."""
 
     def __init__(self, genesis_hash: Digest) -> None:
         self._genesis_hash: Final = genesis_hash
         self._blocks: list[Block] = []
         self._base: Header | None = None
-        """The header that the tip is, or was, without any block above it; None: genesis."""
+        """The header of the last installed state, the tip while there are no blocks; else None."""
 
     @property
     def height(self) -> Sequence:
-        """Of the tip; 0 is genesis."""
+        """The height of the tip; 0 is genesis."""
         tip = self._tip
         return 0 if tip is None else tip.height
 
@@ -40,7 +40,6 @@ class Chain:
         return self._blocks[-1].header if self._blocks else self._base
 
     def __len__(self) -> int:
-        """How many are held."""
         return len(self._blocks)
 
     def last(self, most: int) -> list[Block]:
@@ -48,23 +47,23 @@ class Chain:
         return self._blocks[: -most - 1 : -1]
 
     def append(self, block: Block) -> None:
-        """The next block."""
+        """Add the block that follows the tip."""
         assert block.header.height == self.height + 1
         self._blocks.append(block)
 
     def between(self, first: Sequence, last: Sequence) -> list[Block]:
-        """The blocks from ``first`` to ``last``, as far as they are held."""
+        """The retained blocks with heights from ``first`` to ``last``, inclusive."""
         if not self._blocks:
             return []
         lowest = self._blocks[0].header.height
         return self._blocks[max(0, first - lowest) : max(0, last - lowest + 1)]
 
     def start_at(self, base: Header, kept: list[Block]) -> None:
-        """The state after ``base`` is in place; ``kept`` are blocks that lead up to it."""
+        """Restart the chain at the header ``base``; ``kept`` are blocks that end there."""
         assert not kept or kept[-1].header == base
         self._base, self._blocks = base, list(kept)
 
     def forget_below(self, height: Sequence) -> None:
-        """Blocks below ``height`` are served to nobody any more."""
+        """Prune the blocks below ``height``."""
         if self._blocks and self._blocks[0].header.height < height <= self.height:
             del self._blocks[: height - self._blocks[0].header.height]

@@ -1,4 +1,4 @@
-"""What all nodes of a chain know before its first block."""
+"""The configuration that all nodes of a chain share from the start."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from nodes.ledger.genesis import Genesis
 
 
 class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
-    """The same for every node of a chain."""
+    """A chain's genesis, signature scheme and consensus settings; equal on every node."""
 
     genesis: Genesis
     verifier: Verifier
@@ -26,9 +26,9 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     observers: frozenset[NodeId] = frozenset()
     """Nodes outside the committee that may ask what was decided (PBFT rule 29)."""
     directory: tuple[NodeId, ...] = ()
-    """Every node that keeps the ledger, in office or not."""
+    """All nodes that keep the ledger, whether or not they are in the validator set."""
 
     @property
     def declared(self) -> Declaration:
-        """What the protocol says of itself. Raises ``ConfigurationError`` if there is none."""
+        """The protocol's declaration. Raises ``ConfigurationError`` for an unknown protocol."""
         return declaration_of(self.protocol)

@@ -1,14 +1,13 @@
-"""A client: signs requests, sends them, and believes what f+1 validators say alike (rule 31).
+"""A client: signs and sends requests, and accepts a result after f+1 equal replies (rule 31).
 
-A request goes first to whom the protocol names (in PBFT the primary); when replies are missing
-after ``retransmit_us``, to every validator (rule 21), at intervals that double. Numbers count from
-1, and no two outstanding ones lie ``window`` or more apart, because validators forget what is below
-a client's window (rule 30). What doesn't fit yet waits in the order of submission.
+A request first goes to the protocol's contacts (in PBFT the primary). After a request time-out it
+is retransmitted to every validator (rule 21). Numbers count from 1, and outstanding ones stay less
+than ``window`` apart, because validators forget those below a client's window (rule 30). Further
+submissions queue in order.
 
-The process may end at any moment (``client_log``). When it starts again it sends what is open to
-every validator, and goes on with the next number. Who has lost the disk, and with it the numbers,
-takes the next one from the clock, as in the paper: nobody signs a request each microsecond, so
-that one was never used.
+After a restart the client resends its pending requests (``client_log``) and continues with the next
+number. If the disk is lost, that number comes from the clock, as in the paper. It is unused,
+because no client signs one request per microsecond.
 """
 
 from __future__ import annotations
@@ -34,15 +33,15 @@ from nodes.ledger.replies import PASSED
 RETRANSMIT: Final[TimerKey] = ("retransmit",)
 """The one timer of a client: due when the first outstanding request is."""
 MOST_DOUBLINGS: Final = 1
-"""The retransmission interval stops growing at twice the first: how long a client may sleep
-after a heal is part of the bound within which its requests must be final."""
+"""Cap on doublings of the retransmission interval, which is part of the bound on the time to
+finality after a fault heals."""
 QUEUE_LIMIT: Final = 65_536
 """Submissions that may wait for the window to move; further ones are refused."""
-UNHEARD: Final = 4
-"""A request that was sent so often without any answer may have gone to a committee of the past."""
+MAX_UNANSWERED: Final = 4
+"""Unanswered transmissions after which a client suspects that its committee was replaced."""
 QUEUE_FULL: Final = "queue-full"
 WINDOW_PASSED: Final = "window-passed"
-"""Why a submission gets no result (``SubmissionRefused``)."""
+"""The ``SubmissionRefused`` reason for a request number that fell below the client's window."""
 
 
 LATER_REPLIES: Final = 512
@@ -50,7 +49,7 @@ LATER_REPLIES: Final = 512
 
 
 class _Outstanding:
-    """A request on its way, and who has answered what."""
+    """A pending request and the replies received for it."""
 
     __slots__ = ("answers", "due_us", "later", "request", "sent", "views")
 
@@ -62,16 +61,15 @@ class _Outstanding:
         """Each validator's first answer; a later one never replaces it (rule 32)."""
         self.views: dict[NodeId, View] = {}
         self.later: dict[NodeId, Reply] = {}
-        """Replies of an epoch whose committee isn't proven here yet, by who claims to send them."""
+        """Unverified replies from a later, not yet proven epoch, by claimed sender."""
 
 
 class Client:
-    """Implements ``nodes.node.Node`` for a party that sends transactions.
+    """The ``Node`` of a party that sends transactions.
 
-    ``party`` is the ledger's name for it (``Request.sender``), ``signer`` that party's.
-    ``cosigners`` are the signers of the parties that countersign when ``Submit`` names them: a
-    signing ceremony that takes no network. All who keep the ledger are asked who is in office when
-    nobody answers who was.
+    ``party`` is its name in the ledger and ``signer`` its key. ``cosigners`` are the keys of
+    parties that countersign, locally, when ``Submit`` names them. If the known committee stays
+    silent, the client asks the whole directory for the current one.
     """
 
     def __init__(
@@ -94,26 +92,26 @@ class Client:
         self._window: Final = genesis.policies.request_window
         assert self._retransmit_us > 0, "a client that never waits floods"
         assert self._window > 0, "a client without a window sends nothing"
-        self._keepers: Final = spec.directory
+        self._directory: Final = spec.directory
         self._contacts: Final = spec.declared.contacts
         self._elapsed: Final = Elapsed()
         self._view: View = 0
         self._log: Final = ClientLog()
         self._claimed = False
-        """Whether numbers are used up that the log doesn't know of yet."""
+        """Whether ``claim_number`` reserved numbers that are not yet in the log."""
         self._ticket = 0
-        """The last one that the user handed in."""
+        """The highest submission ticket received."""
         self._queued: deque[Submit] = deque()
         self._outstanding: dict[int, _Outstanding] = {}
         self._timer_due_us: int | None = None
 
     @property
     def committee(self) -> Committee:
-        """The newest that was proven to this client (rule 29)."""
+        """The newest committee proven to this client (rule 29)."""
         return self._configurations.newest
 
     def claim_number(self) -> int:
-        """The next request number: whoever asks uses it, and this client doesn't."""
+        """Reserve the next request number for the caller; this client will not use it."""
         self._claimed = True
         self._log.number += 1
         return self._log.number - 1
@@ -125,11 +123,11 @@ class Client:
 
     @property
     def open_numbers(self) -> Collection[int]:
-        """Those of the requests on their way."""
+        """The numbers of the requests that are sent but not final."""
         return self._outstanding.keys()
 
     def waits_for(self) -> str:
-        """What is missing, in words, for the report of a stall."""
+        """Describe the replies that the oldest pending request lacks, for stall reports."""
         if not self._outstanding:
             return "nothing"
         number, first = next(iter(self._outstanding.items()))
@@ -140,7 +138,7 @@ class Client:
         )
 
     def handle(self, event: Event) -> list[Effect]:
-        """Boot, Submit, Receive or TimerFired in; effects out, in order."""
+        """Handle Boot, Submit, Receive or TimerFired, and return the effects in order."""
         now_us = self._elapsed.at(event.now_us)
         if self._claimed:
             self._claimed = False
@@ -155,15 +153,15 @@ class Client:
             if isinstance(message, StateProof):
                 return self._on_state_proof(message, now_us)
         elif isinstance(event, Submit):
-            return self._take(event, now_us)
+            return self._enqueue(event, now_us)
         elif isinstance(event, TimerFired) and event.key == RETRANSMIT:
             return self._retransmit(now_us)
         elif isinstance(event, Boot) and event.log:
-            return self._go_on(event, now_us)
+            return self._recover(event, now_us)
         return []
 
-    def _go_on(self, boot: Boot, now_us: int) -> list[Effect]:
-        """The process was here before: what was open then is sent again, to every validator."""
+    def _recover(self, boot: Boot, now_us: int) -> list[Effect]:
+        """After a restart, resend all pending requests to every validator."""
         log = self._log
         log.read(boot.log)
         self._ticket = log.ticket
@@ -175,9 +173,9 @@ class Client:
             effects.append(RequestSigned(opened.request, opened.ticket))
         return [*effects, *self._retransmit(now_us)]
 
-    def _take(self, submit: Submit, now_us: int) -> list[Effect]:
-        """The user wants something done. One whose tickets before this one aren't known here had
-        them done by a process whose disk is lost."""
+    def _enqueue(self, submit: Submit, now_us: int) -> list[Effect]:
+        """Queue a submission. A gap in the tickets means that the disk was lost, so request numbers
+        skip ahead."""
         if submit.ticket > self._ticket + 1:
             self._skip_ahead(now_us)
         self._ticket = max(self._ticket, submit.ticket)
@@ -187,11 +185,11 @@ class Client:
         return self._send_queued(now_us)
 
     def _skip_ahead(self, now_us: int) -> None:
-        """From now on numbers are used that are certainly new."""
+        """Advance the next request number to the clock reading, which cannot have been used."""
         self._log.number = max(self._log.number, now_us)
 
     def _send_queued(self, now_us: int) -> list[Effect]:
-        """Signs and sends what the window has room for."""
+        """Sign and send the queued submissions that fit into the request window."""
         effects: list[Effect] = []
         while self._queued and self._has_room():
             submit = self._queued.popleft()
@@ -273,7 +271,7 @@ class Client:
         return effects
 
     def _ask_for_committees(self, open_: _Outstanding, reply: Reply) -> list[Effect]:
-        """Another committee answers: keep what it says, and have the change proven."""
+        """Buffer a reply from a later epoch, and ask its sender to prove the new committee."""
         if len(open_.later) >= LATER_REPLIES or reply.sender in open_.later:
             return []
         open_.later[reply.sender] = reply
@@ -284,7 +282,7 @@ class Client:
         return signed(question, self._signer)
 
     def _on_state_proof(self, proof: StateProof, now_us: int) -> list[Effect]:
-        """Follow the committees that a quorum of each one before proves (rule 29)."""
+        """Adopt each later committee that a quorum of its predecessor has signed (rule 29)."""
         effects: list[Effect] = []
         verifications = 0
         for certified in proof.states:
@@ -303,7 +301,7 @@ class Client:
         return effects
 
     def _count_again(self, now_us: int) -> list[Effect]:
-        """A committee was proven: what it said already counts, what the last one said doesn't."""
+        """After a committee change, discard the old replies and count the buffered new ones."""
         effects: list[Effect] = []
         self._view = 0
         for open_ in list(self._outstanding.values()):
@@ -317,9 +315,9 @@ class Client:
         return effects
 
     def _retransmit(self, now_us: int) -> list[Effect]:
-        """Sends everything overdue to all validators, and looks again when the next one is due."""
+        """Resend overdue requests to all validators and re-arm the timer."""
         effects: list[Effect] = []
-        behind = unheard = False
+        behind = unanswered = False
         for open_ in self._outstanding.values():
             if open_.due_us <= now_us:
                 interval_us = self._retransmit_us << min(open_.sent, MOST_DOUBLINGS)
@@ -327,8 +325,10 @@ class Client:
                 open_.sent += 1
                 effects.append(Broadcast(self.committee.ids, open_.request))
                 behind = behind or bool(open_.later)
-                unheard = unheard or not (open_.answers or open_.later or open_.sent < UNHEARD)
-        others = tuple(id_ for id_ in self._keepers if unheard and id_ not in self.committee)
+                unanswered = unanswered or not (
+                    open_.answers or open_.later or open_.sent < MAX_UNANSWERED
+                )
+        others = tuple(id_ for id_ in self._directory if unanswered and id_ not in self.committee)
         if behind or others:  # a question or its answer was lost, or led only part of the way
             effects.append(Compute(signatures=1))
             effects.append(Broadcast(self.committee.ids + others, self._question()))

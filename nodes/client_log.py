@@ -1,8 +1,7 @@
-"""The log of a client's machine, from which a restarted client process continues.
+"""A client's durable log, from which it continues after a restart.
 
-A request is stored before it is sent: its number is then never given to another operation, and
-after a start it is sent again byte for byte. How a request ended is stored too, and the ends of
-epochs, by which the committee in office is proven.
+A request is stored before it is sent, so its number is never reused and it can be resent byte for
+byte. The log also records finished requests and the checkpoints that prove the current committee.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from consensus.effects import Compact, Persist
 from consensus.messages import CertifiedState, Request
 
 REWRITE_AFTER: Final = 1_024
-"""Records of settled requests after which the log is written anew, without them."""
+"""Number of obsolete records after which the log is compacted."""
 
 
 class Opened(msgspec.Struct, frozen=True, tag="opened"):
@@ -24,7 +23,7 @@ class Opened(msgspec.Struct, frozen=True, tag="opened"):
 
     request: Request
     ticket: int
-    """The user's number of it (``events.Submit``)."""
+    """The caller's submission number (``events.Submit.ticket``)."""
 
 
 class Settled(msgspec.Struct, frozen=True, tag="settled"):
@@ -50,21 +49,21 @@ ClientRecord = Opened | Settled | Used | Followed
 
 
 class ClientLog:
-    """Words the writes of one client, and reads them back."""
+    """Produces a client's log writes, and restores its state from them."""
 
     def __init__(self) -> None:
         self.number = 1
         """The next request number."""
         self.ticket = 0
-        """The last one of the user's that was signed."""
+        """The highest submission ticket whose request was signed."""
         self.open: Final[dict[int, Opened]] = {}
-        """By request number."""
+        """The pending requests, by number."""
         self.ends: Final[list[CertifiedState]] = []
         self._settled = 0
-        """Records in the file that say nothing any more."""
+        """The number of obsolete records since the last compaction."""
 
     def read(self, records: Iterable[ClientRecord]) -> None:
-        """Be where the process was that wrote ``records``."""
+        """Restore the state from ``records`` after a restart."""
         for record in records:
             match record:
                 case Opened():
@@ -83,13 +82,13 @@ class ClientLog:
         self.ticket = max(self.ticket, record.ticket)
 
     def opened(self, request: Request, ticket: int) -> Persist:
-        """``request`` has the next number, and is stored before it is sent."""
+        """Return the write that records a new request before it is sent."""
         record = Opened(request, ticket)
         self._take(record)
         return Persist("log", record)
 
     def settled(self, number: int) -> Persist | Compact:
-        """Nothing more is wanted of a request."""
+        """Return the write that marks request ``number`` as finished, or compacts the log."""
         del self.open[number]
         self._settled += 1
         if self._settled < REWRITE_AFTER:
@@ -99,11 +98,11 @@ class ClientLog:
         return Compact((*ends, *self.open.values(), Used(self.number, self.ticket)))
 
     def used(self) -> Persist:
-        """Numbers were used up without a request of one's own."""
+        """Return the write that records request numbers reserved without a request."""
         self._settled += 1
         return Persist("log", Used(self.number, self.ticket))
 
     def followed(self, certified: CertifiedState) -> Persist:
-        """An epoch's end was proven."""
+        """Return the write that records the final checkpoint of an epoch."""
         self.ends.append(certified)
         return Persist("log", Followed(certified))

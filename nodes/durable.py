@@ -6,7 +6,7 @@
 
 The superblock is made by an operator, once, together with the key: that is the record of the
 first boot. The host notes the first start in it before the process does anything. So a disk
-without a superblock is an empty one, and whoever boots from it has forgotten what it signed,
+without a superblock is an empty one, and a node that boots from it has forgotten what it signed,
 unless an operator says that it never signed anything.
 
 The meaning of damage depends on the file. The vote log holds what was signed: if any of it is lost,
@@ -33,22 +33,22 @@ from nodes.wal import FileId, Mark, Reading
 
 SUPERBLOCK: Final = "superblock"
 NEW_SUFFIX: Final = ".new"
-"""What a file is called that is being written to take another's place; who boots removes it."""
+"""Suffix of a replacement file while it is being written; leftovers are removed at boot."""
 
 
 class Format(msgspec.Struct, frozen=True):
-    """What is in a file, and what it means to lose any of it."""
+    """A durable file's record type, and the consequence of damage to it."""
 
     decoder: Decoder[Any]
-    """Reads a record."""
+    """Decodes one record of the file."""
     holds: str = ""
-    """What a reader of the pages is told of it."""
+    """A description of the file's content, for the documentation."""
     binds: bool = False
-    """Whether it holds what the key promised: damage is amnesia."""
+    """Whether the file records what the key signed, so that damage means amnesia."""
 
 
 def formats(protocol: Declaration) -> dict[Area, Format]:
-    """The files of a validator: each area is a file of its name, and a line here."""
+    """The format of each of a validator's files, by file name."""
     block = Block[protocol.certificate]  # type: ignore[name-defined]
     return {
         "log": Format(Decoder(protocol.log_record), "the vote log: what it promised", binds=True),
@@ -57,31 +57,31 @@ def formats(protocol: Declaration) -> dict[Area, Format]:
 
 
 FORMATS: Final = formats(Declaration())
-"""Those of PBFT."""
+"""The file formats of a PBFT validator."""
 
 CLIENT_FORMATS: Final[dict[Area, Format]] = {
     "log": Format(Decoder(ClientRecord), "the numbers used, and requests that are open", binds=True)
 }
-"""The one file of a client."""
+"""The format of a client's only file."""
 
 
 class Superblock(msgspec.Struct, frozen=True):
-    """What is known of the disk as a whole."""
+    """Disk metadata: the owner, whether it has booted, and each file's durable mark."""
 
     owner: str
     booted: bool
-    """Whether a process has run on it; False from when an operator made it to its first boot."""
+    """Whether a process has ever run on this disk."""
     marks: dict[str, Mark]
 
 
 class Found(msgspec.Struct, frozen=True):
-    """What a boot finds."""
+    """The result of reading a node's disk at boot."""
 
     files: dict[Area, Reading]
     forgotten: str = ""
-    """Why the vote log can't be relied on: this is amnesia. Empty if it can."""
+    """The reason why the vote log is unreliable (amnesia); empty if it is intact."""
     repaired: str = ""
-    """What is cut off; empty if nothing is."""
+    """A description of the damage that is truncated; empty if there is none."""
 
     @property
     def log(self) -> tuple[Any, ...]:
@@ -90,18 +90,18 @@ class Found(msgspec.Struct, frozen=True):
 
     @property
     def blocks(self) -> tuple[Any, ...]:
-        """Those of the chain of blocks."""
+        """The records of the block file, oldest first."""
         return self.files["blocks"].records if "blocks" in self.files else ()
 
 
 def write_superblock(superblock: Superblock) -> bytes:
-    """Its bytes: few enough for one sector, which a disk writes whole or not at all."""
+    """Encode a superblock. It fits one sector, which a disk writes atomically."""
     key = FileId(superblock.owner, SUPERBLOCK).header_key
     return wal.MAGIC + wal.frame(key, 0, encode(superblock))
 
 
 def read_superblock(data: bytes, owner: str) -> Superblock | None:
-    """The superblock of ``owner``'s disk, or None if that isn't one. Never raises."""
+    """Decode ``owner``'s superblock; None if it is damaged or another node's. Never raises."""
     if data[: len(wal.MAGIC)] != wal.MAGIC:
         return None
     payload = wal.payload_at(data, len(wal.MAGIC), FileId(owner, SUPERBLOCK).header_key, 0)
@@ -112,10 +112,10 @@ def read_superblock(data: bytes, owner: str) -> Superblock | None:
 
 
 def find(image: Mapping[str, bytes], owner: str, known: Mapping[Area, Format]) -> Found:
-    """What ``owner`` finds on a disk with the files ``image``. Never raises.
+    """Read and validate ``owner``'s files in ``image``. Never raises.
 
-    Who goes on from it first cuts every file to its reading's ``length``, syncs it, and moves
-    the marks: what a process acts on must not be lost by the next crash.
+    Before acting on the result, the caller must truncate each file to its reading's ``length``,
+    sync it and advance the marks, so that the next crash cannot lose that data.
     """
     if not any(image.values()):
         return Found({}, "its disk is empty, and it isn't new here")

@@ -18,8 +18,8 @@ class BlockExecuted(Effect, frozen=True):
 
 
 class StateInstalled(Effect, frozen=True):
-    """A validator took over the state after ``header``: fetched from others, or (``replayed``)
-    found on its own disk at boot. The roots are those of what it holds now."""
+    """A validator installed the state after ``header``, fetched from peers or (``replayed``) read
+    from its disk at boot. The roots are those of the installed state."""
 
     header: Header
     state_root: Digest
@@ -36,10 +36,10 @@ class RequestSigned(Effect, frozen=True):
 
 
 class SubmissionRefused(Effect, frozen=True):
-    """A client will never have a result for what its user handed in under ``ticket``.
+    """The submission ``ticket`` will never get a result.
 
-    ``reason``: queue-full, too much waits already; window-passed, the ledger has forgotten what
-    came of request ``number`` (0: it never had one).
+    ``reason`` is queue-full (``number`` is 0), or window-passed: the ledger no longer has the
+    result of request ``number``.
     """
 
     ticket: int
@@ -57,9 +57,8 @@ class RequestFinal(Effect, frozen=True):
 
 
 class BlocksProven(Effect, frozen=True):
-    """A light observer believes ``header``: a quorum signed it. Of the blocks before it, back to
-    the last one that it believed, ``proven`` are proven by their hashes (``header``'s included),
-    and ``skipped`` are not: nobody had them any more."""
+    """A light observer verified the quorum-signed ``header``. Of the blocks since its previous one,
+    ``proven`` are linked by hash (including ``header``) and ``skipped`` were unavailable."""
 
     header: Header
     proven: int
@@ -67,14 +66,14 @@ class BlocksProven(Effect, frozen=True):
 
 
 class ReceiptProven(Effect, frozen=True):
-    """A light observer believes ``receipt``, which concerns ``subject``."""
+    """A light observer verified ``receipt``, which concerns ``subject``."""
 
     subject: str
     receipt: Receipt
 
 
 class BalanceProven(Effect, frozen=True):
-    """A light observer believes that after block ``height`` an account holds this."""
+    """A light observer verified an account's balance after block ``height``."""
 
     height: Sequence
     account: str

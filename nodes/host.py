@@ -1,4 +1,4 @@
-"""The host of a node: what of its effects acts at once, and what waits for the disk (law 2).
+"""The host of a node: decides which effects act at once and which wait for an fsync.
 
 Sans-IO: a host reads no clock, writes no file and opens no socket. It says what may happen now; a
 driver, simulated or real, does it. This is a driver's loop:
@@ -31,8 +31,8 @@ driver, simulated or real, does it. This is a driver's loop:
 
 ``now_us`` is the driver's time and never goes back; ``clock_us`` is what the node's clock shows. A
 driver that models a CPU lets time pass between ``node.handle`` and ``host.apply``. Input is handled
-while an fsync runs. The process may end anywhere in this loop, between two effects too. What it
-has appended and not synced may be lost then, and nobody has heard of it.
+while an fsync runs. The process may end anywhere in this loop, between two effects too. Unsynced
+writes may then be lost, but no message that depends on them has been sent.
 """
 
 from __future__ import annotations
@@ -57,17 +57,17 @@ Write = Persist | Compact
 
 
 class Disk:
-    """Counts the writes of a node. Whoever keeps them, in files or in memory, derives from it."""
+    """Counts a node's writes and fsyncs. Subclasses store the data, in files or in memory."""
 
     __slots__ = ("appended", "started", "synced")
 
     def __init__(self) -> None:
         self.appended = 0
-        """All writes so far. It only grows, like the others."""
+        """The total number of writes so far."""
         self.started = 0
-        """Those that the fsync under way covers, or the last one did."""
+        """The number of writes covered by the latest fsync that started."""
         self.synced = 0
-        """Those that are durable."""
+        """The number of durable writes."""
 
     def append(self, write: Write) -> None:
         """Take a write. It is durable at the end of the next fsync that starts."""
@@ -79,8 +79,7 @@ class Disk:
         return self.started
 
     def complete(self, mark: int) -> int:
-        """The fsync for which ``start`` returned ``mark`` is done: how many writes it made
-        durable."""
+        """Finish the fsync that reaches ``mark``; return the number of newly durable writes."""
         count = mark - self.synced
         self.synced = mark
         return count
@@ -93,11 +92,11 @@ class Timers:
 
     def __init__(self) -> None:
         self.due_us: Final[dict[TimerKey, int]] = {}
-        """When they expire."""
+        """The expiry time of each running timer."""
 
     @property
     def next_us(self) -> int | None:
-        """When the next one expires, if any runs."""
+        """The earliest expiry time; None if no timer runs."""
         return min(self.due_us.values(), default=None)
 
     def set(self, now_us: int, key: TimerKey, delay_us: int) -> None:
@@ -105,7 +104,7 @@ class Timers:
         self.due_us[key] = now_us + delay_us
 
     def forget(self, key: TimerKey) -> None:
-        """``key`` doesn't run any more, if it did."""
+        """Cancel the timer ``key`` if it is running."""
         self.due_us.pop(key, None)
 
     def expire(self, now_us: int) -> TimerKey | None:
@@ -119,12 +118,12 @@ class Timers:
         return key
 
     def clear(self) -> None:
-        """The process is gone."""
+        """Cancel all timers."""
         self.due_us.clear()
 
 
 class Host:
-    """Keeps the effects of one node in order, across calls, and over the lives of its process."""
+    """Keeps one node's effects in order, delaying messages until earlier writes are durable."""
 
     __slots__ = ("_disk", "_messages", "_withheld", "timers")
 
@@ -132,13 +131,13 @@ class Host:
         self._disk: Final = disk
         self.timers: Final = Timers() if timers is None else timers
         self._messages: Final[deque[tuple[int, Send | Broadcast]]] = deque()
-        """(write that must be durable first, what to send)"""
+        """Delayed sends, each with the number of writes that must be durable first."""
         self._withheld: Final[deque[tuple[int, Any]]] = deque()
-        """(write that must be durable first, what to write down)"""
+        """Delayed trace records, each with the number of writes that must be durable first."""
 
     def apply(self, now_us: int, effects: Iterable[Effect]) -> Iterator[Effect]:
-        """Sets timers, keeps messages back that rest on writes which aren't durable yet, and yields
-        all other effects, in order: each is to be carried out before the next is asked for."""
+        """Apply timer effects, queue messages that depend on unsynced writes, and yield the rest in
+        order. The caller must carry out each effect before taking the next."""
         disk, timers = self._disk, self.timers
         for effect in effects:
             kind = type(effect)
@@ -165,15 +164,15 @@ class Host:
         return 0
 
     def release(self) -> Iterator[Send | Broadcast]:
-        """The messages that waited for writes which are durable now."""
+        """Yield the queued messages whose preceding writes are now durable."""
         messages, disk = self._messages, self._disk
         while messages and messages[0][0] <= disk.synced:
             yield messages.popleft()[1]
 
-    # The record of a run tells what a node did. It must not tell what a crash can undo.
+    # Records are emitted only after their fsync, so a crash cannot undo a recorded step.
 
     def withhold(self, what: Any) -> bool:
-        """Keeps ``what`` until every write so far is durable. False if they are: write it down."""
+        """Queue a trace record until all earlier writes are durable; False if it need not wait."""
         disk = self._disk
         if disk.appended == disk.synced and not self._withheld:
             return False
@@ -181,21 +180,21 @@ class Host:
         return True
 
     def disclose(self, durable: int | None = None) -> Iterator[Any]:
-        """What was withheld and rests on the first ``durable`` writes alone, by default on all that
-        were synced."""
+        """Yield the queued trace records that depend only on the first ``durable`` writes (default:
+        all synced writes)."""
         withheld = self._withheld
         if durable is None:
             durable = self._disk.synced
         while withheld and withheld[0][0] <= durable:
             yield withheld.popleft()[1]
 
-    # Hosts of simulated worlds outlive their processes.
+    # A simulated host is reused after its process crashes.
 
     def end(self, outlives: int = 0) -> list[Any]:
-        """The process is gone, and with it its timers and all that waited. Of what was withheld it
-        returns what rests on the first ``outlives`` writes alone: the crash left those."""
-        told = list(self.disclose(outlives))
+        """Drop timers and queues at a crash. Return the queued trace records that depend only on
+        the first ``outlives`` writes, which survived."""
+        surviving = list(self.disclose(outlives))
         self.timers.clear()
         self._messages.clear()
         self._withheld.clear()
-        return told
+        return surviving

@@ -1,11 +1,10 @@
-"""Verifies the proofs for light observers: pure functions from evidence to a header, a receipt or a
-balance, or to None (PBFT rule 29).
+"""Pure functions that build and verify proofs for light observers (PBFT rule 29).
 
-The chain of reasons: a quorum of a known committee signed a checkpoint; that names a header by
-hash; each header names the one before it; a header's roots commit to requests, receipts and
-balances. COMMITs are no reason to believe a result: they prove an order only.
+The chain of trust: a quorum of a known committee signs a checkpoint, which names a header by hash.
+Each header names its parent, and its roots commit to requests, receipts and balances. COMMITs prove
+only an order, not a result.
 
-None of these raises, whatever the evidence holds.
+The verifiers return None for invalid evidence and never raise.
 """
 
 from __future__ import annotations
@@ -30,8 +29,7 @@ _BALANCES: Final = msgspec.msgpack.Decoder(Balance)
 
 
 def chained(pieces: Items[bytes], last: Sequence, hash_: Digest) -> tuple[Header, ...] | None:
-    """The encoded headers in order, if the last is that of block ``last`` with ``hash_`` and each
-    names the one before; None if they aren't a chain that ends there."""
+    """Decode headers that form a hash chain ending at block ``last`` with ``hash_``; else None."""
     headers: list[Header] = []
     for piece in reversed(pieces):
         header = decoded(piece, HEADERS)
@@ -71,8 +69,7 @@ def receipt_under(header: Header, evidence: ReceiptEvidence) -> Receipt | None:
 
 
 def balance_under(header: Header, proof: BalanceProof) -> Balance | None:
-    """What the account holds after the header's block: nothing, if that is what is proven; None
-    if the proof doesn't hold."""
+    """The balance proven under the header's state root (zero if absent); None if invalid."""
     levels = tuple(state_tree.Level(bitmap, others) for bitmap, others in proof.levels)
     value = proof.value or None
     if not state_tree.verify(
@@ -86,7 +83,7 @@ def balance_under(header: Header, proof: BalanceProof) -> Balance | None:
 
 
 def concerns(receipt: Receipt, subject: str) -> bool:
-    """Whether a receipt is about ``subject``: it moved that account, or that party asked."""
+    """Whether ``subject`` is the receipt's client or an account in its postings."""
     return receipt.client == subject or any(p.account == subject for p in receipt.postings)
 
 

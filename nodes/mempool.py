@@ -26,41 +26,40 @@ PER_CLIENT_LIMIT: Final = 1_024
 TOTAL_LIMIT: Final = 65_536
 """Requests that may wait, all clients together."""
 PROPOSED_LIMIT: Final = 65_536
-"""Numbers of others' proposals that are remembered until they are executed or the view ends. One
-that is forgotten may be proposed twice, and executes once."""
+"""Maximum number of proposed requests remembered without being in the pool. An excess one may be
+proposed twice, but executes once."""
 
 
 def _anything(_request: Request) -> bool:
     return True
 
 
-# Plain lists in order: what is in them is bounded, and most hold one or two numbers.
+# Sorted plain lists suffice: they are bounded, and most have one or two numbers.
 
 
-def _holds(ordered: list[int], number: int) -> bool:
+def _contains(ordered: list[int], number: int) -> bool:
     place = bisect_left(ordered, number)
     return place < len(ordered) and ordered[place] == number
 
 
 class _Queue:
-    """What waits of one client."""
+    """The waiting requests of one client."""
 
     __slots__ = ("fresh", "numbers", "waiting")
 
     def __init__(self) -> None:
         self.waiting: dict[int, Request] = {}
         self.numbers: list[int] = []
-        """All that waits, in order."""
+        """The numbers of all waiting requests, ascending."""
         self.fresh: list[int] = []
-        """What waits and is in no proposal yet, in order."""
+        """The numbers of the waiting requests that are in no proposal, ascending."""
 
 
 class Mempool:
-    """Implements ``consensus.protocol.RequestPool``.
+    """A validator's waiting requests; implements ``consensus.protocol.RequestPool``.
 
-    ``acceptable`` says whether the ledger, as it stands, would execute a request: its key is the
-    sender's, and its number is free in the sender's window. It keeps strangers from filling the
-    pool under another client's name, and executed requests from coming back.
+    ``acceptable`` checks that the ledger could execute a request: the key is the sender's and the
+    number is free. This keeps forged and already executed requests out of the pool.
     """
 
     def __init__(
@@ -74,12 +73,12 @@ class Mempool:
         self._total_limit = total_limit
         self._queues: dict[NodeId, _Queue] = {}
         self._ready: list[NodeId] = []
-        """Clients with something fresh, in the order of their names."""
+        """The clients with unproposed requests, sorted by name."""
         self._cursor: NodeId = ""
         """The client served last."""
         self._digests: set[bytes] = set()
         self._proposed: set[tuple[NodeId, int]] = set()
-        """Numbers in somebody's proposal that didn't wait here: they aren't fresh if they come."""
+        """(client, number) of proposed requests not in the pool; they arrive already selected."""
         self._fresh = 0
         self._oldest: dict[NodeId, int] = {}
 
@@ -91,11 +90,11 @@ class Mempool:
 
     @property
     def waiting(self) -> int:
-        """All that waits, selected or not."""
+        """The number of requests in the pool, selected or not."""
         return len(self._digests)
 
     def add(self, request: Request) -> bool:
-        """Takes ``request`` unless its number is held already, it is stale, or there is no room."""
+        """Add ``request``; False if its number is taken, it is stale, or the pool is full."""
         client, number = request.sender, request.number
         queue = self._queues.get(client)
         if queue is not None and (
@@ -110,13 +109,13 @@ class Mempool:
         insort(queue.numbers, number)
         self._digests.add(request.digest)
         if (client, number) not in self._proposed:
-            self._freshen(client, queue, number)
+            self._make_selectable(client, queue, number)
         self._oldest[client] = queue.numbers[0]
         return True
 
     def select(self, limit: int) -> tuple[Request, ...]:
-        """Up to ``limit`` fresh requests, one client after the other; they are now selected. They
-        have ``BATCH_BYTES`` at most, or are one."""
+        """Select up to ``limit`` unproposed requests, round-robin by client. Together they fit
+        ``BATCH_BYTES``, unless there is only one."""
         chosen: list[Request] = []
         size = 0
         while self._ready and len(chosen) < limit:
@@ -128,14 +127,14 @@ class Mempool:
             size += len(request.operation)
             if size > BATCH_BYTES and chosen:
                 break
-            self._stale(client, queue, number)
+            self._make_unselectable(client, queue, number)
             chosen.append(request)
             self._cursor = client
         return tuple(chosen)
 
     def unproposed(self, limit: int) -> tuple[Request, ...]:
-        """The oldest fresh request of each client, however many those are, then the next ones, up
-        to ``limit`` and ``BATCH_BYTES`` in all; they stay fresh."""
+        """Return, without selecting, every client's oldest unproposed request, then further ones up
+        to ``limit`` and ``BATCH_BYTES`` in total."""
         queues = [self._queues[client] for client in self._ready]
         chosen = [queue.waiting[queue.fresh[0]] for queue in queues]
         size = sum(len(request.operation) for request in chosen)
@@ -151,18 +150,18 @@ class Mempool:
         return tuple(chosen)
 
     def mark_selected(self, requests: tuple[Request, ...]) -> None:
-        """A proposal holds these: what waits, or will wait, under their numbers isn't fresh."""
+        """Exclude the numbers of ``requests`` from selection, even if they arrive later."""
         for request in requests:
             client, number = request.sender, request.number
             queue = self._queues.get(client)
             if queue is None or number not in queue.waiting:
                 if len(self._proposed) < PROPOSED_LIMIT:
                     self._proposed.add((client, number))
-            elif _holds(queue.fresh, number):
-                self._stale(client, queue, number)
+            elif _contains(queue.fresh, number):
+                self._make_unselectable(client, queue, number)
 
     def release_selected(self) -> None:
-        """A new view began: all that waits is fresh again (rule 18)."""
+        """Make all waiting requests selectable again, at the start of a view (rule 18)."""
         self._proposed.clear()
         for client, queue in self._queues.items():
             if len(queue.fresh) < len(queue.numbers):
@@ -172,9 +171,8 @@ class Mempool:
                 queue.fresh = queue.numbers.copy()
 
     def remove(self, requests: tuple[Request, ...]) -> None:
-        """These were executed. Whatever waits under their numbers goes, if the ledger is done with
-        it: a forged request that failed under a client's name leaves the client's own waiting.
-        """
+        """Remove executed requests, and others whose numbers they used up. A failed forgery in a
+        client's name leaves the client's own request waiting."""
         for request in requests:
             client, number = request.sender, request.number
             self._proposed.discard((client, number))
@@ -184,20 +182,20 @@ class Mempool:
                 continue
             if held.digest == request.digest or not self._usable(held):
                 self._drop(client, queue, held)
-            elif not _holds(queue.fresh, number):
-                self._freshen(client, queue, number)
+            elif not _contains(queue.fresh, number):
+                self._make_selectable(client, queue, number)
         for client in {request.sender: None for request in requests}:
             self._drop_unusable(client)
 
     def drop_stale(self) -> None:
-        """A later state was installed: whatever it can't execute goes."""
+        """Drop the requests that the ledger can no longer execute."""
         for queue in list(self._queues.values()):
             for held in list(queue.waiting.values()):
                 if not self._acceptable(held):
                     self._drop(held.sender, queue, held)
 
     def _drop_unusable(self, client: NodeId) -> None:
-        """What the window has passed, or whose key was replaced, will never execute."""
+        """Drop a client's oldest requests that fell below its window or use a replaced key."""
         queue = self._queues.get(client)
         while queue and queue.numbers and not self._acceptable(queue.waiting[queue.numbers[0]]):
             self._drop(client, queue, queue.waiting[queue.numbers[0]])
@@ -209,21 +207,21 @@ class Mempool:
     def _usable(self, held: Request) -> bool:
         return self._acceptable is not _anything and self._acceptable(held)
 
-    def _freshen(self, client: NodeId, queue: _Queue, number: int) -> None:
+    def _make_selectable(self, client: NodeId, queue: _Queue, number: int) -> None:
         insort(queue.fresh, number)
         self._fresh += 1
         if len(queue.fresh) == 1:
             insort(self._ready, client)
 
-    def _stale(self, client: NodeId, queue: _Queue, number: int) -> None:
+    def _make_unselectable(self, client: NodeId, queue: _Queue, number: int) -> None:
         del queue.fresh[bisect_left(queue.fresh, number)]
         self._fresh -= 1
         if not queue.fresh:
             del self._ready[bisect_left(self._ready, client)]
 
     def _drop(self, client: NodeId, queue: _Queue, held: Request) -> None:
-        if _holds(queue.fresh, held.number):
-            self._stale(client, queue, held.number)
+        if _contains(queue.fresh, held.number):
+            self._make_unselectable(client, queue, held.number)
         del queue.waiting[held.number]
         del queue.numbers[bisect_left(queue.numbers, held.number)]
         self._digests.discard(held.digest)

@@ -27,7 +27,7 @@ def node_hash(left: Digest, right: Digest) -> Digest:
 
 
 def root(leaves: Sequence[bytes]) -> Digest:
-    """MTH(leaves), section 2.1.1."""
+    """The Merkle tree hash of ``leaves`` (RFC 9162, section 2.1.1)."""
     return _fold([sha256(b"\x00" + leaf).digest() for leaf in leaves])
 
 
@@ -55,7 +55,7 @@ def _split(size: int) -> int:
 
 
 def inclusion_proof(index: int, leaves: Sequence[bytes]) -> tuple[Digest, ...]:
-    """PATH(index, leaves), section 2.1.3.1: siblings from the leaf up.
+    """The sibling hashes from leaf ``index`` up to the root (RFC 9162, section 2.1.3.1).
 
     Raises ``IndexError`` unless 0 <= index < len(leaves).
     """
@@ -75,7 +75,7 @@ def inclusion_proof(index: int, leaves: Sequence[bytes]) -> tuple[Digest, ...]:
 def verify_inclusion(
     leaf: bytes, index: int, size: int, proof: Sequence[Digest], tree_root: Digest
 ) -> bool:
-    """Section 2.1.3.2: whether ``leaf`` is number ``index`` of the ``size`` under ``tree_root``."""
+    """Whether ``leaf`` is at ``index`` in the tree of ``size`` leaves (RFC 9162, 2.1.3.2)."""
     if not 0 <= index < size or not _well_formed(proof):
         return False
     position, last = index, size - 1
@@ -96,7 +96,7 @@ def verify_inclusion(
 
 
 def consistency_proof(first: int, leaves: Sequence[bytes]) -> tuple[Digest, ...]:
-    """PROOF(first, leaves), section 2.1.4.1: that the first ``first`` leaves are a prefix.
+    """Prove that the first ``first`` leaves are a prefix of the tree (RFC 9162, 2.1.4.1).
 
     Raises ``ValueError`` unless 0 < first <= len(leaves). Empty when they are equal.
     """

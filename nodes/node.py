@@ -1,4 +1,4 @@
-"""The one interface between a node and whatever hosts it (law 1: events in, effects out)."""
+"""The interface between a node and its host: events in, effects out."""
 
 from __future__ import annotations
 

@@ -1,19 +1,17 @@
 """A light observer: follows a chain without executing it, and accepts only what is proven (PBFT
 rule 29).
 
-It starts from the committee of genesis, or from a checkpoint that somebody it trusts handed it,
-unless that is too old: keys of long ago may be in anybody's hands. From there STATE-PROOFs lead
-it from committee to committee to the newest stable checkpoint; that names a header, whose hashes
-lead back to the last one that it believed, and whose roots prove receipts and balances. COMMITs
-mean nothing to it: they prove an order and no results.
+It starts from the genesis committee or from a trusted checkpoint, which must be recent because old
+keys may have leaked. STATE-PROOFs lead through the committees to the newest stable checkpoint. That
+names a header, which links by hash to the last verified one, and whose roots prove receipts and
+balances. COMMITs are not used: they prove an order, not results.
 
-It asks one validator at a time. What is right proves itself, so one honest validator is enough;
-who signed something wrong is a liar, and isn't asked again while there are others. Who doesn't
-answer is passed over. Once the whole committee was, it may have left office: then others in the
-directory are asked who follows it. ``observer_round`` holds what is gathered.
+It queries one validator at a time. Responses are self-certifying, so one honest validator suffices.
+Validators that stay silent or sign invalid responses are skipped. If the whole committee fails, the
+rest of the directory is asked for its successor. ``observer_round`` collects the responses.
 
     resting ── poll ──> committees ── a newer checkpoint ──> headers ──> balances ──> receipts
-       ^                    │ no news                           │ nobody has them         │
+       ^                    │ no news                           │ unavailable             │
        └────────────────────┴───────────────────────────────────┴─────────────────────────┘
     any ── two certified histories, or too old a checkpoint ──> stopped
 """
@@ -49,19 +47,19 @@ from nodes.observer_roster import Roster
 from nodes.observer_round import Anchor, Round
 
 POLL: Final[TimerKey] = ("poll",)
-"""Time to ask for news."""
+"""The timer for the next poll."""
 ANSWER: Final[TimerKey] = ("answer",)
-"""An answer is overdue."""
+"""The timer for the response to the outstanding query."""
 MAX_AGE_US: Final = 14 * 86_400_000_000
-"""Two weeks: how old a trusted checkpoint may be, if nobody says otherwise."""
+"""Default maximum age of a trusted checkpoint: two weeks."""
 MAX_ASSETS: Final = 64
-"""Assets whose balances are followed."""
+"""Maximum number of assets whose balances are tracked."""
 MAX_STATES: Final = 128
-"""States that are read of one STATE-PROOF."""
+"""Maximum number of states read from one STATE-PROOF."""
 
 
 class Phase(Enum):
-    """What a light observer waits for."""
+    """A light observer's state, named after the input that it awaits."""
 
     RESTING = "the next poll"
     COMMITTEES = "a state proof"
@@ -79,11 +77,11 @@ class TrustedCheckpoint(msgspec.Struct, frozen=True):
 
 
 class Observer:
-    """Implements ``nodes.node.Node`` for whoever watches a chain without keeping it.
+    """A ``Node`` that follows a chain through proofs, without keeping the ledger.
 
-    ``watch`` are accounts (or parties) whose receipts and balances it has proven; ``assets`` those
-    that it asks for from the beginning, others are added as receipts name them. It asks every
-    ``poll_us``, and gives a validator ``answer_us``; both, and ``max_age_us``, in local clock.
+    It verifies the receipts and balances of the accounts or parties in ``watch``, for ``assets``
+    and any asset seen in their receipts. It polls every ``poll_us`` and waits ``answer_us`` for a
+    response. All times are local.
     """
 
     def __init__(
@@ -109,7 +107,7 @@ class Observer:
         self.id: Final = id
         self.phase = Phase.RESTING
         self.stopped = ""
-        """Why it goes no further; empty while it does."""
+        """The reason why the observer stopped; empty while it runs."""
         self._chain: Final = chain
         self._verify: Final = verifier.verify
         self._watch: Final = watch
@@ -136,16 +134,16 @@ class Observer:
 
     @property
     def committee(self) -> Committee:
-        """The newest that was proven."""
+        """The newest proven committee."""
         return self._configurations.newest
 
     @property
     def height(self) -> Sequence:
-        """Of the newest block that it believes; all that is asked of it is proven up to there."""
+        """The height of the newest verified block."""
         return self._anchor.height
 
     def handle(self, event: Event) -> list[Effect]:
-        """Boot, Receive or TimerFired in; effects out, in order."""
+        """Handle Boot, Receive or TimerFired, and return the effects in order."""
         self._out = []
         self._verifications = 0
         self._now_us = event.now_us
@@ -156,7 +154,7 @@ class Observer:
                 case TimerFired(key=key) if key == POLL and self.phase is Phase.RESTING:
                     self._poll()
                 case TimerFired(key=key) if key == ANSWER and self._question is not None:
-                    self._pass_over()
+                    self._try_next()
                 case Receive(message=message):
                     self._receive(message)
         if self._verifications:
@@ -172,7 +170,7 @@ class Observer:
         self._ask()
 
     def _rest(self) -> None:
-        """Until the next poll; what was gathered and isn't complete is forgotten."""
+        """Discard the current round and wait for the next poll, or stop if trust has expired."""
         self.phase, self._round, self._question = Phase.RESTING, None, None
         if self._is_too_old():
             self._stop("the last checkpoint that it trusts is too old to follow from")
@@ -180,7 +178,7 @@ class Observer:
             self._out.append(SetTimer(POLL, self._poll_us))
 
     def _is_too_old(self) -> bool:
-        """Rule 29. Genesis has no age: it is what the chain is."""
+        """Whether the last verified block exceeds the maximum age; never for genesis (rule 29)."""
         made_us = self._anchor.time_us
         return made_us is not None and self._now_us - made_us > self._max_age_us
 
@@ -192,14 +190,14 @@ class Observer:
 
     def _ask(self) -> None:
         """Put the question of this phase to the validator whose turn it is."""
-        self._asked = self.roster.choose(self.committee.ids, self._strangers)
+        self._asked = self.roster.choose(self.committee.ids, self._non_members)
         self._question = self._question_now()
         self._out.append(Send(self._asked, self._question))
         self._out.append(SetTimer(ANSWER, self._answer_us))
 
     @property
-    def _strangers(self) -> tuple[NodeId, ...]:
-        """Who may know a later committee, if nobody of this one answers."""
+    def _non_members(self) -> tuple[NodeId, ...]:
+        """The non-members to ask for a later committee if no member answers."""
         if self.phase is not Phase.COMMITTEES:
             return ()
         return tuple(id_ for id_ in self._directory if id_ not in self.committee)
@@ -223,29 +221,29 @@ class Observer:
 
     def _reject(self) -> None:
         self._out.append(CancelTimer(ANSWER))
-        self._pass_over()
+        self._try_next()
 
-    def _pass_over(self) -> None:
-        """No good answer from this one: the next validator is asked, until all were."""
+    def _try_next(self) -> None:
+        """Ask the next validator, or give up on this query once all have failed."""
         self._question = None
         self.roster.turn += 1
         self.roster.tries += 1
-        if self.roster.tries < self.committee.n + len(self._strangers):
+        if self.roster.tries < self.committee.n + len(self._non_members):
             self._ask()
             return
         self.roster.tries = 0
         round_ = self._round
         if self.phase is Phase.HEADERS and round_ is not None and round_.headers:
-            round_.lowest = round_.top + 1  # nobody has those below any more
-            self._go_on()
+            round_.lowest = round_.top + 1  # no validator still has the lower ones
+            self._advance()
         elif self.phase is Phase.BALANCES and round_ is not None:
             round_.wanted.clear()  # the checkpoint is past, and its balances gone with it
-            self._go_on()
+            self._advance()
         else:
             self._rest()
 
-    def _wrong(self, answer: Message, why: str) -> None:
-        """Whoever signed this lies; what nobody signed may be anybody's, and means nothing."""
+    def _blame(self, answer: Message, why: str) -> None:
+        """Mark the signer of an invalid response as Byzantine; ignore an unauthenticated one."""
         if not self._is_signed(answer):
             return
         self.roster.liars.add(answer.sender)
@@ -255,7 +253,7 @@ class Observer:
         self._reject()
 
     def _is_signed(self, message: Message) -> bool:
-        """Whether the one that was asked signed it, in whatever epoch it is by now."""
+        """Whether the sender signed ``message`` with its current key or that of its epoch."""
         keys = []
         if message.sender in self.committee:
             keys.append(self.committee.public_key(message.sender))
@@ -269,14 +267,14 @@ class Observer:
         return False
 
     def _declined(self, answer: Message) -> None:
-        """It doesn't have that; the next one is asked at once, if it says so itself."""
+        """Ask the next validator after a signed response that the data is unavailable."""
         if self._is_signed(answer):
             self._reject()
 
     # -- answers ---------------------------------------------------------------------------
 
     def _receive(self, message: Message) -> None:
-        """Only the answer to the question at hand counts, from whom it was put to."""
+        """Dispatch the response to the outstanding query; ignore all other messages."""
         question = self._question
         if question is None or message.sender != self._asked or message.chain != self._chain:
             return
@@ -297,7 +295,7 @@ class Observer:
             self._on_receipts(message, question, round_)
 
     def _on_state_proof(self, proof: StateProof) -> None:
-        """Follow the committees that a quorum of each one before proves."""
+        """Adopt the proven committees, and start a round towards the newest checkpoint."""
         newest: CertifiedState | None = None
         for certified in proof.states[:MAX_STATES]:
             if certified.sequence <= self._anchor.height:
@@ -306,7 +304,7 @@ class Observer:
             if any(vote.epoch > committee.epoch for vote in certified.proof):
                 break  # of a committee that isn't proven here yet
             if not self._is_certified(certified, committee):
-                self._wrong(proof, "a state that no quorum of its epoch signed")
+                self._blame(proof, "a state that no quorum of its epoch signed")
                 return
             if self._configurations.learn(certified):
                 self._follow(certified)
@@ -319,7 +317,7 @@ class Observer:
             self._rest()
             return
         self._round = Round(self._anchor, newest, self._watch, self._assets)
-        self._go_on()
+        self._advance()
 
     def _is_certified(self, certified: CertifiedState, committee: Committee) -> bool:
         if len(certified.proof) > committee.n:
@@ -329,7 +327,7 @@ class Observer:
 
     def _follow(self, certified: CertifiedState) -> None:
         state = certified.state
-        self.roster.liars.clear()  # who is in the new committee has another word
+        self.roster.liars.clear()  # a new committee starts unblamed
         cause = f"epoch {state.epoch}: {', '.join(state.committee.ids)}"
         event = "committee-followed"
         self._out.append(Milestone(event, 0, state.sequence, state.digest, cause))
@@ -347,7 +345,7 @@ class Observer:
             self._declined(answer)
 
     def _on_receipts(self, answer: ReceiptProof, question: FetchReceipts, round_: Round) -> None:
-        """That nothing is left out isn't proven by the answer itself: it takes somebody's word."""
+        """Verify a receipts response. It must be signed, as it cannot prove its completeness."""
         if (answer.first, answer.subject) != (round_.from_block, question.subject):
             return
         if answer.through < answer.first:
@@ -358,21 +356,21 @@ class Observer:
         readers = {*round_.readers, answer.sender}
         why = round_.add_receipts(answer)
         if why and len(readers) > 1 and not round_.readers:
-            # Something is left out, and two have told parts of it: either may be the one.
+            # A receipt is missing, but several validators supplied parts: blame none of them.
             self._reject()
         else:
             self._judge(answer, why)
 
     def _judge(self, answer: Message, why: str) -> None:
         if why:
-            self._wrong(answer, why)
+            self._blame(answer, why)
         else:
             self._answered()
-            self._go_on()
+            self._advance()
 
     # -- a round ---------------------------------------------------------------------------
 
-    def _go_on(self) -> None:
+    def _advance(self) -> None:
         """Ask for the next thing that is missing, or end the round."""
         round_ = self._round
         assert round_ is not None
@@ -386,13 +384,13 @@ class Observer:
         elif round_.unread:
             self.phase = Phase.RECEIPTS
         else:
-            self._believe(round_)
+            self._finish_round(round_)
             self._rest()
             return
         self._ask()
 
-    def _believe(self, round_: Round) -> None:
-        """All of it is proven."""
+    def _finish_round(self, round_: Round) -> None:
+        """Emit the results of a completed round and move the trust anchor to its target."""
         self._out.append(BlocksProven(round_.tip, len(round_.headers), round_.skipped))
         for subject, receipts in round_.receipts.items():
             self._out.extend(ReceiptProven(subject, receipt) for receipt in receipts)

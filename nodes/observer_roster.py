@@ -8,22 +8,22 @@ from consensus.types import NodeId
 
 
 class Roster:
-    """The members of the committee take turns, past liars. After all of them come strangers."""
+    """Picks the node to query: members in turn, skipping Byzantine ones, then non-members."""
 
     def __init__(self) -> None:
         self.liars: Final[set[NodeId]] = set()
-        """Validators of this committee that signed something wrong."""
+        """Members of the current committee that signed an invalid response."""
         self.tries = 0
-        """Validators that had no good answer to the question at hand."""
+        """The number of nodes that failed to answer the current query."""
         self.turn = 0
-        """Whose turn it is, by place in the committee."""
-        self._stranger = 0
+        """The committee position of the member to query."""
+        self._next_non_member = 0
 
-    def choose(self, members: tuple[NodeId, ...], strangers: tuple[NodeId, ...]) -> NodeId:
-        """Who gets the question at hand."""
+    def choose(self, members: tuple[NodeId, ...], non_members: tuple[NodeId, ...]) -> NodeId:
+        """Return the recipient of the current query."""
         if self.tries >= len(members):
-            chosen = strangers[self._stranger % len(strangers)]
-            self._stranger += 1
+            chosen = non_members[self._next_non_member % len(non_members)]
+            self._next_non_member += 1
             return chosen
         self.turn %= len(members)
         ring = (*members[self.turn :], *members[: self.turn])

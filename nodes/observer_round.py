@@ -1,12 +1,11 @@
-"""One step of a light observer: from its last proven block to a newer certified one.
+"""One step of a light observer, from its last verified block to a newer certified one.
 
-A round gathers what validators answer, in this order: the headers between the two, the balances
-after the newer one, the receipts of the blocks between. Each ``add`` says what is wrong with an
-answer, and takes nothing of one that is wrong. Nothing counts before the round is over.
+A round collects the headers in between, then the final balances, then the receipts. Each ``add``
+method accepts a response or returns the reason for rejecting it. Results count only once the round
+is complete.
 
-A balance and a receipt are proven each by itself; that no receipt was left out follows from both:
-what an account held, and what its receipts moved, is what it holds. (A receipt that moved
-nothing, or several whose movements cancel out, can be kept from an observer; never changed.)
+Receipts are complete if the old balance plus their postings equals the new balance. Receipts
+without a net effect can therefore be withheld from an observer, but never altered.
 """
 
 from __future__ import annotations
@@ -25,25 +24,25 @@ from nodes.proof_server import MAX_HEADERS
 from nodes.state_tree import EMPTY_ROOT
 
 MAX_GAP: Final = 1024
-"""Blocks that one round links up; of those further back the receipts are given up."""
+"""Maximum number of blocks verified in one round; receipts of older ones are skipped."""
 PARTITIONS: Final = ("free", "reserved", "frozen")
 
 Holdings = dict[tuple[str, str], Balance]
-"""What is held by (account, asset)."""
+"""Balances by (account, asset)."""
 
 
 class Anchor(msgspec.Struct, frozen=True):
-    """What is believed so far: a block, and balances after it. Height 0 is genesis."""
+    """The observer's last verified block and the balances after it. Height 0 is genesis."""
 
     height: Sequence
     hash: Digest
     time_us: int | None
-    """Block time; None at genesis, whose age nobody judges."""
+    """Block time; None for genesis, which never expires."""
     balances: Holdings = {}
 
 
 class Round:
-    """Gathers what leads from ``anchor`` to ``target``."""
+    """Collects and verifies the headers, balances and receipts from ``anchor`` to ``target``."""
 
     def __init__(
         self, anchor: Anchor, target: CertifiedState, watch: tuple[str, ...], assets: list[str]
@@ -55,14 +54,14 @@ class Round:
         self.wanted: list[tuple[str, str]] = [(name, asset) for name in watch for asset in assets]
         """Balances still to ask for."""
         self.unread: list[str] = list(watch)
-        """Subjects whose receipts are still to be had."""
+        """The watched accounts or parties whose receipts are still to be fetched."""
         self._anchor: Final = anchor
         self.lowest: Sequence = max(anchor.height + 1, target.sequence - MAX_GAP + 1)
-        """The block down to which headers are wanted; higher if nobody has that one any more."""
+        """The lowest height whose header is wanted; raised if no validator still has it."""
         self.read: Sequence = 0
         """The block up to which the receipts of ``unread[0]`` are read."""
         self.readers: list[NodeId] = []
-        """Who gave those."""
+        """The validators that supplied the current subject's receipts so far."""
 
     # -- headers -------------------------------------------------------------------------
 
@@ -78,17 +77,17 @@ class Round:
 
     @property
     def expected(self) -> Digest:
-        """What the header of block ``top`` must hash to."""
+        """The hash that the highest missing header must have."""
         above = self.headers.get(self.top + 1)
         return self.target.state.header_hash if above is None else above.parent
 
     @property
     def first(self) -> Sequence:
-        """The lowest block to ask for at once."""
+        """The lowest height of the next header request."""
         return max(self.lowest, self.top - MAX_HEADERS + 1)
 
     def add_headers(self, answer: Headers) -> str:
-        """Take the headers up to ``top``. Returns what is wrong with them."""
+        """Verify and store headers; return the reason for rejecting them, or an empty string."""
         if len(answer.headers) > self.top - self.first + 1:
             return "more headers than were asked for"
         headers = chained(answer.headers, self.top, self.expected)
@@ -99,25 +98,24 @@ class Round:
 
     @property
     def contradicts(self) -> bool:
-        """Whether the chain goes back past what is believed already without meeting it: then
-        quorums signed two histories."""
+        """Whether the new headers do not extend the anchor, so quorums signed two histories."""
         low = self.headers.get(self._anchor.height + 1)
         return low is not None and low.parent != self._anchor.hash
 
     @property
     def skipped(self) -> int:
-        """Blocks between anchor and target whose headers nobody had."""
+        """The number of blocks between anchor and target whose headers were not obtained."""
         return self.target.sequence - self._anchor.height - len(self.headers)
 
     # -- balances ------------------------------------------------------------------------
 
     @property
     def is_empty(self) -> bool:
-        """Whether nobody at all has anything: then absence needs no branches."""
+        """Whether the state tree is empty, in which case a proof of absence is empty too."""
         return self.tip.state_root == EMPTY_ROOT
 
     def add_balance(self, answer: BalanceProof) -> str:
-        """Take the first of ``wanted``. Returns what is wrong with it."""
+        """Verify and store the next wanted balance; return the reason for a rejection, if any."""
         balance = balance_under(self.tip, answer)
         if balance is None:
             return f"a balance of {answer.account} that the state root doesn't hold"
@@ -128,11 +126,11 @@ class Round:
 
     @property
     def from_block(self) -> Sequence:
-        """The first block to ask for, of the receipts of ``unread[0]``."""
+        """The first height of the next receipts request."""
         return max(self.read, self.top) + 1
 
     def add_receipts(self, answer: ReceiptProof) -> str:
-        """Take receipts of ``unread[0]``. Returns what is wrong with them."""
+        """Verify and store the current subject's receipts; return any reason for rejection."""
         subject = self.unread[0]
         found: list[Receipt] = []
         place = (self.from_block, -1)
@@ -182,10 +180,10 @@ class Round:
                 return False
         return True
 
-    # -- the end -------------------------------------------------------------------------
+    # -- results -----------------------------------------------------------------------
 
     def end(self) -> Anchor:
-        """What is believed from now on."""
+        """The new trust anchor after this round."""
         return Anchor(self.target.sequence, self.tip.hash, self.tip.time_us, self.balances)
 
     def assets(self) -> list[str]:

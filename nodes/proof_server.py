@@ -1,8 +1,7 @@
-"""Answers light observers: headers, receipts and balances with their proofs.
+"""Serves headers, receipts and balances with their proofs to light observers.
 
-Nobody needs to believe it (PBFT rule 29), so whoever is configured as an observer may ask,
-unsigned. Each gets each thing once per half status interval, a bounded number of things, and
-each of a bounded size (rule 32).
+Responses are self-certifying (PBFT rule 29), so configured observers may query unsigned. Responses
+are limited in rate and size (rule 32).
 """
 
 from __future__ import annotations
@@ -31,23 +30,22 @@ from nodes.light_proofs import evidence_of
 from nodes.state_tree import StateTree
 
 QUESTIONS: Final[tuple[type[Message], ...]] = (FetchHeaders, FetchReceipts, FetchBalance)
-"""What only light observers ask."""
+"""The query types that only light observers send."""
 QUESTIONS_PER_INTERVAL: Final = 64
 """Answers that one observer gets within half a status interval."""
 MAX_HEADERS: Final = 64
-"""Headers in one answer, and blocks that are searched for receipts for one."""
+"""Maximum number of headers returned, or blocks searched for receipts, per response."""
 MAX_RECEIPTS: Final = 64
 """Receipts in one answer, unless a single block has more that concern the subject."""
 
 TREES_KEPT: Final = 16
-"""Checkpoints whose balances can be asked for, the newest."""
+"""Number of recent checkpoints for which balances can be proven."""
 
 
 class ProofServer:
-    """Answers the questions of ``observers`` from what one validator executed.
+    """Answers the queries of ``observers`` from one validator's blocks and states.
 
-    ``blocks(first, last)`` gives those of them that it still has, in order. Answers are made in
-    the name ``id_``, unsigned.
+    ``blocks(first, last)`` returns the retained blocks in that range. Responses are unsigned.
     """
 
     def __init__(
@@ -71,26 +69,25 @@ class ProofServer:
         }
 
     def keep(self, sequence: Sequence, tree: StateTree) -> None:
-        """``tree`` is the state after checkpoint ``sequence``: trees share what didn't change."""
+        """Retain the state tree of checkpoint ``sequence``, evicting the oldest if necessary."""
         self._trees.pop(sequence, None)
         self._trees[sequence] = tree
         if len(self._trees) > TREES_KEPT:
             del self._trees[next(iter(self._trees))]
 
     def may_ask(self, question: Message, now_us: int) -> bool:
-        """Whether to answer: an observer's question of this chain, and not too many of them."""
+        """Whether a query comes from a configured observer of this chain, within its rate limit."""
         if question.sender not in self._observers or question.chain != self._chain:
             return False
         what = (question.TYPE, question.epoch, question.body())
         return self._answers.allow(question.sender, what, now_us, QUESTIONS_PER_INTERVAL)
 
     def answer(self, question: Message, epoch: int, now_us: int) -> Message | None:
-        """The answer to one of ``QUESTIONS``, to be signed and sent to who asked; None for none.
+        """Build the unsigned response to a query, or None if the query is refused.
 
-        What this validator doesn't have (yet, or any more) is answered with no headers, no blocks
-        read, or the balance of an empty tree: others may have it.
+        Unavailable data gives an empty response, so that the observer asks another validator.
         """
-        if isinstance(question, FetchReceipts | FetchBalance) and not _named(question):
+        if isinstance(question, FetchReceipts | FetchBalance) and not _names_are_bounded(question):
             return None
         if not self.may_ask(question, now_us):
             return None
@@ -131,8 +128,8 @@ class ProofServer:
         return self._blocks(max(1, first), last) if last >= max(1, first) else ()
 
 
-def _named(question: FetchReceipts | FetchBalance) -> bool:
-    """Whether its names are of a bounded length."""
+def _names_are_bounded(question: FetchReceipts | FetchBalance) -> bool:
+    """Whether all names in the query are within the length limit."""
     names = (
         (question.subject,)
         if isinstance(question, FetchReceipts)

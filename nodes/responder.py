@@ -1,7 +1,4 @@
-"""Answers clients and observers from executed blocks.
-
-None of it concerns the replica, so it is asked first.
-"""
+"""Answers clients and observers from executed blocks, before a message reaches the replica."""
 
 from __future__ import annotations
 
@@ -24,14 +21,13 @@ from nodes.proof_server import QUESTIONS, ProofServer
 M = TypeVar("M", bound=Message)
 
 PROOFS_PER_PARTY: Final = 4
-"""Signed FETCH-PROOFs of one party that are answered per half interval, each another."""
+"""Maximum distinct signed FETCH-PROOFs answered per party and half status interval."""
 
 
 class Responder:
-    """Answers in the name of one validator, and signs for it.
+    """Builds and signs one validator's responses to clients and observers.
 
-    ``environment`` is what its replica was made from; ``blocks(first, last)`` gives those blocks
-    of its chain that it still has, in order.
+    ``blocks(first, last)`` returns the validator's retained blocks in that range.
     """
 
     def __init__(
@@ -53,21 +49,20 @@ class Responder:
             self._id, self._chain, environment.observers, half_interval_us, blocks
         )
         self._proven: Final = Answers(half_interval_us)
-        """Which FETCH-PROOFs were answered."""
+        """Rate limiter for signed FETCH-PROOFs."""
         self.table: Final[dict[type[Message], Callable[[Any, int], list[Effect] | None]]] = {
             Request: self._answer_again,
             FetchProof: self._prove_committees,
             **dict.fromkeys(QUESTIONS, self._prove),
         }
-        """What to do with (message, local time), by type; None comes back of what is the
-        replica's after all."""
+        """Handlers of (message, local time) by type; a None result defers to the replica."""
 
     def _answer_again(self, request: Request, _now_us: int) -> list[Effect] | None:
-        """The cached reply for a request that was executed, or ``PASSED`` for one that the window
-        has left behind (rule 30); None to go on.
+        """Resend the cached reply to an executed request, or ``PASSED`` if it is below the window
+        (rule 30). Return None for a new request.
 
-        Only what is signed is worth a signature (rule 32). The key may be one that the client has
-        replaced since: whoever lost the reply to that very request still signs with the old one.
+        The request must be signed (rule 32), but any key is accepted: a client that lost the reply
+        to its own key rotation retransmits under the old key.
         """
         result = self._ledger.cached_reply(request.sender, request.number)
         if result is None:
@@ -82,7 +77,7 @@ class Responder:
         return [*self.replies((request,), (result,)), Compute(signatures=1, verifications=1)]
 
     def _prove_committees(self, question: FetchProof, now_us: int) -> list[Effect]:
-        """Rule 29: a party of the ledger may ask who validates now, and so may an observer."""
+        """Answer a party's or observer's FETCH-PROOF with the chain of committees (rule 29)."""
         party = self._ledger.get("party", question.sender)
         if question.chain != self._chain:
             return []
@@ -107,7 +102,7 @@ class Responder:
         return [Send(to, self.signed(proof)), cost]
 
     def _prove(self, question: Message, now_us: int) -> list[Effect]:
-        """Rule 29: what a light observer wants to see, with its proof."""
+        """Answer a light observer's query with a signed proof (rule 29)."""
         answer = self.proofs.answer(question, self._replica.committee.epoch, now_us)
         if answer is None:
             return []
@@ -125,8 +120,7 @@ class Responder:
         return replies
 
     def signed(self, message: M) -> M:
-        """``message`` under the key that the committee in force holds for this validator; who is
-        no member signs nothing, and what it serves proves itself (rule 29)."""
+        """Sign ``message`` with this validator's current key; a non-member leaves it unsigned."""
         signer = self._signer
         return message if signer is None else signed(message, signer)
 

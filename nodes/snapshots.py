@@ -27,12 +27,12 @@ from nodes.tree_pieces import Puzzle, cut
 from nodes.wal import decoded
 
 Trees = tuple[StateTree, StateTree]
-"""The state's, and the reply table's."""
+"""The state tree and the reply table's tree."""
 
 STABLE_KEPT: Final = 2
-"""Stable snapshots that others can fetch."""
+"""Number of stable snapshots retained for peers to fetch."""
 SNAPSHOTS_KEPT: Final = 64
-"""Snapshots, stable or not: windows are far shorter."""
+"""Maximum number of retained snapshots, stable or not; far more than a window spans."""
 HEADER: Final = "header"
 STATE: Final = "state/"
 REPLIES: Final = "replies/"
@@ -57,10 +57,10 @@ class Snapshot(msgspec.Struct, frozen=True):
 
 
 class Snapshots:
-    """Implements ``consensus.protocol.StateStore``."""
+    """Serves and assembles checkpoint states; implements ``consensus.protocol.StateStore``."""
 
     def __init__(self, own: Callable[[], Trees]) -> None:
-        """``own`` gives the state as it is: of it, only what differs is fetched."""
+        """``own`` returns the current local trees, so that only differences are fetched."""
         self._own: Final = own
         self._held: Final[SortedDict[Sequence, Snapshot]] = SortedDict()
         self._stable: list[Sequence] = []
@@ -69,12 +69,12 @@ class Snapshots:
         self._entries: Puzzle | None = None
         self._replies: Puzzle | None = None
         self._earlier: Puzzle | None = None
-        """Of the state's pieces what was found for an earlier target."""
+        """The partly assembled state tree of an earlier target, for reuse."""
 
-    # -- for others ---------------------------------------------------------------------
+    # -- serving -----------------------------------------------------------------------
 
     def keep(self, snapshot: Snapshot) -> None:
-        """A checkpoint was reached."""
+        """Retain the snapshot of a checkpoint, evicting the oldest if necessary."""
         self._held[snapshot.state.sequence] = snapshot
         if len(self._held) > SNAPSHOTS_KEPT:
             self._held.popitem(0)
@@ -85,13 +85,12 @@ class Snapshots:
         return found
 
     def settle(self, sequence: Sequence) -> None:
-        """The state at ``sequence`` is stable: of those before it, one is kept besides."""
+        """Mark ``sequence`` as stable and drop snapshots older than the previous stable one."""
         self._stable = [*self._stable, sequence][-STABLE_KEPT:]
         while self._held and self._held.peekitem(0)[0] < self._stable[0]:
             self._held.popitem(0)
 
     def piece(self, sequence: Sequence, path: str) -> bytes | None:
-        """See ``StateStore``."""
         snapshot = self.get(sequence)
         if snapshot is None:
             return None
@@ -107,20 +106,19 @@ class Snapshots:
     # -- fetching -----------------------------------------------------------------------
 
     def aim(self, state: CheckpointState) -> None:
-        """See ``StateStore``."""
         if self._entries is not None:
             self._earlier = self._entries
-        before, self._replies = self._replies, Puzzle(state.reply_root, *self._at_hand(1))
+        before, self._replies = self._replies, Puzzle(state.reply_root, *self._local_trees(1))
         if before is not None:
             self._replies.resume(before)
         self._target = state
         self._header = self._entries = None
 
-    def _at_hand(self, which: int) -> list[StateTree]:
+    def _local_trees(self, which: int) -> list[StateTree]:
         return [self._own()[which], *(held.trees[which] for held in self._held.values())]
 
     def missing(self) -> Iterator[str]:
-        """See ``StateStore``: the header first, it says what else there is."""
+        """Yield the paths of missing pieces. State pieces need the header's root first."""
         if self._entries is None:
             yield HEADER
         else:
@@ -129,7 +127,6 @@ class Snapshots:
             yield from (REPLIES + prefix for prefix in self._replies.missing)
 
     def add(self, path: str, piece: bytes) -> bool:
-        """See ``StateStore``."""
         if path == HEADER:
             return self._add_header(piece)
         if path.startswith(STATE) and self._entries is not None:
@@ -145,13 +142,13 @@ class Snapshots:
         if not tree_pieces.is_right(header.hash, self._target.header_hash):
             return False
         self._header = header
-        self._entries = Puzzle(header.state_root, *self._at_hand(0))
+        self._entries = Puzzle(header.state_root, *self._local_trees(0))
         if self._earlier is not None:
             self._entries.resume(self._earlier)
         return True
 
     def take(self) -> Snapshot:
-        """The state that was aimed at; nothing of it is missing."""
+        """Return the completely fetched snapshot and reset for the next transfer."""
         assert self._target is not None
         assert self._header is not None
         assert self._entries is not None

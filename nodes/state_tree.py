@@ -1,6 +1,6 @@
 """An authenticated map: a 16-ary hash trie of immutable nodes, with proofs for single keys.
 
-A key's path is the SHA-256 of the key in hexadecimal; a leaf hangs at the first depth where its
+A key's path is the SHA-256 of the key in hexadecimal; a leaf sits at the first depth where its
 path is alone, so the shape, and with it the root, depends on the contents only and never on
 the order in which they came. ``update`` takes all changes of a block at once: each node above
 a change is rebuilt and hashed once, everything else is shared with the tree before.
@@ -26,13 +26,13 @@ WIDTH: Final = 16
 _POSITION: Final = {digit: position for position, digit in enumerate("0123456789abcdef")}
 MAX_DEPTH: Final = 2 * DIGEST_SIZE
 _HASHES_START: Final = 3
-"""In what a branch hashes, after the prefix and the bitmap."""
+"""Offset of the child hashes in a branch's hash input, after the prefix and the bitmap."""
 _PATH: Final = itemgetter(0)
 EMPTY_ROOT: Final[Digest] = ZERO_DIGEST
 
 
 class Leaf(msgspec.Struct, frozen=True, eq=False, gc=False):
-    """A key and its value, and where they hang. Made by ``leaf_of``."""
+    """A trie leaf: a key, its value and its path. Built by ``leaf_of``."""
 
     path: str
     key: bytes
@@ -47,8 +47,8 @@ class Branch(msgspec.Struct, frozen=True, eq=False, gc=False):
     bitmap: int
     children: list[Node | None]
     hashed: bytes
-    """What ``hash`` is the hash of: the children's hashes are kept joined, so that a change of one
-    child visits that child alone. Among millions of entries the others are far away in memory."""
+    """The input of ``hash``. It is cached so that updating one child does not read the others,
+    which would miss the CPU cache in a large tree."""
     hash: Digest
 
 
@@ -57,13 +57,13 @@ _Change: TypeAlias = tuple[str, Leaf | None]
 
 
 def leaf_of(path: str, key: bytes, value: bytes) -> Leaf:
-    """``key`` at its path (``path_of``) with ``value``."""
+    """Build the leaf for ``key`` and ``value``; ``path`` must be ``path_of(key)``."""
     value_hash = sha256(value).digest()
     return Leaf(path, key, value, value_hash, _leaf_hash(path, value_hash))
 
 
 def branch_of(bitmap: int, children: list[Node | None]) -> Branch:
-    """The inner node of these children."""
+    """Build the inner node with the given children."""
     hashed = _joined(bitmap, [child.hash for child in children if child is not None])
     return Branch(bitmap, children, hashed, sha256(hashed).digest())
 
@@ -73,7 +73,7 @@ def _leaf_hash(path: str, value_hash: Digest) -> Digest:
 
 
 def branch_hash(bitmap: int, hashes: Sequence[Digest]) -> Digest:
-    """Of a branch with these children."""
+    """The hash of a branch, from its bitmap and its children's hashes."""
     return sha256(_joined(bitmap, hashes)).digest()
 
 
@@ -83,7 +83,7 @@ def _joined(bitmap: int, hashes: Sequence[Digest]) -> bytes:
 
 @lru_cache(maxsize=1 << 17)
 def path_of(key: bytes) -> str:
-    """Where ``key`` hangs: its SHA-256 in hexadecimal (remembered: keys recur)."""
+    """The trie path of ``key``: its SHA-256 in hexadecimal. Cached, because keys recur."""
     return sha256(key).hexdigest()
 
 
@@ -99,7 +99,7 @@ class Proof(msgspec.Struct, frozen=True):
 
     levels: tuple[Level, ...]
     neighbour: tuple[str, Digest] | None = None
-    """For absence: path and value hash of the one leaf that hangs in the key's place."""
+    """In a proof of absence, the path and value hash of the leaf found in the key's place."""
 
 
 class StateTree:
@@ -109,7 +109,7 @@ class StateTree:
 
     def __init__(self, top: Node | None = None) -> None:
         self.top: Final = top
-        """The root's node; None: empty."""
+        """The root node; None for an empty tree."""
 
     @property
     def root(self) -> Digest:
@@ -141,7 +141,7 @@ class StateTree:
             yield leaf.key, leaf.value
 
     def changes_to(self, after: StateTree) -> tuple[tuple[bytes, bytes | None], ...]:
-        """What ``update`` needs to make ``after`` of this tree; what both share isn't visited."""
+        """The changes that ``update`` needs to turn this tree into ``after``."""
         changes: dict[bytes, bytes | None] = {}
         _collect(self.top, after.top, changes)
         return tuple(changes.items())
@@ -177,7 +177,7 @@ def leaves_of(node: Node | None) -> Iterator[Leaf]:
 
 
 def _collect(before: Node | None, after: Node | None, changes: dict[bytes, bytes | None]) -> None:
-    """Into ``changes``: the leaves of ``after`` that ``before`` lacks, None for those it lost."""
+    """Add the differences between two subtrees to ``changes``, with None for removed keys."""
     if before is not None and after is not None and before.hash == after.hash:
         return
     if isinstance(before, Branch) and isinstance(after, Branch):
@@ -194,7 +194,7 @@ def _collect(before: Node | None, after: Node | None, changes: dict[bytes, bytes
 
 
 def _merge(node: Node | None, items: list[_Change], depth: int) -> Node | None:
-    """``node`` (at ``depth``) after ``items``, sorted by path, all under its prefix."""
+    """Apply changes, sorted by path and all under its prefix, to the subtree ``node``."""
     if len(items) == 1:
         path, leaf = items[0]
         return _merge_one(node, path, leaf, depth)
@@ -211,7 +211,7 @@ def _merge(node: Node | None, items: list[_Change], depth: int) -> Node | None:
 
 
 def _merge_one(node: Node | None, path: str, leaf: Leaf | None, depth: int) -> Node | None:
-    """The same for one change, which is what most branches of a large tree see."""
+    """Fast path of ``_merge`` for a single change, the usual case in a large tree."""
     if not isinstance(node, Branch):
         if node is None or node.path == path:
             return leaf
@@ -235,8 +235,7 @@ def _merge_one(node: Node | None, path: str, leaf: Leaf | None, depth: int) -> N
 
 
 def _folded(bitmap: int, children: list[Node | None]) -> Node | None:
-    """The branch of these children; of at most one child nothing is left, or a leaf that takes
-    the branch's place."""
+    """Build a branch, collapsing it to None if it is empty, or to its only child if a leaf."""
     if not bitmap & (bitmap - 1):
         only = children[bitmap.bit_length() - 1] if bitmap else None
         if not isinstance(only, Branch):
@@ -245,7 +244,7 @@ def _folded(bitmap: int, children: list[Node | None]) -> Node | None:
 
 
 def _with_leaf(leaf: Leaf | None, items: list[_Change]) -> list[Leaf]:
-    """The leaves that a place with at most one leaf has after ``items``, sorted by path."""
+    """The sorted leaves that result from applying ``items`` to a subtree of at most one leaf."""
     leaves = [item for _, item in items if item is not None]
     if leaf is not None and all(path != leaf.path for path, _ in items):
         leaves.append(leaf)

@@ -1,11 +1,10 @@
 """The file in which a validator's state outlives a crash: blocks, and snapshots between them.
 
-    blocks …  whole snapshot  blocks …  snapshot  blocks …  snapshot  …
+    blocks …  full snapshot  blocks …  snapshot  blocks …  snapshot  …
 
-A snapshot says what changed since the one before it, so it costs what changed; a boot starts from
-the last one that a quorum has signed, and executes the blocks after it. Now and then, at a
-stable checkpoint, the file is replaced by a shorter one that begins with a few blocks for others
-who lag, and one whole snapshot: as often as makes it cost no more than what was written since.
+A snapshot is a delta to the previous one. A boot starts from the last stable snapshot and executes
+the blocks after it. At a stable checkpoint the file is compacted to a few blocks for lagging peers
+and one full snapshot, once the data written since the last compaction outweighs that cost.
 
 Blocks and snapshots share one file, so one can't be durable without what comes before it; an
 installed state is one record, there or not there.
@@ -31,14 +30,14 @@ from nodes.snapshots import Snapshot, Snapshots, Trees
 from nodes.state_tree import StateTree
 
 REWRITE_AFTER: Final = 512
-"""Entries and transactions that are written, at least, between two replacements of the file."""
+"""Minimum number of entries and transactions written between two compactions of the file."""
 
 
 Backs = Callable[[Any], Place | None]
 
 
 class SnapshotRecord(msgspec.Struct, frozen=True, tag="snapshot"):
-    """The state at a checkpoint, as what changed since the record before it, or ``whole``."""
+    """A checkpoint's state, as a delta to the previous snapshot or, if ``whole``, in full."""
 
     state: CheckpointState
     header: Header
@@ -46,28 +45,28 @@ class SnapshotRecord(msgspec.Struct, frozen=True, tag="snapshot"):
     replies: tuple[tuple[bytes, bytes | None], ...]
     whole: bool = False
     proof: tuple[Checkpoint, ...] = ()
-    """What makes it stable, where that was known; else the vote log may say so."""
+    """The CHECKPOINTs that make this state stable; if empty, the vote log may have them."""
     epochs: tuple[CertifiedState, ...] = ()
-    """With ``proof``: the ends of the epochs before, which lead to who signed it."""
+    """The final checkpoints of earlier epochs, which prove the committee that signed ``proof``."""
 
 
 class Start(msgspec.Struct, frozen=True):
-    """What a boot begins with."""
+    """The snapshot and blocks from which a validator boots."""
 
     snapshot: Snapshot | None
-    """None: genesis."""
+    """The last stable snapshot; None to start from genesis."""
     certified: CertifiedState | None
     epochs: tuple[CertifiedState, ...]
     kept: list[Block]
-    """Blocks that lead up to the snapshot, for others who lag."""
+    """Blocks up to the snapshot, retained for lagging peers."""
     blocks: list[Block]
-    """Blocks after it, to be executed."""
+    """The blocks after the snapshot, to be executed again."""
     reset: Effect | None = None
-    """What to write first, if what is there is of no use."""
+    """A write to perform first, which removes unusable records from the file."""
 
 
 class StoreFile:
-    """Writes the file of one validator."""
+    """Writes, compacts and reads one validator's file of blocks and snapshots."""
 
     def __init__(
         self,
@@ -76,24 +75,24 @@ class StoreFile:
         rewrite_after: int,
         backs: Backs | None,
     ) -> None:
-        """``backs``: see ``Declaration``."""
+        """``opening`` are the genesis trees; ``backs`` is ``Declaration.backs``."""
         self._owner: Final = owner
         self._backs: Final = backs
         self._opening: Final = opening
         self._rewrite_after: Final = rewrite_after
         self._last: Trees = opening
-        """What the last snapshot in the file held."""
+        """The trees of the last snapshot in the file: the base of the next delta."""
         self._weight = 0
-        """Written since the file was replaced."""
+        """The number of records, entries and transactions written since the last compaction."""
         self._whole = 0
-        """What it was replaced by."""
+        """The number of records and entries in the base that the last compaction wrote."""
         self._recorded: frozenset[int] = frozenset()
-        """Checkpoints after the start that the file had at boot."""
+        """The checkpoints after the boot snapshot whose snapshots were already in the file."""
 
     # -- writing ------------------------------------------------------------------------
 
     def block(self, block: Block) -> Effect:
-        """A block was executed."""
+        """Return the write that appends an executed block."""
         self._weight += 1 + len(block.batch.requests)
         return Persist("blocks", block)
 
@@ -103,7 +102,7 @@ class StoreFile:
         proof: tuple[Checkpoint, ...] = (),
         epochs: tuple[CertifiedState, ...] = (),
     ) -> Effect:
-        """A checkpoint was reached, or (with ``proof``) a state was fetched."""
+        """Return the write that appends a checkpoint's state; fetched states have a ``proof``."""
         record = self._record(snapshot, proof, epochs)
         self._weight += 1 + len(record.entries) + len(record.replies)
         return Persist("blocks", record)
@@ -136,8 +135,8 @@ class StoreFile:
         snapshots: Snapshots,
         keep: int,
     ) -> list[Effect]:
-        """``certified`` is stable: replace the file if that is worth it. ``keep`` blocks up to
-        it stay for others."""
+        """Compact the file at a stable checkpoint if enough was written, retaining ``keep`` blocks
+        up to it for lagging peers."""
         snapshot = snapshots.get(certified.sequence)
         if snapshot is None or self._weight < max(self._rewrite_after, self._whole):
             return []
@@ -157,7 +156,7 @@ class StoreFile:
     # -- booting ------------------------------------------------------------------------
 
     def read(self, records: Sequence[Any], log: Iterable[Any]) -> Start:
-        """What the file, and the proof in the vote log, are good for."""
+        """Choose the snapshot and blocks to boot from, given the file and the vote log."""
         log = tuple(log)
         backed = records
         if self._backs is not None:
@@ -190,14 +189,14 @@ class StoreFile:
         )
 
     def replayed(self, snapshot: Snapshot) -> list[Effect]:
-        """A checkpoint was reached again at boot: to be written if the crash cut it off."""
+        """Return the write for a snapshot reached during replay, if the crash had lost it."""
         if snapshot.state.sequence not in self._recorded:
             return [self.snapshot(snapshot)]
         self._last = snapshot.trees
         return []
 
     def _fold(self, records: Sequence[Any]) -> Snapshot | None:
-        """The last snapshot of ``records``; None if what is there doesn't add up to it."""
+        """Rebuild the last snapshot from the deltas; None if the result has the wrong roots."""
         trees = self._opening
         last: SnapshotRecord | None = None
         for record in records:
@@ -213,12 +212,11 @@ class StoreFile:
 
 
 def _backed(records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Backs) -> int:
-    """How many records come before the first block that rests on a deciding vote of one's own which
-    the vote log doesn't know (PBFT rule 23).
+    """Count the records before the first block whose certificate has a vote of ``owner`` that the
+    vote log does not back (PBFT rule 23).
 
-    Where writes tear, the block may survive a crash and the prepared certificate not. Nothing had
-    left by then, so the block is no promise; and without the certificate its sequence number
-    can't be defended in a view change.
+    A torn write may keep a block but lose its prepared certificate. No message had left by then, so
+    dropping the block is safe; without the certificate, a view change could not preserve it.
     """
     stable = max((r.certified.sequence for r in log if isinstance(r, StableRecord)), default=0)
     views: dict[tuple[Sequence_, bytes], View] = {}
@@ -240,7 +238,7 @@ def _backed(records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Ba
 def _last_stable(
     records: Sequence[Any], log: Iterable[Any]
 ) -> tuple[int, CertifiedState | None, tuple[CertifiedState, ...]]:
-    """Where in the file the last snapshot is that a quorum signed, and the proof."""
+    """The index of the last stable snapshot (-1 if none), its proof, and earlier epochs' ends."""
     logged = {r.certified.sequence: r.certified for r in log if isinstance(r, StableRecord)}
     for place in range(len(records) - 1, -1, -1):
         record = records[place]
@@ -255,7 +253,7 @@ def _last_stable(
 
 
 def _following(records: Sequence[Any], base: int) -> list[Block]:
-    """The blocks right after height ``base``, in order, as long as none is missing."""
+    """The consecutive blocks that follow height ``base``."""
     blocks: list[Block] = []
     for record in records:
         if isinstance(record, Block) and record.header.height == base + 1 + len(blocks):
@@ -264,10 +262,8 @@ def _following(records: Sequence[Any], base: int) -> list[Block]:
 
 
 def _leading(records: Sequence[Any], base: Header) -> list[Block]:
-    """The blocks right up to ``base``, in order, as long as none is missing.
-
-    By hash: who had diverged (PBFT rule 11) has blocks of another chain in its file.
-    """
+    """The consecutive blocks that end at ``base``. They are matched by hash, because a validator
+    that diverged (PBFT rule 11) also has blocks of another chain."""
     blocks: list[Block] = []
     wanted = base.hash
     for record in reversed(records):

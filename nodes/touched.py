@@ -1,7 +1,6 @@
-"""Counts the effects of a fault; a fault without any hasn't happened.
+"""Counters of a fault's effects, which show whether the fault did anything.
 
-Whoever carries out a part of a fault (a line, a disk, a clock, a liar around a node) holds the
-``Touched`` of that fault and adds to it. Nobody else reads it while the run goes on.
+Each component that applies a fault (link, disk, clock, Byzantine wrapper) adds to its ``Touched``.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ TORN_FILES: Final = "files torn"
 ROTTEN_RECORDS: Final = "damaged records read"
 READINGS: Final = "clock readings shifted"
 DISTORTED: Final = "messages distorted"
-"""Of a hostile validator: what it sent, kept back or changed, otherwise than an honest one."""
+"""Label for messages that a Byzantine validator added, dropped or changed."""
 IGNORED: Final = "requests ignored"
 ATTACKS: Final = "messages of an attack"
 SEATS: Final = "changes of the committee"
@@ -30,20 +29,20 @@ LICENCES: Final = "licences revoked"
 
 
 class Touched:
-    """Grows while a fault acts, from one beginning on."""
+    """The effect counters of one activation of a fault."""
 
     __slots__ = ("chances", "counts", "covered", "why")
 
     def __init__(self) -> None:
         self.counts: Final[dict[str, int]] = {}
-        """By what it was that the fault touched; empty: nothing."""
+        """The number of effects by label, such as "messages lost"; empty if there were none."""
         self.chances = 0
-        """How often there was something that it might have touched."""
+        """The number of opportunities that the fault had to act."""
         self.covered = 0
-        """How often another fault had done it already."""
+        """The number of times that another fault had already caused the effect."""
         self.why = ""
-        """Why it touches nothing, if whoever carries it out knows."""
+        """The reason why the fault has no effect, if known."""
 
     def add(self, what: str, count: int = 1) -> None:
-        """``count`` more of ``what`` went otherwise because of this fault."""
+        """Count ``count`` more effects with the label ``what``."""
         self.counts[what] = self.counts.get(what, 0) + count

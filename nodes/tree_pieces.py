@@ -1,9 +1,8 @@
-"""Splits a state tree into pieces for transfer, and assembles it again (rule 22).
+"""Splits a state tree into pieces for transfer, and reassembles it (rule 22).
 
-A piece stands for one subtree and is named by the digits that lead there. It holds all leaves of
-the subtree if they fit into ``PIECE_BYTES``, else only the hashes of its children, which are
-pieces in their turn. Whoever knows the root knows what hash each piece must have, so a piece is
-checked alone, whoever sent it, and a subtree that one has already isn't asked for.
+A piece is a subtree, named by its path prefix. It contains all its leaves if they fit
+``PIECE_BYTES``, else only its children's hashes. The root determines every piece's hash, so each
+piece is verified on its own, and subtrees that exist locally are not fetched.
 """
 
 from __future__ import annotations
@@ -33,8 +32,8 @@ from nodes.state_tree import (
 from nodes.wal import decoded
 
 PIECE_BYTES: Final = 16 * 1024
-"""Keys and values of the leaves in one piece: a subtree of more is sent as its children's hashes
-(but a single leaf always goes whole)."""
+"""Maximum size of the keys and values in one piece, unless it is a single leaf. A larger subtree is
+sent as its children's hashes."""
 DIGITS: Final = "0123456789abcdef"
 
 
@@ -50,7 +49,7 @@ _DECODER: Final = msgspec.msgpack.Decoder(Piece)
 
 
 def cut(tree: StateTree, prefix: str) -> bytes | None:
-    """The piece of ``tree`` at ``prefix``; None if nothing hangs there, or nothing ever can."""
+    """Encode the piece of ``tree`` at ``prefix``; None if the prefix is invalid or unused."""
     if len(prefix) > MAX_DEPTH or any(digit not in DIGITS for digit in prefix):
         return None
     node = _find(tree, prefix)
@@ -68,7 +67,7 @@ def cut(tree: StateTree, prefix: str) -> bytes | None:
 
 
 def _find(tree: StateTree, prefix: str) -> Node | None:
-    """What of ``tree`` lies below ``prefix``."""
+    """The subtree of ``tree`` at ``prefix``, if any."""
     node = tree.top
     for digit in prefix:
         if not isinstance(node, Branch):
@@ -80,20 +79,20 @@ def _find(tree: StateTree, prefix: str) -> Node | None:
 
 
 def is_right(found: Digest, wanted: Digest) -> bool:
-    """Whether what was sent is what the quorum signed: nobody is believed."""
+    """Whether a received piece's hash equals the one that the signed checkpoint implies."""
     return found == wanted
 
 
 class Puzzle:
-    """Puts the tree with a given root together from pieces, and from what trees at hand share."""
+    """Assembles the tree with a given root from fetched pieces and matching local subtrees."""
 
-    def __init__(self, root: Digest, *at_hand: StateTree) -> None:
+    def __init__(self, root: Digest, *local_trees: StateTree) -> None:
         self._root: Final = root
-        self._at_hand: Final = at_hand
+        self._local_trees: Final = local_trees
         self._missing: Final[dict[str, Digest]] = {}
         """Prefixes of pieces that are known to be needed, and the hash of each."""
         self._branches: Final[dict[Digest, Piece]] = {}
-        """Those that aren't complete by themselves, by hash."""
+        """The received pieces that contain only child hashes, by their own hash."""
         self._found: Final[dict[Digest, Node]] = {}
         """Subtrees that are complete."""
         if root != EMPTY_ROOT:
@@ -101,7 +100,7 @@ class Puzzle:
 
     @property
     def missing(self) -> Iterator[str]:
-        """Prefixes of the pieces to ask for now; none: it is complete."""
+        """The prefixes of the pieces to request now; empty once the tree is complete."""
         return iter(self._missing)
 
     @property
@@ -110,7 +109,7 @@ class Puzzle:
         return not self._missing
 
     def resume(self, before: Puzzle) -> None:
-        """Take over what another one, for an earlier state, had found."""
+        """Reuse the pieces that ``before`` collected for an earlier state."""
         self._found.update(before._found)
         self._branches.update(before._branches)
         missing = list(self._missing.items())
@@ -128,7 +127,7 @@ class Puzzle:
         if wanted is None or piece is None:
             return False
         if piece.leaves:
-            node = _plant(piece.leaves, prefix)
+            node = _build_subtree(piece.leaves, prefix)
             if node is None or not is_right(node.hash, wanted):
                 return False
             self._found[wanted] = node
@@ -150,7 +149,7 @@ class Puzzle:
     def _need(self, prefix: str, hash_: Digest) -> None:
         if hash_ in self._found:
             return
-        for tree in self._at_hand:
+        for tree in self._local_trees:
             node = _find(tree, prefix)
             if node is not None and node.hash == hash_:
                 self._found[hash_] = node
@@ -191,8 +190,8 @@ def _positions(bitmap: int) -> list[int]:
     return [position for position in range(WIDTH) if bitmap >> position & 1]
 
 
-def _plant(items: tuple[tuple[bytes, bytes], ...], prefix: str) -> Node | None:
-    """The subtree of these leaves below ``prefix``; None if they don't all belong there."""
+def _build_subtree(items: tuple[tuple[bytes, bytes], ...], prefix: str) -> Node | None:
+    """Build the subtree of ``items`` at ``prefix``; None if a key is repeated or out of place."""
     leaves = [leaf_of(path_of(key), key, value) for key, value in items]
     leaves.sort(key=lambda leaf: leaf.path)
     paths = [leaf.path for leaf in leaves]

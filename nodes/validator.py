@@ -1,9 +1,8 @@
 """A validator: one consensus replica, a mempool, the ledger and the block store.
 
-It routes events to the replica and consumes the effects that are its own: ``Deliver`` (execute a
-batch, write the block, answer the clients, tell the replica), ``SupplyBlocks`` (serve certified
-batches from the block store), ``Install`` (take over a fetched state, tell the replica) and
-``Settle`` (forget what led up to a stable one). Everything else passes through in order.
+It routes events to the replica and consumes four of its effects: ``Deliver`` (execute a batch,
+write the block, reply to clients), ``SupplyBlocks`` (serve certified batches), ``Install`` (adopt a
+fetched state) and ``Settle`` (prune old history). All others pass through in order.
 """
 
 from __future__ import annotations
@@ -43,13 +42,13 @@ from nodes.snapshots import Snapshot, Snapshots
 from nodes.store_file import REWRITE_AFTER, StoreFile
 
 BLOCKS_KEPT: Final = 64
-"""Blocks below the stable checkpoint that others can still have, at least."""
+"""Minimum number of blocks up to the stable checkpoint that are retained for lagging peers."""
 
 
 class Validator:
-    """Implements ``nodes.node.Node`` for a member of the committee.
+    """The ``Node`` that runs a consensus replica and executes its decisions on the ledger.
 
-    Made anew at every start; ``Boot`` brings back what its disk holds.
+    Each start creates a new instance, which ``Boot`` restores from the disk.
     """
 
     def __init__(
@@ -61,10 +60,9 @@ class Validator:
         memo: Memo | None = None,
         rewrite_after: int = REWRITE_AFTER,
     ) -> None:
-        """``signers`` are the keys that it holds: the one in use, then those that the committee may
-        come to hold (PBFT rule 27). ``memo``: what others in this process executed already, see
-        ``Ledger``. ``rewrite_after``: see ``StoreFile``.
-        """
+        """``signers`` are the current key, then keys for later rotations (PBFT rule 27). ``memo``
+        shares execution results within the process (see ``Ledger``). ``rewrite_after`` is the block
+        file's compaction threshold."""
         genesis, parameters = spec.genesis, spec.parameters
         self.id: Final = id_
         self.chain: Final = Chain(genesis.hash)
@@ -73,7 +71,7 @@ class Validator:
         self.snapshots: Final = Snapshots(lambda: self.ledger.trees)
         self._file: Final = StoreFile(id_, self.ledger.trees, rewrite_after, self._declared.backs)
         self._proposer: NodeId = ""
-        """Of the block before those that are held."""
+        """The proposer of the installed snapshot's block; used while the chain has no blocks."""
         self._interval: Final = parameters.checkpoint_interval
         self._kept: Final = max(BLOCKS_KEPT, 2 * parameters.window)
         self._own_effects: Final[dict[type[Effect], Callable[[int, Any], list[Effect]]]] = {
@@ -102,10 +100,10 @@ class Validator:
         )
         self.replica: Final = find_protocol(spec.protocol)(environment)
         self.full: Final = completed(self.replica)
-        """The same, with defaults for what it doesn't offer."""
+        """The replica, with defaults for the optional members that it lacks."""
         self._responder: Final = Responder(environment, self.full, self.ledger, self.chain.between)
         self.count: Final = self.full.count
-        """See ``FullProtocol``."""
+        """The replica's fast path for counting votes; see ``FullProtocol.count``."""
 
     def status(self) -> tuple[View, bool, Sequence, Sequence]:
         """(view, active, executed, stable) of the replica."""
@@ -113,32 +111,32 @@ class Validator:
         return replica.view, replica.active, replica.executed, replica.stable
 
     def held(self) -> dict[str, int]:
-        """How full the replica's tables of what came too early were at most, by name."""
+        """Peak size of each of the replica's buffers for early messages, by name."""
         return self.full.held()
 
     def waits_for(self) -> str:
-        """What the replica lacks to go on, in words; empty if its protocol doesn't tell."""
+        """Describe what the replica needs to make progress; empty if unknown."""
         return self.full.waits_for()
 
     @property
     def committee(self) -> Committee:
-        """The configuration in force here."""
+        """The committee that is current for this validator."""
         return self.replica.committee
 
     @property
     def leader(self) -> NodeId:
-        """Who leads, as far as it is known here."""
+        """The current leader, as known to this validator."""
         return self._declared.leader(self.committee, self.replica.view, self.proposer)
 
     @property
     def proposer(self) -> NodeId:
-        """Who proposed the last block first, in protocols where that matters."""
+        """The last block's original proposer, in protocols where it determines the next leader."""
         last = self.chain.last(1)
         return last[0].batch.proposer if last else self._proposer
 
     @property
     def turn(self) -> tuple[Sequence, View]:
-        """Grows with every change of the leader."""
+        """A (height or 0, view) pair that increases with every change of leader."""
         replica = self.replica
         return (replica.executed if self._declared.rounds else 0), replica.view
 
@@ -149,11 +147,11 @@ class Validator:
 
     @property
     def halted(self) -> str:
-        """Why its replica stopped for good; empty while it runs."""
+        """The reason why the replica stopped voting permanently; empty while it runs."""
         return self.full.halted
 
     def handle(self, event: Event) -> list[Effect]:
-        """Take one event; effects in the order in which they must happen."""
+        """Handle one event and return its effects, in the order in which they must happen."""
         if type(event) is Receive:
             answer = self._responder.table.get(type(event.message))
             if answer is not None:
@@ -167,10 +165,7 @@ class Validator:
     # -- requests ---------------------------------------------------------------------
 
     def _acceptable(self, request: Request) -> bool:
-        """Whether the ledger, as it stands, could execute ``request``.
-
-        Strangers, and whoever signs under another's name, take no room in the pool.
-        """
+        """Whether ``request`` has a known sender, that sender's key, and a usable number."""
         party = self.ledger.get("party", request.sender)
         return (
             party is not None
@@ -181,7 +176,7 @@ class Validator:
     # -- execution --------------------------------------------------------------------
 
     def _consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        """Replace the validator's own effects by what they lead to, in place."""
+        """Carry out the effects addressed to the validator, and splice in their results."""
         own = self._own_effects
         for effect in effects:
             if type(effect) in own:
@@ -198,8 +193,8 @@ class Validator:
         return done
 
     def _execute(self, now_us: int, order: Deliver) -> list[Effect]:
-        """Rule 23: block, certificate and replies in one record before any REPLY, and the
-        snapshot before the CHECKPOINT."""
+        """Execute a decided batch. The block is persisted before any REPLY, and the snapshot before
+        the CHECKPOINT (rule 23)."""
         block, outcome = self._append(order.sequence, order.batch, order.certificate)
         state = self._state_after(block)
         requests = order.batch.requests
@@ -213,7 +208,7 @@ class Validator:
         return effects
 
     def _keep_snapshot(self, state: CheckpointState, block: Block) -> Snapshot | None:
-        """What others can fetch of the state as it is, if this is a checkpoint (rule 9)."""
+        """At a checkpoint, retain and return a snapshot of the current state (rule 9)."""
         if state.sequence % self._interval:
             return None
         snapshot = Snapshot(state, block.header, self.ledger.trees)
@@ -248,7 +243,7 @@ class Validator:
         return block, outcome
 
     def _state_after(self, block: Block) -> CheckpointState:
-        """What a CHECKPOINT would vouch for after ``block``, the last one executed."""
+        """The checkpoint state after ``block``, which must be the last one executed."""
         configuration = self.ledger.configuration
         return CheckpointState(
             block.header.height,
@@ -281,7 +276,7 @@ class Validator:
     # -- states (rule 22) ---------------------------------------------------------------
 
     def _install(self, now_us: int, order: Install) -> list[Effect]:
-        """The fetched state takes the place of one's own: one record, all of it or nothing."""
+        """Replace the local state with the fetched one, persisted atomically in one record."""
         certified = order.certified
         snapshot = self.snapshots.take()
         effects = [
@@ -294,7 +289,7 @@ class Validator:
     def _take_over(
         self, snapshot: Snapshot, kept: list[Block], *, replayed: bool = False
     ) -> StateInstalled:
-        """Be in this state, with ``kept`` blocks that lead up to it."""
+        """Reset the ledger and chain to ``snapshot``; ``kept`` are blocks that end there."""
         header = snapshot.header
         self._proposer = snapshot.state.proposer or ""
         self.ledger.install(header.height, header.time_us, *snapshot.trees)
@@ -304,7 +299,7 @@ class Validator:
         return StateInstalled(header, self.ledger.state_root, self.ledger.reply_root, replayed)
 
     def _settle(self, _now_us: int, order: Settle) -> list[Effect]:
-        """A state is stable: a few blocks before it are enough."""
+        """Prune old blocks and snapshots after a checkpoint became stable."""
         sequence = order.certified.sequence
         effects = self._file.settle(
             order.certified, order.epochs, self.chain, self.snapshots, self._kept

@@ -38,13 +38,13 @@ CHECKSUM_SIZE: Final = 16
 FIRST_GENERATION: Final = 1
 _LENGTH: Final = struct.Struct(">I")
 _PLACE: Final = struct.Struct(">IQ")
-"""What is checked beside the payload: its length, and the frame's place in the file."""
+"""Layout of the checksummed frame metadata: payload length and frame index."""
 OVERHEAD: Final = _LENGTH.size + CHECKSUM_SIZE
 """Bytes of a frame beyond its payload."""
 
 
 class FileId(msgspec.Struct, frozen=True, dict=True):
-    """Which file a frame belongs to; ``generation`` counts how often it was replaced, from 1."""
+    """The identity of a log file; ``generation`` starts at 1 and grows with each compaction."""
 
     owner: str
     area: str
@@ -62,7 +62,7 @@ class FileId(msgspec.Struct, frozen=True, dict=True):
 
 
 class Mark(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """How far a file was durable: its first ``records`` records, which end at byte ``length``."""
+    """A file's durable prefix: its first ``records`` records, which end at byte ``length``."""
 
     generation: int
     records: int
@@ -70,27 +70,27 @@ class Mark(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=T
 
 
 class Header(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """The first frame of a file: its generation, and what it held when it took its place."""
+    """The first frame of a file: its generation and the size of its initial content."""
 
     generation: int
     records: int
     body: int
-    """Bytes of their frames."""
+    """Total bytes of the frames that the file was created with."""
 
 
 class Reading(msgspec.Struct, frozen=True):
-    """What a file is good for."""
+    """The result of reading a log file: its valid records and any damage."""
 
     generation: int
-    """0: not even the header can be read."""
+    """The file's generation; 0 if its header is unreadable."""
     records: tuple[Any, ...]
-    """Those before the first damage, decoded, oldest first."""
+    """The decoded records before the first damage, oldest first."""
     length: int
-    """Where they end: what comes after is to be cut off."""
+    """The offset at which the valid records end; the rest must be truncated."""
     damage: str = ""
-    """What of that which must be there isn't; empty if nothing."""
+    """A description of durable data that is missing or corrupt; empty if there is none."""
     torn: int = 0
-    """Bytes beyond ``length`` that were never durable for certain."""
+    """The number of bytes after ``length`` that an interrupted, unsynced write left."""
 
 
 # Writing
@@ -102,7 +102,7 @@ def frame(key: bytes, place: int, payload: bytes) -> bytes:
 
 
 def new_file(id_: FileId, payloads: Sequence[bytes] = ()) -> bytes:
-    """A whole file that holds ``payloads`` from the beginning."""
+    """Encode a new file whose initial records are ``payloads``."""
     body = b"".join(frame(id_.key, n, payload) for n, payload in enumerate(payloads, 1))
     header = encode(Header(id_.generation, len(payloads), len(body)))
     return MAGIC + frame(id_.header_key, 0, header) + body
@@ -143,7 +143,7 @@ def read(
     if header.generation < mark.generation:
         damage = f"generation {header.generation} lies where {mark.generation} was durable"
         return Reading(header.generation, tuple(records), end, damage)
-    if header.generation > mark.generation:  # it took its place, and the mark didn't follow yet
+    if header.generation > mark.generation:  # compacted, but the mark is not updated yet
         mark = Mark(header.generation, header.records, start + header.body)
     if len(records) < mark.records or end < mark.length:
         damage = f"record {len(records)} {why or 'is missing'}"
@@ -152,13 +152,13 @@ def read(
 
 
 def generation(data: bytes, owner: str, area: str) -> int:
-    """That of a file; 0: its header can't be read."""
+    """The generation in a file's header; 0 if the header is unreadable."""
     found = _header(data, FileId(owner, area))
     return 0 if found is None else found[0].generation
 
 
 def ends(data: bytes) -> list[int]:
-    """Where each frame of a sound file ends, the header's first."""
+    """The end offset of each frame of an undamaged file, starting with the header."""
     result = []
     position = len(MAGIC)
     while position < len(data):
@@ -168,15 +168,15 @@ def ends(data: bytes) -> list[int]:
 
 
 def decoded(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
-    """What ``payload`` says (no record is None), or None if ``decoder`` can't tell."""
+    """Decode ``payload``, or return None if it is malformed."""
     try:
         return decoder.decode(payload)
     except (msgspec.DecodeError, ValueError, OverflowError, RecursionError):
-        return None  # broken UTF-8 and deep nesting get out of msgspec as they are
+        return None  # broken UTF-8 and deep nesting raise non-msgspec errors
 
 
 def _header(data: bytes, id_: FileId) -> tuple[Header, int] | None:
-    """The header, and where the records begin."""
+    """Decode a file's header and return it with the first record's offset; None if damaged."""
     if data[: len(MAGIC)] != MAGIC:
         return None
     payload = payload_at(data, len(MAGIC), id_.header_key, 0)
@@ -189,7 +189,7 @@ def _header(data: bytes, id_: FileId) -> tuple[Header, int] | None:
 def _records(
     data: bytes, id_: FileId, start: int, decoder: msgspec.msgpack.Decoder[Any]
 ) -> tuple[list[Any], int, str]:
-    """All records up to the first that can't be read, where they end, and why no more."""
+    """Return the records before the first invalid one, their end offset, and any error text."""
     records: list[Any] = []
     while start < len(data):
         payload = payload_at(data, start, id_.key, len(records) + 1)

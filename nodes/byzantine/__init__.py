@@ -1,4 +1,4 @@
-"""Hostile validators: one file per behaviour, each a wrapper around an honest node.
+"""Byzantine validators: one file per behaviour, each a wrapper around an honest node.
 
 To add one, write a file with a ``Behaviour`` and a row in ``BEHAVIOURS``.
 """
@@ -71,26 +71,24 @@ BEHAVIOURS: Final[dict[str, type[Behaviour]]] = {
     "usurp-view": UsurpView,
     "wrong-field": WrongField,
 }
-"""By the name that a scenario uses; ``twins`` wraps two nodes and is made apart."""
+"""Behaviour classes by scenario name. ``twins`` wraps two nodes and is built separately."""
 
 IN_COMPANY: Final = ("accomplice", "collude", "false-proofs")
-"""Behaviours that do nothing worth exploring while no more than f validators are hostile, or
-while nobody watches without a ledger."""
+"""Behaviours worth exploring only with more than f Byzantine validators or a light observer."""
 
 COALITION: Final = "collude"
 """The one behaviour whose attackers hold each other's keys."""
 
 
 def disguise(behaviour: str, attacker: Attacker, second: Callable[[], Node]) -> Disguise:
-    """What puts a validator in hostile hands: ``behaviour`` is a name of ``BEHAVIOURS``, or
-    ``twins``, for which ``second`` makes the other copy.
+    """Return the wrapper that makes a validator Byzantine. Its state survives the node's crashes.
 
-    What a behaviour remembers outlives its node's crashes.
+    ``behaviour`` is a key of ``BEHAVIOURS``, or ``twins``, for which ``second`` builds the copy.
     """
     if behaviour == "twins":
         return lambda inner: Twins(inner, second(), attacker)
-    liar = BEHAVIOURS[behaviour](attacker)
-    return lambda inner: Byzantine(inner, liar)
+    instance = BEHAVIOURS[behaviour](attacker)
+    return lambda inner: Byzantine(inner, instance)
 
 
 __all__ = [

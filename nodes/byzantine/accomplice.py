@@ -7,8 +7,8 @@ from consensus.messages import Message, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.base import Attacker, Rewriter, remember
 
-KEPT = 4_096
-"""Answers that it remembers having given."""
+MAX_REMEMBERED = 4_096
+"""Maximum number of answered proposals and votes that are remembered."""
 
 
 class Accomplice(Rewriter):
@@ -33,14 +33,14 @@ class Accomplice(Rewriter):
         key = (message.sender, message.view, message.sequence, message.digest)
         if key in self._given:
             return
-        remember(self._given, key, None, KEPT)
+        remember(self._given, key, None, MAX_REMEMBERED)
         votes = self.attacker.votes_for(message)
         self._due.extend((message.sender, vote) for vote in votes)
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         due, self._due = self._due, []
-        told = super().outbound(now_us, effects)
-        return [*told, *(Send(to, vote) for to, vote in due)]
+        rewritten = super().outbound(now_us, effects)
+        return [*rewritten, *(Send(to, vote) for to, vote in due)]
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         mine = isinstance(message, Vote) and message.sender == self.attacker.id

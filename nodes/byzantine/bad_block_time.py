@@ -10,8 +10,8 @@ from nodes.byzantine.own_proposals import OwnProposals
 
 
 class BadBlockTime(OwnProposals):
-    """With probability ``chance`` it dates a batch before everything else; it dates all others
-    ``delay`` ahead (left out: three request time-outs beyond the drift bound).
+    """Sets a batch's block time to zero with probability ``chance``, and otherwise ``delay`` ahead
+    (default: three request time-outs beyond the drift bound).
 
     Rule 8: block time never falls, and a validator holds a proposal that is ahead of its own clock,
     so deadlines don't pass early.

@@ -1,10 +1,9 @@
-"""The adversary model: an honest node inside a wrapper that lies (law 5).
+"""The adversary model: an honest node inside a wrapper that alters its input and output.
 
-A behaviour sees the events that reach its own node and the effects that its own node returns, and
-may change both. It holds its own keys, and those of accomplices that the scenario names
-(``collude``), but no others. So it can say anything in its own name, and nothing in another's. It
-knows what everybody knows: chain id, parameters, and the committee in force. It draws from its own
-random stream, so adding or removing it changes no other draw.
+A behaviour may change its own node's events and effects. It holds only its own keys and those of
+accomplices that the scenario names (``collude``), so it cannot sign for other nodes. It knows the
+public chain id, parameters and committee. It has its own random stream, so adding or removing it
+changes no other draw.
 
 A behaviour gets an ``Attacker`` and has no other access to the simulation.
 """
@@ -36,10 +35,10 @@ M = TypeVar("M", bound=Message)
 
 
 class Draws(Protocol):
-    """The random stream of one hostile node."""
+    """The random stream of one Byzantine node."""
 
     def below(self, limit: int) -> int:
-        """Evenly one of 0 to ``limit - 1``."""
+        """Draw uniformly from 0 to ``limit - 1``."""
         ...
 
     def chance(self, ppm: int) -> bool:
@@ -47,37 +46,37 @@ class Draws(Protocol):
         ...
 
     def pick(self, items: Items[T]) -> T:
-        """Evenly one of ``items``."""
+        """Draw uniformly from ``items``."""
         ...
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
-    """What a scenario can choose about a behaviour."""
+    """A scenario's settings for a Byzantine behaviour; each behaviour uses a subset."""
 
     groups: tuple[tuple[NodeId, ...], ...] = ()
-    """Whom to tell what, where the behaviour treats peers differently; default: two halves."""
+    """Groups of peers that receive different messages; default: two halves."""
     receivers: tuple[NodeId, ...] = ()
-    """The peers concerned; default: all."""
+    """The targeted peers; default: all."""
     types: tuple[str, ...] = ()
-    """The message types concerned; default: the behaviour's own."""
+    """The targeted message types; the default depends on the behaviour."""
     chance_ppm: int = 250_000
-    """How often it acts, where it doesn't always."""
+    """Probability that the behaviour acts at each opportunity, in parts per million."""
     view: View | None = None
-    """The only view it acts in, where that can be chosen; default: all."""
+    """The only view in which the behaviour acts; default: all."""
     field: str = "digest"
-    """The field of a message that it changes, where that can be chosen."""
+    """The message field to mutate."""
     step: int = 1
-    """By how much it changes a number."""
+    """The amount added to a mutated numeric field."""
     clients: tuple[str, ...] = ()
-    """The parties whose transactions are concerned."""
+    """The parties whose transactions are targeted."""
     transactions: tuple[str, ...] = ()
-    """The types of transactions concerned."""
+    """The targeted transaction types."""
     delay_us: int = 0
-    """How much too late, or too early, where that can be chosen; 0: the behaviour's own."""
+    """The delay or time offset to apply; 0 selects the behaviour's default."""
     changes: tuple[str, ...] = ()
-    """What is different, of ``Behaviour.CHANGES``; default: the behaviour's own."""
+    """The alterations to make, from ``Behaviour.CHANGES``; empty selects the default."""
     members: tuple[NodeId, ...] = ()
-    """All those whom the same fault put into hostile hands, itself among them."""
+    """All validators that the same fault makes Byzantine, including this one."""
 
 
 class Accessory(msgspec.Struct, frozen=True):
@@ -89,26 +88,26 @@ class Accessory(msgspec.Struct, frozen=True):
 
 
 class Attacker(msgspec.Struct, frozen=True, kw_only=True):
-    """Everything that a behaviour is given. Nothing else reaches it."""
+    """The keys, knowledge and options of a Byzantine behaviour; it has access to nothing else."""
 
     id: NodeId
     chain: bytes
     committee: Committee
-    """In office, as far as its own node knows."""
+    """The current committee, as known to the attacker's node."""
     signer: Signer
-    """Its key in that committee."""
+    """The attacker's key in the current committee."""
     draws: Draws
     options: Options = Options()
     parameters: Parameters = Parameters()
-    """The protocol's, which everybody knows."""
+    """The public consensus parameters."""
     keys: Callable[[], tuple[Signer, ...]] | None = None
-    """All keys that it holds now, the oldest first; None: ``signer`` for ever."""
+    """Returns all of the attacker's current keys, oldest first; None means only ``signer``."""
     protocol: Declaration = msgspec.field(default_factory=lambda: declaration_of(DEFAULT))
-    """What it says of itself: its messages, and who leads."""
+    """The declaration of the protocol in use."""
     proposer: NodeId = ""
-    """Who proposed the last block first, in protocols where that matters."""
+    """The last block's original proposer, in protocols where it determines the next leader."""
     accessories: tuple[Accessory, ...] = ()
-    """Empty for all behaviours but ``collude``."""
+    """Accomplices whose keys the attacker holds; used only by ``collude``."""
 
     @property
     def peers(self) -> tuple[NodeId, ...]:
@@ -116,38 +115,38 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return self.committee.others(self.id)
 
     def sign(self, message: M, **changes: Any) -> M:
-        """``message`` with these ``changes``, under the attacker's own key; no guard stops it."""
+        """Apply ``changes`` to ``message`` and sign it with the attacker's key, unguarded."""
         if changes:
             message = msgspec.structs.replace(message, **changes)
         return signed(message, self.signer)
 
     def leader(self, view: View) -> NodeId:
-        """Who leads in a view, as far as its own node knows."""
+        """The leader of ``view``, as known to the attacker's node."""
         return self.protocol.leader(self.committee, view, self.proposer)
 
     def votes_for(self, statement: Statement) -> list[Message]:
-        """All votes for what somebody stated, in its own name."""
+        """Sign one vote of each phase for the slot and digest of ``statement``."""
         head, what = (
             (self.chain, statement.epoch, self.id),
             (statement.view, statement.sequence, statement.digest),
         )
         return [self.sign(kind(*head, *what)) for kind in self.protocol.votes]
 
-    def opened(self, view: View, wishes: Items[Message]) -> Any:
-        """What begins a view for which these are the wishes, in its own name."""
+    def opened(self, view: View, view_changes: Items[Message]) -> Any:
+        """Build and sign the new-view message for ``view`` from view-change messages."""
         opens = self.protocol.opens
         assert opens is not None, "only of protocols that have such a message"
-        return opens((self.chain, wishes[0].epoch, self.id), view, wishes, self.sign)
+        return opens((self.chain, view_changes[0].epoch, self.id), view, view_changes, self.sign)
 
     def in_office(self, committee: Committee) -> Attacker:
-        """The same one under another committee, with the key that it has there (rule 27)."""
+        """A copy of this attacker for another committee, with the key listed there (rule 27)."""
         held = (self.signer,) if self.keys is None else self.keys()
         mine = _key_in(committee, self.id, held) or held[-1]
         return msgspec.structs.replace(self, committee=committee, signer=mine)
 
     def sign_for(self, message: M) -> M:
-        """``message`` in its sender's name, with that one's key: its own or an accessory's.
-        Raises ``KeyError`` for anybody else."""
+        """Sign ``message`` with the key of its sender: the attacker or an accessory. Raises
+        ``KeyError`` for any other sender."""
         if message.sender == self.id:
             return self.sign(message)
         held = {accessory.id: accessory.keys for accessory in self.accessories}
@@ -155,7 +154,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return signed(message, _key_in(self.committee, message.sender, keys) or keys[-1])
 
     def concerns(self, request: Request) -> bool:
-        """Whether the options name the request's client or type; with neither named, all are."""
+        """Whether the options target the request's client or type; true if they name neither."""
         clients, kinds = self.options.clients, self.options.transactions
         if not clients and not kinds:
             return True
@@ -170,54 +169,54 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Behaviour:
-    """What a hostile node does. The default changes nothing."""
+    """Base class of Byzantine behaviours. By default it changes nothing."""
 
     STOPPED_BY: ClassVar[tuple[int, ...]] = ()
-    """The rules of PBFT by which it does no harm."""
+    """The PBFT rules that make this behaviour harmless."""
     AS_PRIMARY: ClassVar[bool] = False
-    """It can only do it while it leads."""
+    """Whether the behaviour acts only while its node is the leader."""
     IDLE: ClassVar[str] = "it had no occasion"
-    """Why it did nothing wrong, in a run in which it did nothing wrong."""
+    """The explanation reported when the behaviour had no effect in a run."""
     NEEDS: ClassVar[tuple[type[Message], ...]] = ()
-    """Messages without which a protocol gives it nothing to lie about."""
+    """The message types that a protocol must have for this behaviour to apply."""
     CHANGES: ClassVar[tuple[str, ...]] = ()
-    """What ``options.changes`` may name, where that doesn't depend on the protocol."""
+    """The valid values of ``options.changes``, unless they depend on the protocol."""
 
     def __init__(self, attacker: Attacker) -> None:
         self.attacker = attacker
 
     def inbound(self, event: Event) -> Iterable[Event]:
-        """What its honest part is told when ``event`` comes."""
+        """Return the events that the wrapped node receives in place of ``event``."""
         if isinstance(event, Receive):
             self.hear(event.message)
         return (event,)
 
     def hear(self, message: Message) -> None:
-        """Takes note of a message that arrives."""
+        """Observe an incoming message."""
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        """What is done instead of what its honest part asked for."""
+        """Return the effects to perform in place of the wrapped node's ``effects``."""
         return effects
 
     def woken(self, now_us: int) -> list[Effect]:
-        """What it does when its own alarm rings (``alarm``)."""
+        """Return the effects to perform when the timer set by ``alarm`` fires."""
         return []
 
     def alarm(self, delay_us: int) -> SetTimer:
-        """To be among the effects: ``woken`` is called ``delay_us`` later. One at a time."""
+        """Return the effect that calls ``woken`` after ``delay_us``, replacing any earlier one."""
         return SetTimer(self.alarm_key, max(1, delay_us))
 
     @property
     def alarm_key(self) -> TimerKey:
-        """Its one timer beside its node's."""
+        """The key of the behaviour's own timer."""
         return ("alarm", type(self).__name__)
 
 
 class Rewriter(Behaviour):
-    """A behaviour that decides on each message for each of its receivers, in order."""
+    """A behaviour that rewrites each outgoing message separately for each receiver."""
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
-        """What is sent to ``to`` instead of ``message``."""
+        """Return the messages to send to ``to`` in place of ``message``."""
         raise NotImplementedError
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
@@ -236,23 +235,23 @@ def _key_in(committee: Committee, id_: NodeId, keys: tuple[Signer, ...]) -> Sign
 
 
 class HostileNode(Node, Protocol):
-    """A node with a lying wrapper. ``inner`` is the honest node, and may be replaced."""
+    """A Byzantine wrapper around the honest node ``inner``, which may be replaced."""
 
     inner: Node
     touched: Touched
-    """Of the fault that put it there, which is told how often it lies."""
+    """The effect counters of the fault that installed this wrapper."""
 
     def timers(self) -> tuple[TimerKey, ...]:
-        """Armed timers that ``inner`` knows nothing of."""
+        """The keys of the wrapper's own armed timers."""
         ...
 
 
 Disguise = Callable[[Node], HostileNode]
-"""Wraps a node; again after each restart of it."""
+"""A function that wraps a node in a Byzantine behaviour; called again after each restart."""
 
 
 class Byzantine:
-    """Implements ``nodes.node.Node``: ``inner`` as ``behaviour`` lets it be seen."""
+    """A ``Node`` that filters the events and effects of ``inner`` through ``behaviour``."""
 
     def __init__(self, inner: Node, behaviour: Behaviour) -> None:
         self.inner = inner
@@ -262,32 +261,31 @@ class Byzantine:
 
     @property
     def id(self) -> NodeId:
-        """The name of the node inside."""
         return self.inner.id
 
     def handle(self, event: Event) -> list[Effect]:
-        """Let the honest part act on what the behaviour passes on, then distort what it does."""
-        liar = self.behaviour
+        """Pass the filtered event to the wrapped node and return its rewritten effects."""
+        behaviour = self.behaviour
         committee = getattr(self.inner, "committee", None)
-        if committee is not None and committee is not liar.attacker.committee:
-            liar.attacker = liar.attacker.in_office(committee)
+        if committee is not None and committee is not behaviour.attacker.committee:
+            behaviour.attacker = behaviour.attacker.in_office(committee)
         proposer = getattr(self.inner, "proposer", "")
-        if proposer != liar.attacker.proposer:
-            liar.attacker = msgspec.structs.replace(liar.attacker, proposer=proposer)
-        if self._armed and isinstance(event, TimerFired) and event.key == liar.alarm_key:
+        if proposer != behaviour.attacker.proposer:
+            behaviour.attacker = msgspec.structs.replace(behaviour.attacker, proposer=proposer)
+        if self._armed and isinstance(event, TimerFired) and event.key == behaviour.alarm_key:
             self._armed = False
-            return self._noted(liar.woken(event.now_us))
+            return self._track_alarm(behaviour.woken(event.now_us))
         effects: list[Effect] = []
         heard = False
-        for passed in liar.inbound(event):
+        for passed in behaviour.inbound(event):
             heard = heard or passed is event
             effects.extend(self.inner.handle(passed))
-        done = liar.outbound(event.now_us, effects)
+        done = behaviour.outbound(event.now_us, effects)
         self._count(heard, effects, done)
-        return self._noted(done)
+        return self._track_alarm(done)
 
     def _count(self, heard: bool, honest: list[Effect], done: list[Effect]) -> None:
-        """Tells the fault what of an event went otherwise than with an honest node."""
+        """Count the ignored events and altered messages in the fault's effect counters."""
         touched = self.touched
         if not touched.chances or not heard:
             leads = not self.behaviour.AS_PRIMARY or self._leads()
@@ -306,7 +304,7 @@ class Byzantine:
         view, active = status()[:2]
         return active and self.behaviour.attacker.leader(view) == self.id
 
-    def _noted(self, effects: list[Effect]) -> list[Effect]:
+    def _track_alarm(self, effects: list[Effect]) -> list[Effect]:
         for effect in effects:
             if isinstance(effect, SetTimer) and effect.key == self.behaviour.alarm_key:
                 self._armed = True
@@ -317,21 +315,20 @@ class Byzantine:
         return (self.behaviour.alarm_key,) if self._armed else ()
 
 
-def remember(table: dict[Any, T], key: object, value: T, most: int) -> None:
-    """Adds an entry to a table that holds only the ``most`` newest ones."""
-    while len(table) >= most:
+def remember(table: dict[Any, T], key: object, value: T, limit: int) -> None:
+    """Add an entry to ``table``, evicting the oldest to keep at most ``limit``."""
+    while len(table) >= limit:
         del table[next(iter(table))]
     table[key] = value
 
 
 def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
-    """How many messages, counted per receiver, were sent otherwise than asked for: others, more
-    or fewer."""
-    asked, told = _sendings(honest), _sendings(done)
-    if asked == told:
+    """Count the messages changed, added or dropped between ``honest`` and ``done``, per receiver."""
+    asked, actual = _sendings(honest), _sendings(done)
+    if asked == actual:
         return 0
     left: dict[NodeId, list[Message]] = {}
-    for to, message in told:
+    for to, message in actual:
         left.setdefault(to, []).append(message)
     missing = 0
     for to, message in asked:
@@ -349,7 +346,7 @@ def _sendings(effects: Iterable[Effect]) -> list[tuple[NodeId, Message]]:
 
 
 def receivers(effect: Send | Broadcast) -> tuple[NodeId, ...]:
-    """To whom a message goes."""
+    """The recipients of a ``Send`` or ``Broadcast``."""
     return (effect.to,) if isinstance(effect, Send) else effect.to
 
 

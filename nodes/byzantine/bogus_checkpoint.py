@@ -1,4 +1,4 @@
-"""Signs CHECKPOINTs for states that never existed, and for heights that nobody has reached."""
+"""Signs CHECKPOINTs for states that never existed, and for heights not yet reached."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from consensus.types import NodeId, Sequence
 from nodes.byzantine.base import Rewriter, sent
 
 LEAPS: Final = (1, 2, 3, 10, 1000)
-"""How many checkpoints ahead of the truth it may claim to be."""
+"""Possible distances, in checkpoints, of a forged checkpoint from the real progress."""
 
 
 class BogusCheckpoint(Rewriter):
-    """Its CHECKPOINTs hold another digest than that of its state: the same for all, or two digests
-    for two halves. With probability ``chance``, along with a vote or a STATUS, it claims a
-    checkpoint far ahead, alone or with a proof that holds only its own signatures."""
+    """Signs CHECKPOINTs with a false digest: one for all peers, or one per group. Along with a vote
+    or STATUS, it also claims a checkpoint far ahead with a quarter of the probability ``chance``,
+    alone or with a proof of forged signatures."""
 
     STOPPED_BY = (10, 22)
     IDLE = "no checkpoint came"
@@ -43,7 +43,7 @@ class BogusCheckpoint(Rewriter):
         return done
 
     _interval: Sequence = 0
-    """The first checkpoint: all others are multiples."""
+    """The checkpoint interval, inferred from the node's first CHECKPOINT."""
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         attacker = self.attacker
@@ -59,13 +59,13 @@ class BogusCheckpoint(Rewriter):
         return attacker.sign(Checkpoint(attacker.chain, epoch, attacker.id, sequence, digest))
 
     def _state(self, epoch: int, sequence: Sequence, which: bytes) -> CheckpointState:
-        """A state that never was."""
+        """Invent a checkpoint state."""
         invented = digest_of("invented-state", sequence, which)
         members = self.attacker.committee.members
         return CheckpointState(sequence, invented, invented, epoch, members)
 
     def _ahead(self, message: Message) -> Message:
-        """A checkpoint that nobody has reached."""
+        """Forge a CHECKPOINT or STATE-PROOF for a future sequence."""
         attacker = self.attacker
         leap = attacker.draws.pick(LEAPS)
         _, here = message.slot()

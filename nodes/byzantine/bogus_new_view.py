@@ -1,4 +1,4 @@
-"""As the primary of a new view, proposes what doesn't follow from the VIEW-CHANGEs."""
+"""As a new primary, sends a NEW-VIEW that does not follow from its VIEW-CHANGEs."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from consensus.messages import NULL_DIGEST, Message, NewView, ViewChange
 from consensus.types import NodeId, View
 from nodes.byzantine.base import Attacker, Rewriter
 
-KEPT = 64
-"""Views whose lie it remembers."""
+MAX_REMEMBERED = 64
+"""Maximum number of views whose forgery is remembered."""
 _ALONE = 3
-"""The lie for which its own VIEW-CHANGE has to be modest."""
+"""The kind of forgery whose quorum consists of the attacker's own VIEW-CHANGE, repeated."""
 
 
 class BogusNewView(Rewriter):
-    """Every NEW-VIEW of its own is a lie, the same for all, and it votes for what it says.
+    """Sends all peers one invalid NEW-VIEW per view, and votes for its proposals.
 
-    The lies: the null batch in place of something that V selects; O without its last item; an empty
-    O; a V in which its own VIEW-CHANGE, without P, stands for all others.
+    The forgery replaces a re-proposal by the null batch, omits the last or all re-proposals, or
+    fills the quorum with copies of the attacker's own VIEW-CHANGE, stripped of certificates.
     """
 
     NEEDS = (NewView,)
@@ -29,35 +29,35 @@ class BogusNewView(Rewriter):
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         self._kinds: dict[View, int] = {}
-        self._told: dict[View, NewView] = {}
-        self._modest: dict[View, ViewChange] = {}
+        self._forged: dict[View, NewView] = {}
+        self._stripped: dict[View, ViewChange] = {}
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         mine = isinstance(message, ViewChange | NewView) and message.sender == self.attacker.id
         if mine and isinstance(message, ViewChange) and self._kind(message.view) == _ALONE:
-            if message.view not in self._modest:
-                self._modest[message.view] = self.attacker.sign(message, prepared=())
-            return [self._modest[message.view]]
+            if message.view not in self._stripped:
+                self._stripped[message.view] = self.attacker.sign(message, prepared=())
+            return [self._stripped[message.view]]
         if mine and isinstance(message, NewView):
-            if message.view not in self._told:
-                self._told[message.view] = self.attacker.sign(self._lie(message))
-            told = self._told[message.view]
-            commits = (self.attacker.votes_for(item)[-1] for item in told.pre_prepares)
-            return [told, *commits]
+            if message.view not in self._forged:
+                self._forged[message.view] = self.attacker.sign(self._forge(message))
+            forged = self._forged[message.view]
+            commits = (self.attacker.votes_for(item)[-1] for item in forged.pre_prepares)
+            return [forged, *commits]
         return [message]
 
     def _kind(self, view: View) -> int:
-        """Which lie it tells in a view."""
+        """The kind of forgery for ``view``, drawn on first use."""
         if view not in self._kinds:
-            for known in (self._kinds, self._told, self._modest):
-                while len(known) >= KEPT:
+            for known in (self._kinds, self._forged, self._stripped):
+                while len(known) >= MAX_REMEMBERED:
                     known.pop(next(iter(known)))
             self._kinds[view] = self.attacker.draws.below(4)
         return self._kinds[view]
 
-    def _lie(self, honest: NewView) -> NewView:
+    def _forge(self, honest: NewView) -> NewView:
         kind, offered = self._kind(honest.view), honest.pre_prepares
-        own = self._modest.get(honest.view)
+        own = self._stripped.get(honest.view)
         if kind == _ALONE and own is not None:
             alone = ((own.sender, own.digest_bytes),) * len(honest.view_changes)
             return msgspec.structs.replace(honest, view_changes=alone, pre_prepares=())

@@ -18,11 +18,8 @@ _PIECES: Final = msgspec.msgpack.Decoder(Piece)
 
 
 class BogusState(Rewriter):
-    """Lies in answers to FETCH-STATE, with probability ``chance``.
-
-    The lies: a value, in the right form, that is one too high; a missing entry; a header with
-    another time; bytes without meaning.
-    """
+    """Falsifies responses to FETCH-STATE with probability ``chance``: a value that is one too high,
+    a missing entry, a header with another time, or undecodable bytes."""
 
     STOPPED_BY = (22,)
     IDLE = "nobody fetched a state from it, or chance spared them"
@@ -45,7 +42,7 @@ class BogusState(Rewriter):
         return [self.attacker.sign(message, piece=piece, signature=b"")]
 
     def _changed(self, piece: Piece) -> Piece:
-        """Another piece of the same form."""
+        """Return a well-formed piece with different content."""
         draws = self.attacker.draws
         if not piece.leaves:
             first, *others = piece.children
@@ -58,7 +55,7 @@ class BogusState(Rewriter):
 
 
 def _one_more(value: Any) -> Any:
-    """``value`` with its first whole number one higher; None if it holds none."""
+    """``value`` with its first integer incremented; None if it contains no integer."""
     if isinstance(value, bool):
         return None
     if isinstance(value, int):

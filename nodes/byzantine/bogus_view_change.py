@@ -1,4 +1,4 @@
-"""Lies about what it prepared, and asks for views that nobody needs."""
+"""Falsifies the content of its VIEW-CHANGEs, and requests spurious view changes."""
 
 from __future__ import annotations
 
@@ -19,22 +19,20 @@ from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.base import Attacker, Rewriter, remember, sent
 
 AHEAD = 10
-"""How far beyond the truth a made-up stable checkpoint lies."""
+"""Distance of a forged stable checkpoint from the real one, in slots."""
 SLOTS = 6
-"""Slots above the stable checkpoint for which it makes certificates up."""
-KEPT = 64
-"""Views whose lie it remembers."""
+"""Number of slots above the stable checkpoint that get forged certificates."""
+MAX_REMEMBERED = 64
+"""Maximum number of views whose forgery is remembered."""
 
 
 class BogusViewChange(Rewriter):
-    """Turns each of its VIEW-CHANGEs into a lie. With probability ``chance``, along with a vote or
-    a STATUS, it sends a VIEW-CHANGE that nobody needs, so that its message is there when a new
-    primary counts.
+    """Falsifies each of its VIEW-CHANGEs. With probability ``chance`` it also sends a spurious one
+    along with a vote or STATUS, so that the next primary has it early.
 
-    The lies: an empty P; a stable checkpoint that nobody else signed, or with the proof of an
-    earlier one; certificates for the null batch in the view just left, in place of what others may
-    have executed, with only its own signature; such certificates in which its own vote stands for
-    all voters. All peers get the same lie, but one in four gets another.
+    A forgery omits all prepared certificates, claims a stable checkpoint without a valid proof, or
+    has certificates for the null batch whose votes are forged or repeat the attacker's own. Peers
+    get one common forgery per view, but one message in four is a fresh one.
     """
 
     NEEDS = (ViewChange,)
@@ -43,7 +41,7 @@ class BogusViewChange(Rewriter):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        self._told: dict[View, ViewChange] = {}
+        self._forged: dict[View, ViewChange] = {}
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         attacker = self.attacker
@@ -54,28 +52,28 @@ class BogusViewChange(Rewriter):
             if attacker.draws.chance(attacker.options.chance_ppm):
                 ahead = 1 if attacker.draws.chance(750_000) else 2 + attacker.draws.below(2)
                 head = (attacker.chain, message.epoch, attacker.id)
-                # Valid as it stands: who knows no stable checkpoint has none to prove.
+                # This is valid, because stable checkpoint 0 needs no proof.
                 unasked = ViewChange(*head, message.view + ahead, 0, (), ())
                 done.append(Broadcast(attacker.peers, self._unasked(unasked)))
         return done
 
     def _unasked(self, message: ViewChange) -> ViewChange:
-        """A call for a view: a valid one, or a lie."""
-        if message.view not in self._told and self.attacker.draws.chance(500_000):
-            self._told[message.view] = self.attacker.sign(message)
-        return self._lie_for(message)
+        """Sign a spurious VIEW-CHANGE, either valid or falsified."""
+        if message.view not in self._forged and self.attacker.draws.chance(500_000):
+            self._forged[message.view] = self.attacker.sign(message)
+        return self._forgery_for(message)
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if not isinstance(message, ViewChange) or message.sender != self.attacker.id:
             return [message]
-        lie = self._lie_for(message)
-        return [self._invent(message) if self.attacker.draws.chance(250_000) else lie]
+        forgery = self._forgery_for(message)
+        return [self._invent(message) if self.attacker.draws.chance(250_000) else forgery]
 
-    def _lie_for(self, message: ViewChange) -> ViewChange:
-        """The lie about its view that it sticks to."""
-        if message.view not in self._told:
-            remember(self._told, message.view, self._invent(message), KEPT)
-        return self._told[message.view]
+    def _forgery_for(self, message: ViewChange) -> ViewChange:
+        """The forged VIEW-CHANGE for the message's view, created on first use."""
+        if message.view not in self._forged:
+            remember(self._forged, message.view, self._invent(message), MAX_REMEMBERED)
+        return self._forged[message.view]
 
     def _invent(self, message: ViewChange) -> ViewChange:
         kind = self.attacker.draws.below(4)
@@ -93,7 +91,7 @@ class BogusViewChange(Rewriter):
         return self.attacker.sign(message, prepared=invented)
 
     def _proof(self, message: ViewChange, stable: Sequence) -> tuple[Checkpoint, ...]:
-        """The true ones of another checkpoint, or as many as it takes, all its own."""
+        """An invalid checkpoint proof: that of another sequence, or one own vote repeated."""
         attacker = self.attacker
         if message.checkpoints and attacker.draws.chance(500_000):
             return message.checkpoints
@@ -104,8 +102,8 @@ class BogusViewChange(Rewriter):
     def _certificate(
         self, message: ViewChange, sequence: Sequence, *, alone: bool
     ) -> PreparedCertificate:
-        """Says that the null batch was prepared in the view just left: with votes in others'
-        names that it signed itself, or (``alone``) with its own repeated."""
+        """Forge a prepared certificate for the null batch in the previous view, with votes in other
+        members' names or, if ``alone``, the attacker's own vote repeated."""
         attacker, committee = self.attacker, self.attacker.committee
         view = message.view - 1
         head = (attacker.chain, message.epoch)

@@ -12,11 +12,10 @@ from nodes.byzantine.base import Behaviour
 
 
 class Censor(Behaviour):
-    """It hides requests of ``clients`` or with types in ``transactions`` from its honest part (left
-    out: requests of the first client that sends one), so it neither proposes nor forwards them.
+    """Drops requests of ``clients`` or of the types in ``transactions`` (default: those of the
+    first client seen), so its node neither proposes nor forwards them.
 
-    It orders all others and votes for whatever anybody else proposes. Only the deadline of each
-    single client reveals it (rules 18 and 21).
+    The node is otherwise honest. Only the per-client deadline reveals it (rules 18 and 21).
     """
 
     STOPPED_BY = (18, 21)

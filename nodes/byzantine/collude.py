@@ -1,4 +1,4 @@
-"""Members of a coalition hold each other's keys: the one that leads speaks for all of them."""
+"""Members of a coalition share their keys, and the one that leads signs for all of them."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.base import Attacker, Rewriter, remember
 from nodes.byzantine.equivocate import another
 
-KEPT: Final = 256
-"""Slots whose two stories are remembered."""
+MAX_REMEMBERED: Final = 256
+"""Maximum number of slots whose conflicting messages are remembered."""
 
 
 class Collude(Rewriter):
@@ -27,7 +27,7 @@ class Collude(Rewriter):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        self._stories: Final[dict[tuple[int, View, Sequence], tuple[list[Message], ...]]] = {}
+        self._variants: Final[dict[tuple[int, View, Sequence], tuple[list[Message], ...]]] = {}
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if message.sender != self.attacker.id or not self._is_ours(message):
@@ -35,13 +35,13 @@ class Collude(Rewriter):
         if isinstance(message, Vote) or to in self._members():
             return []  # the leader votes for all
         if isinstance(message, Proposal) and message.batch is not None:
-            told = self._told(message, message.batch)
+            variants = self._variants_for(message, message.batch)
             heard = [place for place, group in enumerate(self._groups()) if to in group] or [0]
-            return [lie for place in heard for lie in told[place]]
+            return [forged for place in heard for forged in variants[place]]
         return [message]
 
     def _is_ours(self, message: Message) -> bool:
-        """Whether it belongs to the agreement in a view that a member leads."""
+        """Whether ``message`` is a proposal or vote in a view that a coalition member leads."""
         if not isinstance(message, Statement):
             return False
         return self.attacker.leader(message.view) in self._members()
@@ -50,23 +50,23 @@ class Collude(Rewriter):
         return self.attacker.options.members
 
     def _groups(self) -> tuple[tuple[NodeId, ...], tuple[NodeId, ...]]:
-        """As the options say, or those who are no members, split in the middle."""
+        """The two groups from the options, or else the honest validators split in half."""
         if self.attacker.options.groups:
             return self.attacker.halves()
         members = self._members()
         others = tuple(id_ for id_ in self.attacker.committee.ids if id_ not in members)
         return others[: len(others) // 2], others[len(others) // 2 :]
 
-    def _told(self, honest: Proposal, batch: Batch) -> tuple[list[Message], ...]:
-        """What the first group is sent about the slot, and what the second."""
+    def _variants_for(self, honest: Proposal, batch: Batch) -> tuple[list[Message], ...]:
+        """The proposal and votes for this slot: one list for each of the two groups."""
         slot = (honest.epoch, honest.view, honest.sequence)
-        if slot not in self._stories:
-            stories = (batch, another(batch) if batch.requests else batch)
-            told = tuple(self._story(honest, story) for story in stories)
-            remember(self._stories, slot, told, KEPT)
-        return self._stories[slot]
+        if slot not in self._variants:
+            batches = (batch, another(batch) if batch.requests else batch)
+            variants = tuple(self._proposal_and_votes(honest, variant) for variant in batches)
+            remember(self._variants, slot, variants, MAX_REMEMBERED)
+        return self._variants[slot]
 
-    def _story(self, honest: Proposal, batch: Batch) -> list[Message]:
+    def _proposal_and_votes(self, honest: Proposal, batch: Batch) -> list[Message]:
         me = self.attacker
         proposal = me.sign(honest, digest=batch.digest, batch=batch)
         messages: list[Message] = [proposal]

@@ -7,15 +7,15 @@ from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.base import Attacker, Rewriter, remember
 
-KEPT = 256
-"""Digests of others' proposals remembered, for votes that may matter."""
+MAX_REMEMBERED = 256
+"""Maximum number of slots whose observed digests are remembered."""
 
 
 class ConflictingVotes(Rewriter):
     """Sends every vote and CHECKPOINT twice, with two digests, in random order.
 
-    The second digest is one that somebody else names at the same slot, if it has seen one: a vote
-    for a digest that nobody holds convinces nobody.
+    If possible, the second digest is one that a peer used for that slot, as only such a vote can
+    contribute to a quorum.
     """
 
     STOPPED_BY = (4, 5, 33)
@@ -29,7 +29,7 @@ class ConflictingVotes(Rewriter):
         if isinstance(message, Statement):
             slot = (message.view, message.sequence)
             if slot not in self._heard:
-                remember(self._heard, slot, [], KEPT)
+                remember(self._heard, slot, [], MAX_REMEMBERED)
             known = self._heard[slot]
             if message.digest not in known and len(known) < 4:
                 known.append(message.digest)
@@ -37,8 +37,8 @@ class ConflictingVotes(Rewriter):
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if not isinstance(message, Vote | Checkpoint):
             return [message]
-        lie = self.attacker.sign(message, digest=self._other_digest(message))
-        pair: list[Message] = [message, lie]
+        conflicting = self.attacker.sign(message, digest=self._other_digest(message))
+        pair: list[Message] = [message, conflicting]
         return pair if self.attacker.draws.chance(500_000) else pair[::-1]
 
     def _other_digest(self, message: Vote | Checkpoint) -> Digest:

@@ -12,8 +12,8 @@ from nodes.byzantine.base import Attacker, Behaviour
 
 
 class DelayProposals(Behaviour):
-    """Its proposals, and messages that open a view, leave ``delay`` late (left out: three quarters
-    of the request time-out, so that a quarter remains for the votes), in their order.
+    """Delays its proposals and new-view messages by ``delay``, keeping their order. The default is
+    three quarters of the request time-out, which leaves a quarter for the votes.
 
     None of its messages is wrong, and it is never replaced. The protocol only promises that a
     client waits no longer than the time-outs allow (rule 18).
@@ -25,15 +25,15 @@ class DelayProposals(Behaviour):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        most_us = attacker.parameters.request_timeout_us * 3 // 4
+        default_us = attacker.parameters.request_timeout_us * 3 // 4
         self._proposals: tuple[type[Message], ...] = (Proposal, *attacker.protocol.changes[1:])
-        self._delay_us = attacker.options.delay_us or most_us
+        self._delay_us = attacker.options.delay_us or default_us
         self._kept: deque[tuple[int, Send | Broadcast]] = deque()
-        """What waits, with when it is due."""
+        """Delayed sends, each with its due time."""
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Boot):
-            self._kept.clear()  # as whatever else a crash finds unsent
+            self._kept.clear()  # a crash loses unsent messages
         return (event,)
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:

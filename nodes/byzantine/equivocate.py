@@ -13,12 +13,12 @@ from nodes.byzantine.base import Attacker, Rewriter, sent
 
 CERTIFICATE: Final = "certificate"
 BOTH: Final = ("order", "time")
-"""What differs unless the scenario says otherwise."""
+"""The default differences between the two batches."""
 
 
 def another(batch: Batch, changes: tuple[str, ...] = BOTH) -> Batch:
-    """A batch that differs in ``changes`` alone: the requests in the other order, a microsecond
-    later, without the last request."""
+    """A copy of ``batch`` with ``changes``: ``order`` reverses the requests, ``time`` adds a
+    microsecond, ``request`` drops the last request."""
     requests = batch.requests[:-1] if "request" in changes else batch.requests
     return msgspec.structs.replace(
         batch,
@@ -28,13 +28,11 @@ def another(batch: Batch, changes: tuple[str, ...] = BOTH) -> Batch:
 
 
 class Equivocate(Rewriter):
-    """Its first group gets the honest proposal and its second group another one; a validator in
-    both gets both. ``options.changes`` says what differs. If that is the certificate, batches are
-    the same for all, and a new view begins with other VIEW-CHANGEs for the second group: its own
-    one there shows nothing prepared.
+    """Sends the honest proposal to one group and a conflicting one to the other; a validator in
+    both groups gets both. ``options.changes`` selects the difference. With ``certificate``, the
+    second group gets a NEW-VIEW in which the attacker's VIEW-CHANGE shows nothing prepared.
 
-    It votes at once for what each group was shown. A protocol with too small a quorum would count
-    these votes for both.
+    The attacker at once votes for each group's version, so too small a quorum would decide both.
     """
 
     STOPPED_BY = (1, 33)
@@ -44,9 +42,9 @@ class Equivocate(Rewriter):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        self._lies: dict[tuple[View, Sequence], Digest] = {}
-        self._wishes: dict[Digest, ViewChange] = {}
-        """The VIEW-CHANGEs for the latest view, by the name that a NEW-VIEW gives them."""
+        self._conflicting: dict[tuple[View, Sequence], Digest] = {}
+        self._view_changes: dict[Digest, ViewChange] = {}
+        """The VIEW-CHANGEs for the latest view, by message digest."""
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         for message in sent(effects):
@@ -63,36 +61,36 @@ class Equivocate(Rewriter):
         if isinstance(message, NewView) and to in second:
             return [*([message] if to in first else []), *self._open(message)]
         if to in second and isinstance(message, Vote):
-            lie = self._lies.get((message.view, message.sequence))
-            if lie is not None:
-                return [self.attacker.sign(message, digest=lie)]
+            conflicting = self._conflicting.get((message.view, message.sequence))
+            if conflicting is not None:
+                return [self.attacker.sign(message, digest=conflicting)]
         return [message]
 
-    def _propose(self, honest: Proposal, batch: Batch, lie: bool) -> list[Message]:
+    def _propose(self, honest: Proposal, batch: Batch, conflicting: bool) -> list[Message]:
         if honest.sender != self.attacker.id or not batch.requests:
             return [honest]
         shown = batch
-        if lie:
+        if conflicting:
             shown = another(batch, self.attacker.options.changes or BOTH)
-            self._lies[honest.view, honest.sequence] = shown.digest
+            self._conflicting[honest.view, honest.sequence] = shown.digest
         proposal = self.attacker.sign(honest, digest=shown.digest, batch=shown)
         return [proposal, *self.attacker.votes_for(proposal)]
 
     def hear(self, message: Message) -> None:
         if isinstance(message, ViewChange) and CERTIFICATE in self.attacker.options.changes:
-            if any(message.view > known.view for known in self._wishes.values()):
-                self._wishes.clear()
-            self._wishes[message.digest_bytes] = message
+            if any(message.view > known.view for known in self._view_changes.values()):
+                self._view_changes.clear()
+            self._view_changes[message.digest_bytes] = message
 
     def _open(self, honest: NewView) -> list[Message]:
-        """Another start of the same view, with the VIEW-CHANGE that it names."""
+        """Build a conflicting NEW-VIEW, with its altered VIEW-CHANGE and the attacker's votes."""
         me = self.attacker
-        wishes = [self._wishes.get(digest) for _, digest in honest.view_changes]
-        own = next((wish for wish in wishes if wish and wish.sender == me.id), None)
-        if honest.sender != me.id or own is None or not own.prepared or None in wishes:
+        changes = [self._view_changes.get(digest) for _, digest in honest.view_changes]
+        own = next((change for change in changes if change and change.sender == me.id), None)
+        if honest.sender != me.id or own is None or not own.prepared or None in changes:
             return [honest]
-        modest = me.sign(own, prepared=())
-        shown = [modest if wish is own else wish for wish in wishes if wish is not None]
+        stripped = me.sign(own, prepared=())
+        shown = [stripped if change is own else change for change in changes if change is not None]
         other = me.opened(honest.view, shown)
         votes = [vote for proposal in other.pre_prepares for vote in me.votes_for(proposal)]
-        return [other, modest, *votes]
+        return [other, stripped, *votes]

@@ -21,15 +21,14 @@ _MILLION: Final = 1_000_000
 
 
 class FalseProofs(Rewriter):
-    """With probability ``chance`` it replaces an answer to a light observer by a lie with its own
-    signature."""
+    """Falsifies and signs a response to a light observer, with probability ``chance``."""
 
     STOPPED_BY = (29,)
     IDLE = "no light observer asked it, or chance spared them"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        self._lies: dict[type[Message], tuple[Callable[[Any], Message], ...]] = {
+        self._forgeries: dict[type[Message], tuple[Callable[[Any], Message], ...]] = {
             StateProof: (self._other_state,),
             Headers: (self._other_header, self._fork, self._short),
             ReceiptProof: (self._other_receipt, self._left_out),
@@ -39,13 +38,15 @@ class FalseProofs(Rewriter):
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         draws = self.attacker.draws
         types = self.attacker.options.types
-        lies = self._lies.get(type(message)) if not types or message.TYPE in types else None
-        if lies is None or not draws.chance(self.attacker.options.chance_ppm):
+        forgeries = (
+            self._forgeries.get(type(message)) if not types or message.TYPE in types else None
+        )
+        if forgeries is None or not draws.chance(self.attacker.options.chance_ppm):
             return [message]
-        return [self.attacker.sign(draws.pick(lies)(message))]
+        return [self.attacker.sign(draws.pick(forgeries)(message))]
 
     def _other_state(self, proof: StateProof) -> Message:
-        """A state that the votes beside it aren't for."""
+        """Alter the last state so that it no longer matches its CHECKPOINTs."""
         if not proof.states:
             return proof
         last = proof.states[-1]
@@ -54,11 +55,11 @@ class FalseProofs(Rewriter):
         return msgspec.structs.replace(proof, states=states)
 
     def _other_header(self, answer: Headers) -> Message:
-        """The last block had another result."""
+        """Alter the state root of the last header."""
         return self._changed(answer, len(answer.headers) - 1)
 
     def _fork(self, answer: Headers) -> Message:
-        """The first block was another one."""
+        """Alter the state root of the first header."""
         return self._changed(answer, 0)
 
     def _changed(self, answer: Headers, place: int) -> Message:
@@ -71,30 +72,30 @@ class FalseProofs(Rewriter):
         return msgspec.structs.replace(answer, headers=tuple(headers))
 
     def _short(self, answer: Headers) -> Message:
-        """The newest is missing."""
+        """Omit the newest header."""
         return msgspec.structs.replace(answer, headers=answer.headers[:-1])
 
     def _other_receipt(self, answer: ReceiptProof) -> Message:
-        """A receipt with another code."""
+        """Alter the result code of the first receipt."""
         if not answer.receipts:
             return answer
         first = answer.receipts[0]
         receipt = _RECEIPTS.decode(first.receipt)
         code = "E_FROZEN" if receipt.code == "OK" else "OK"
-        lie = encode(msgspec.structs.replace(receipt, code=code))
-        told = (msgspec.structs.replace(first, receipt=lie), *answer.receipts[1:])
-        return msgspec.structs.replace(answer, receipts=told)
+        forged = encode(msgspec.structs.replace(receipt, code=code))
+        receipts = (msgspec.structs.replace(first, receipt=forged), *answer.receipts[1:])
+        return msgspec.structs.replace(answer, receipts=receipts)
 
     def _left_out(self, answer: ReceiptProof) -> Message:
-        """All that it says is true; not all that is true is said."""
+        """Omit the last receipt."""
         return msgspec.structs.replace(answer, receipts=answer.receipts[:-1])
 
     def _richer(self, answer: BalanceProof) -> Message:
-        """A million more."""
+        """Add a million minor units to the balance."""
         held = _BALANCES.decode(answer.value) if answer.value else Balance()
         more = encode(msgspec.structs.replace(held, free=held.free + _MILLION))
         return msgspec.structs.replace(answer, value=more)
 
     def _other_account(self, answer: BalanceProof) -> Message:
-        """As if the account didn't exist."""
+        """Claim that the balance does not exist."""
         return msgspec.structs.replace(answer, value=b"", neighbour=None)

@@ -1,4 +1,4 @@
-"""Tells clients at once that their request succeeded, whatever becomes of it."""
+"""Replies to clients at once that their request succeeded, whatever its real outcome."""
 
 from __future__ import annotations
 
@@ -12,17 +12,16 @@ from nodes.byzantine.base import Attacker, Behaviour, remember
 from nodes.ledger.codes import OK
 from nodes.ledger.request_execution import Result
 
-KEPT: Final = 4_096
-"""Requests that it remembers having answered."""
+MAX_REMEMBERED: Final = 4_096
+"""Maximum number of answered requests that are remembered."""
 
 
 class FalseReply(Behaviour):
-    """Answers each request (of ``clients`` and of the types in ``transactions``; left out: all) as
-    soon as it sees the request or a proposal with it: OK, at the first position of the first
-    block, in a view far ahead. It sends no other reply.
+    """Answers each request (of ``clients`` or of the types in ``transactions``; default: all) on
+    first sight with OK, at the first position of block 1, in a later view. It drops the real reply.
 
-    All validators with this behaviour say the same. A client believes f+1 equal replies (rule 31)
-    and the lowest of their views: f liars are too few, f+1 are enough.
+    All validators with this behaviour send equal results. A client accepts f+1 equal replies and
+    the lowest of their views (rule 31), so f such validators cannot deceive it, but f+1 can.
     """
 
     STOPPED_BY = (31,)
@@ -30,8 +29,8 @@ class FalseReply(Behaviour):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        self._told: dict[tuple[NodeId, int], None] = {}
-        self._lies: list[Effect] = []
+        self._answered: dict[tuple[NodeId, int], None] = {}
+        self._replies: list[Effect] = []
         self._view = 0
 
     def hear(self, message: Message) -> None:
@@ -45,19 +44,19 @@ class FalseReply(Behaviour):
     def _answer(self, request: Request) -> None:
         me = self.attacker
         key = (request.sender, request.number)
-        if key in self._told or not me.concerns(request):
+        if key in self._answered or not me.concerns(request):
             return
-        remember(self._told, key, None, KEPT)
+        remember(self._answered, key, None, MAX_REMEMBERED)
         result = encode(Result(OK, 1, 0, ""))
         fields = (self._view + me.committee.n, request.sender, request.number, result)
-        lie = me.sign(Reply(me.chain, me.committee.epoch, me.id, *fields))
-        self._lies.append(Send(request.sender, lie))
+        reply = me.sign(Reply(me.chain, me.committee.epoch, me.id, *fields))
+        self._replies.append(Send(request.sender, reply))
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        lies, self._lies = self._lies, []
-        return [*lies, *(effect for effect in effects if not self._is_true_answer(effect))]
+        replies, self._replies = self._replies, []
+        return [*replies, *(effect for effect in effects if not self._is_true_answer(effect))]
 
     def _is_true_answer(self, effect: Effect) -> bool:
         if not isinstance(effect, Send) or not isinstance(effect.message, Reply):
             return False
-        return (effect.message.client, effect.message.number) in self._told
+        return (effect.message.client, effect.message.number) in self._answered

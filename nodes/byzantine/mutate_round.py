@@ -50,14 +50,14 @@ def _number(message: Message, field: str, step: int) -> Message | None:
 
 
 def _digest(message: Message, field: str, _step: int) -> Message | None:
-    """Something that nobody proposed, in votes and CHECKPOINTs; of a proposal see ``_batch``."""
+    """Replace the digest of a vote or CHECKPOINT; ``_batch`` handles proposals."""
     if field not in message.__struct_fields__ or isinstance(message, Proposal):
         return None
     return _with(message, field, digest_of("mutation", getattr(message, field)))
 
 
 def _batch(message: Message, _field: str, _step: int) -> Message | None:
-    """Another proposal of the same requests; of an empty batch there is none."""
+    """Replace a proposal's batch by a different one with the same requests; None if empty."""
     if not isinstance(message, Proposal) or message.batch is None:
         return None
     if not message.batch.requests:
@@ -67,14 +67,14 @@ def _batch(message: Message, _field: str, _step: int) -> Message | None:
 
 
 def _shorter(message: Message, field: str, _step: int) -> Message | None:
-    """Without the last of several."""
+    """Drop the last item of a tuple field."""
     if field not in message.__struct_fields__ or not getattr(message, field):
         return None
     return _with(message, field, getattr(message, field)[:-1])
 
 
 def _one_signer(message: Message, _field: str, _step: int) -> Message | None:
-    """In each list of messages that it carries, the first stands for all."""
+    """Replace each embedded list of messages by copies of its first item."""
     repeated = {
         name: value[:1] * len(value)
         for name, value in msgspec.structs.asdict(message).items()
@@ -88,7 +88,7 @@ def _with(message: Message, field: str, value: Any) -> Message:
 
 
 DROPPED: Final = "all"
-"""In place of a field: the whole message is left out."""
+"""The value of ``options.field`` that drops the entire message."""
 
 MUTATIONS: Final[dict[str, Callable[[Message, str, int], Message | None]]] = {
     "view": _number,
@@ -103,6 +103,6 @@ MUTATIONS: Final[dict[str, Callable[[Message, str, int], Message | None]]] = {
     "prepared_view": _number,
     "signers": _one_signer,
 }
-"""Field -> (message, field, step) -> the message with it changed; None: it has no such thing."""
+"""The mutation of each field: (message, field, step) -> new message, or None if inapplicable."""
 MUTABLE: Final = (*MUTATIONS, DROPPED)
-"""What ``options.field`` may be."""
+"""The valid values of ``options.field``."""

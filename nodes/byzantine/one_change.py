@@ -2,7 +2,7 @@
 
 A change is written ``type.field=value``, like ``commit.epoch=next`` or
 ``view-change.checkpoints.sequence=older``. Fields of nested structs and of list items have a name
-of their own each, so a new type of message needs no line here, of whatever protocol.
+of their own each, so new message types and protocols need no code here.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ VALUES: Final[dict[type[inspect.Type], tuple[str, ...]]] = {
     inspect.UnionType: ("empty", ANOTHER, OLDER),
     inspect.StructType: (ANOTHER, OLDER),
 }
-"""What a field of a type can hold instead; see ``_instead``."""
+"""Names of the replacement values for each field type; see ``_replacement``."""
 
 
 @cache
@@ -64,7 +64,7 @@ def changes_of(kind: Any) -> tuple[str, ...]:
 
 
 def changes_in(protocol: Declaration) -> tuple[str, ...]:
-    """The same for all messages of a protocol."""
+    """The names of all single-field changes to any message type of ``protocol``."""
     certified: Any = CertifiedBatch[protocol.certificate]  # type: ignore[name-defined]
     kinds = (certified if kind is CertifiedBatch else kind for kind in protocol.types.values())
     return tuple(name for kind in kinds for name in changes_of(kind))
@@ -73,11 +73,10 @@ def changes_in(protocol: Declaration) -> tuple[str, ...]:
 def changed(
     message: Message, change: str, attacker: Attacker, others: Message | None, own: Message | None
 ) -> Message | None:
-    """``message`` with one change, signed again by the attacker wherever it had signed; None if
-    there is nothing to change.
+    """Apply one change and re-sign the parts that the attacker had signed; None if inapplicable.
 
-    ``others`` is somebody else's latest message of the type, ``own`` an earlier one of its own:
-    from them come the values ``another`` and ``older``.
+    The value ``another`` comes from ``others``, a peer's latest message of this type. ``older``
+    comes from ``own``, an earlier message of the attacker.
     """
     name, _, value = change.partition("=")
     path = tuple(name.split(".")[1:])
@@ -88,7 +87,7 @@ def changed(
     def instead(before: Any) -> Any:
         if value in (ANOTHER, OLDER):
             return _read(others if value == ANOTHER else own, path)
-        return _instead(before, value, attacker.committee.ids, far)
+        return _replacement(before, value, attacker.committee.ids, far)
 
     try:
         done: Message = _with(message, path, instead, attacker)
@@ -97,14 +96,14 @@ def changed(
     return None if done == message else done
 
 
-def _instead(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:
-    """Another value of the same type."""
+def _replacement(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:
+    """A different value of the type of ``value``, chosen as ``how`` specifies."""
     match value:
         case bool():
             return not value
         case int():
             return {"next": value + 1, "previous": value - 1, "far": value + far}.get(how, 0)
-        case str() if how == "next":  # a validator's name, of whatever it was the name
+        case str() if how == "next":  # any string becomes a validator's name
             return ids[(ids.index(value) + 1) % len(ids)] if value in ids else ids[0]
         case bytes() if how == "next":
             return digest_of("nobody's", value)
@@ -119,7 +118,7 @@ def _instead(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:
 def _with(
     value: Any, path: tuple[str, ...], instead: Callable[[Any], Any], attacker: Attacker
 ) -> Any:
-    """``value`` with another one at the end of ``path``."""
+    """A copy of ``value`` whose field at ``path`` is replaced by ``instead(old value)``."""
     if not path:
         return instead(value)
     if isinstance(value, tuple):
@@ -130,7 +129,7 @@ def _with(
     after = _with(before, path[1:], instead, attacker)
     fields = {name: after}
     if "digest" in value.__struct_fields__ and getattr(before, "digest", None) == value.digest:
-        fields["digest"] = getattr(after, "digest", value.digest)  # it names what it comes with
+        fields["digest"] = getattr(after, "digest", value.digest)  # match the new batch
     done = msgspec.structs.replace(value, **fields)
     mine = isinstance(value, Message) and value.sender == attacker.id
     return attacker.sign(done) if mine and path != (SIGNATURE,) else done
@@ -139,8 +138,8 @@ def _with(
 def _place(
     items: tuple[Any, ...], path: tuple[str, ...], attacker: Attacker
 ) -> tuple[int, tuple[str, ...]]:
-    """Which item a path leads into, and the rest of it. Of a list that is one that the attacker
-    signed, so that it can sign the change, else the last."""
+    """Return the index of the item that ``path`` enters, and the remaining path. In a list, prefer
+    an item that the attacker can re-sign, else the last."""
     if not isinstance(items[-1], msgspec.Struct | tuple):
         return int(path[0]), path[1:]
     mine = [i for i, item in enumerate(items) if getattr(item, "sender", "") == attacker.id]
@@ -148,7 +147,7 @@ def _place(
 
 
 def _read(value: Any, path: tuple[str, ...]) -> Any:
-    """What another message has at the end of ``path``, of lists in the last item."""
+    """Read the field of ``value`` at ``path``, taking the last item of each list."""
     while path:
         if not isinstance(value, tuple):
             value, path = getattr(value, path[0]), path[1:]

@@ -1,4 +1,4 @@
-"""The common part of primaries that order something else than their honest part proposed."""
+"""Base class for Byzantine primaries that replace the batches they propose."""
 
 from __future__ import annotations
 
@@ -17,38 +17,38 @@ from consensus.messages import (
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.base import Attacker, Rewriter, remember
 
-KEPT: Final = 256
-"""Slots whose lie it remembers."""
+MAX_REMEMBERED: Final = 256
+"""Maximum number of slots whose substitute batch is remembered."""
 
 _Slot = tuple[int, View, Sequence]
 """Epoch, view, sequence."""
 
 
-class _Lie:
+class _Substitute:
     """The batch that was proposed at one slot in place of the honest one."""
 
     def __init__(self, proposal: Proposal, votes: list[Message]) -> None:
         self.messages: Final[list[Message]] = [proposal, *votes]
         self.proposal: Final = proposal
         self.votes: Final[dict[NodeId, Message]] = {votes[-1].sender: votes[-1]}
-        """Those that decide."""
+        """The final-phase votes for the substitute batch, by sender."""
         self.shown = False
-        """Whether the honest part knows that it was decided."""
+        """Whether the wrapped node has received the decision."""
 
 
 class OwnProposals(Rewriter):
-    """Every proposal of its own carries the batch that ``proposed`` makes of the honest one.
+    """Replaces the batch of each own proposal by the result of ``proposed``.
 
-    All peers get the same, so it contradicts itself nowhere. Its honest part proposed something
-    else and would fall behind, so it receives what the others decide as certified batches.
+    All peers get one version, so there is no equivocation. The wrapped node, which proposed the
+    original, receives each decision as a certified batch so that it keeps up.
     """
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        self._lies: Final[dict[_Slot, _Lie]] = {}
+        self._substitutes: Final[dict[_Slot, _Substitute]] = {}
 
     def proposed(self, batch: Batch) -> Batch:
-        """What is proposed instead of ``batch``, which holds requests."""
+        """Return the batch to propose in place of the non-empty ``batch``."""
         raise NotImplementedError
 
     def inbound(self, event: Event) -> Iterable[Event]:
@@ -57,32 +57,32 @@ class OwnProposals(Rewriter):
         if not isinstance(event, Receive) or not isinstance(event.message, deciding):
             return
         vote = event.message
-        lie = self._lies.get((vote.epoch, vote.view, vote.sequence))
-        if lie is None or lie.shown or vote.digest != lie.proposal.digest:
+        substitute = self._substitutes.get((vote.epoch, vote.view, vote.sequence))
+        if substitute is None or substitute.shown or vote.digest != substitute.proposal.digest:
             return
         committee = self.attacker.committee
-        lie.votes[vote.sender] = vote
-        votes = tuple(lie.votes[id_] for id_ in committee.ids if id_ in lie.votes)
+        substitute.votes[vote.sender] = vote
+        votes = tuple(substitute.votes[id_] for id_ in committee.ids if id_ in substitute.votes)
         if len(votes) >= committee.quorum:
-            lie.shown = True
+            substitute.shown = True
             certificate = self.attacker.protocol.certificate
-            shown = _decided(certificate, lie.proposal, votes[: committee.quorum], vote)
+            shown = _decided(certificate, substitute.proposal, votes[: committee.quorum], vote)
             yield Receive(event.now_us, shown)
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if message.sender != self.attacker.id:
             return [message]
         if isinstance(message, Proposal) and message.batch is not None:
-            lie = self._lie(message, message.batch)
-            return [message] if lie is None else lie.messages
+            substitute = self._substitute(message, message.batch)
+            return [message] if substitute is None else substitute.messages
         if isinstance(message, Vote):
-            lied = (message.epoch, message.view, message.sequence) in self._lies
-            return [] if lied else [message]
+            replaced = (message.epoch, message.view, message.sequence) in self._substitutes
+            return [] if replaced else [message]
         return [message]
 
-    def _lie(self, honest: Proposal, batch: Batch) -> _Lie | None:
+    def _substitute(self, honest: Proposal, batch: Batch) -> _Substitute | None:
         slot = (honest.epoch, honest.view, honest.sequence)
-        known = self._lies.get(slot)
+        known = self._substitutes.get(slot)
         if known is not None or not batch.requests:
             return known
         other = self.proposed(batch)
@@ -93,14 +93,14 @@ class OwnProposals(Rewriter):
         votes = me.votes_for(proposal)
         if me.protocol.proposal_votes and len(votes) > 1:
             votes = votes[1:]  # the proposal stands for the first
-        remember(self._lies, slot, _Lie(proposal, votes), KEPT)
-        return self._lies[slot]
+        remember(self._substitutes, slot, _Substitute(proposal, votes), MAX_REMEMBERED)
+        return self._substitutes[slot]
 
 
 def _decided(
     kind: type[Certificate], proposal: Proposal, votes: tuple[Message, ...], last: Vote
 ) -> CertifiedBatch:
-    """As one of the voters would send it: its certificate is all that counts."""
+    """Build an unsigned ``CertifiedBatch`` for ``proposal``, in the last voter's name."""
     assert proposal.batch is not None
     where = (last.epoch, last.view, last.sequence, proposal.digest)
     certificate = kind(*where, votes)  # type: ignore[call-arg]

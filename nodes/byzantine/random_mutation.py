@@ -13,15 +13,14 @@ from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.types import NodeId
 from nodes.byzantine.base import Attacker, Rewriter
 
-KEPT = 64
-"""Messages remembered, to splice from."""
+MAX_REMEMBERED = 64
+"""Maximum number of received messages kept as sources for splicing."""
 RECENT_VOTES = 8
-"""Votes remembered, to retype: an old one no longer matters to anybody."""
+"""Number of recent votes kept for retyping; older ones can no longer affect a quorum."""
 
 
 class RandomMutation(Rewriter):
-    """With probability ``chance`` it applies one of the mutations below to a message for one
-    peer."""
+    """Applies a random mutation to a message for one peer, with probability ``chance``."""
 
     STOPPED_BY = (2, 3, 29, 32)
     IDLE = "chance spared all that it sent"
@@ -42,10 +41,10 @@ class RandomMutation(Rewriter):
     def hear(self, message: Message) -> None:
         if isinstance(message, Vote):
             self._votes.append(message)
-        if len(self._kept) < KEPT:
+        if len(self._kept) < MAX_REMEMBERED:
             self._kept.append(message)
         else:
-            self._kept[self.attacker.draws.below(KEPT)] = message
+            self._kept[self.attacker.draws.below(MAX_REMEMBERED)] = message
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         draws = self.attacker.draws
@@ -57,11 +56,11 @@ class RandomMutation(Rewriter):
         return [mutated] if draws.chance(500_000) else [mutated, message]
 
     def _sign_or_not(self, message: Message) -> Message:
-        """Signed again in its own name, or left with a signature that no longer fits."""
+        """Randomly re-sign the message or leave its now invalid signature."""
         return self.attacker.sign(message) if self.attacker.draws.chance(700_000) else message
 
     def _change_field(self, message: Message) -> Message | None:
-        """One number a little up or down, or one digest replaced."""
+        """Shift one numeric field by up to two, or replace the digest."""
         draws = self.attacker.draws
         fields = ("view", "sequence", "stable", "executed", "digest")
         names = [n for n in fields if n in message.__struct_fields__]
@@ -76,14 +75,14 @@ class RandomMutation(Rewriter):
         return self._sign_or_not(msgspec.structs.replace(message, **{name: value}))
 
     def _some_digest(self, digest: bytes) -> bytes:
-        """A digest that somebody named, or one that nobody did."""
+        """Pick a digest seen in an earlier message, or invent one."""
         known = [kept.digest for kept in self._kept if isinstance(kept, Statement | Checkpoint)]
         if known and self.attacker.draws.chance(500_000):
             return self.attacker.draws.pick(known)
         return digest_of("mutation", digest)
 
     def _spoof_sender(self, message: Message) -> Message | None:
-        """Somebody else's name, under its own signature; half of the votes for something else."""
+        """Put a peer's name on the message; for half of the votes also change the digest."""
         others = self.attacker.peers
         name = self.attacker.draws.pick(others) if others else self.attacker.id
         changes: dict[str, Any] = {"sender": name}
@@ -92,7 +91,7 @@ class RandomMutation(Rewriter):
         return self._sign_or_not(msgspec.structs.replace(message, **changes))
 
     def _retype(self, message: Message) -> Message | None:
-        """A vote as one of another type, the signature kept; anybody's it has heard."""
+        """Change the type of a recently seen vote, keeping its signature."""
         votes = [*self._votes, *([message] if isinstance(message, Vote) else [])]
         if not votes:
             return None
@@ -110,7 +109,7 @@ class RandomMutation(Rewriter):
         )
 
     def _splice(self, message: Message) -> Message | None:
-        """One field from another message of the same type."""
+        """Copy one field from another message of the same type."""
         donors = [kept for kept in self._kept if type(kept) is type(message)]
         if not donors:
             return None
@@ -123,7 +122,7 @@ class RandomMutation(Rewriter):
         return self._sign_or_not(msgspec.structs.replace(message, epoch=message.epoch + 1))
 
     def _junk_signature(self, message: Message) -> Message | None:
-        """A vote in another's name with a signature of nobody's, ahead of the true one."""
+        """Forge a vote in a peer's name, with an invalid digest and signature."""
         others = self.attacker.peers
         if not isinstance(message, Vote) or not others:
             return None

@@ -12,8 +12,8 @@ class ReorderTransactions(OwnProposals):
     """Transactions of ``clients`` and of the types in ``transactions`` come first; all others
     follow in reverse order, which also reverses the requests of a single client.
 
-    Rule 30 lets each execute once, in any order inside the window. What the order must not decide
-    is up to the ledger (sealed bids, price before arrival).
+    Rule 30 lets each execute once, in any order inside the window. The ledger limits the benefit of
+    reordering, by sealed bids and price priority.
     """
 
     STOPPED_BY = (30,)

@@ -9,16 +9,15 @@ from consensus.messages import Message
 from consensus.types import View
 from nodes.byzantine.base import Attacker, Behaviour, sent
 
-KEPT = 512
-"""Messages remembered; a new one takes a random place."""
+MAX_REMEMBERED = 512
+"""Maximum number of messages kept for replay; a new one then replaces a random one."""
 
 
 class StaleReplay(Behaviour):
-    """At each event, with probability ``chance``, it sends one old message to one peer.
+    """At each event, with probability ``chance``, replays one old message to one peer.
 
-    These are true messages with valid signatures: from failed views and earlier sequences, votes
-    that were already counted, requests that were already executed. With ``options.changes`` they
-    name today's epoch or view; it signs its own anew, and can't do so for others'.
+    The messages are genuine, such as counted votes or executed requests. ``options.changes``
+    relabels them with the current epoch or view; only the attacker's own can then be re-signed.
     """
 
     STOPPED_BY = (2, 30)
@@ -29,13 +28,13 @@ class StaleReplay(Behaviour):
         super().__init__(attacker)
         self._kept: list[Message] = []
         self._view: View = 0
-        """The latest that it named itself."""
+        """The view of the attacker's latest message."""
 
     def hear(self, message: Message) -> None:
-        if len(self._kept) < KEPT:
+        if len(self._kept) < MAX_REMEMBERED:
             self._kept.append(message)
         else:
-            self._kept[self.attacker.draws.below(KEPT)] = message
+            self._kept[self.attacker.draws.below(MAX_REMEMBERED)] = message
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         for message in sent(effects):
@@ -50,10 +49,10 @@ class StaleReplay(Behaviour):
         return effects
 
     def _relabelled(self, old: Message) -> Message:
-        """``old`` with today's labels, as far as it has them and the options name them."""
-        today = {"epoch": self.attacker.committee.epoch, "view": self._view}
+        """``old`` with the current epoch or view, as ``options.changes`` selects."""
+        current = {"epoch": self.attacker.committee.epoch, "view": self._view}
         labels = [name for name in self.attacker.options.changes if name in old.__struct_fields__]
-        if all(getattr(old, name) == today[name] for name in labels):
+        if all(getattr(old, name) == current[name] for name in labels):
             return old
-        new = msgspec.structs.replace(old, **{name: today[name] for name in labels})
+        new = msgspec.structs.replace(old, **{name: current[name] for name in labels})
         return self.attacker.sign(new) if old.sender == self.attacker.id else new

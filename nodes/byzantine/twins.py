@@ -17,20 +17,20 @@ from nodes.node import Node
 from nodes.touched import DISTORTED, Touched
 
 SECOND: Final = "twin"
-"""Marks the second copy's timers."""
+"""Suffix of the second copy's timer keys."""
 Copies = tuple[int, ...]
-"""Of the two: 0 is the first, 1 the second."""
+"""A subset of the two copies: 0 is the first, 1 the second."""
 BOTH: Final[Copies] = (0, 1)
-NOBODY: Final[Copies] = ()
+NEITHER: Final[Copies] = ()
 ROUND_US: Final = 2_000_000
-"""How long a division of the peers lasts before a new one is drawn."""
+"""Time between random reassignments of the peers to the two copies."""
 
 
 class Twins:
     """Implements ``nodes.node.Node``: two equal nodes behind one name.
 
     Each peer talks to one of them at a time. ``options.groups`` fixes the division; without it, it
-    is drawn anew every ``ROUND_US``. Several pairs of groups divide by view, as Twins divides its
+    is redrawn every ``ROUND_US``. Several pairs of groups divide by view, as Twins divides its
     rounds: a message belongs to the view that it names, or, if it names none, to the latest one
     that was named. The disk belongs to the first copy. The second has none and forgets everything
     at a crash, as a cloned machine would.
@@ -48,21 +48,21 @@ class Twins:
         self._attacker: Final = attacker
         self._until_us = -1
         self._of: dict[NodeId, Copies] = {}
-        """Whom each peer talks to; by view, that of messages which name none."""
+        """The copies that each peer is currently connected to."""
         self._by_view: Final = _divisions(attacker)
         self._view: View = 0
-        """The latest that was named, of those that have a division of their own."""
+        """The highest view seen that has its own pair of groups."""
         self._second_runs = False
         self._armed: dict[TimerKey, None] = {}
-        """The second copy's timers, as they are marked."""
+        """The keys of the second copy's armed timers, with their suffix."""
 
     @property
     def id(self) -> NodeId:
-        """The one name."""
+        """The node id that both copies share."""
         return self._attacker.id
 
     def timers(self) -> tuple[TimerKey, ...]:
-        """The second copy's, some of which may have fired already."""
+        """The second copy's timer keys, some of which may have fired already."""
         return tuple(self._armed)
 
     def handle(self, event: Event) -> list[Effect]:
@@ -70,7 +70,7 @@ class Twins:
         self._divide(event.now_us)
         self.touched.chances += 1
         if not self._second_runs:
-            # It has an empty disk, and starts with the first event, whatever the first copy knows.
+            # The second copy boots from an empty disk at the first event.
             self._second_runs = True
             return [*self._run(1, Boot(event.now_us)), *self._route(event)]
         return self._route(event)
@@ -96,17 +96,17 @@ class Twins:
         self._until_us = now_us + ROUND_US
         self._of = {id_: (attacker.draws.below(2),) for id_ in attacker.peers}
 
-    def _copies_for(self, peer: NodeId, message: Message, stranger: Copies) -> Copies:
-        """Which copies a peer hears, or is heard by, as far as ``message`` goes."""
+    def _copies_for(self, peer: NodeId, message: Message, default: Copies) -> Copies:
+        """The copies connected to ``peer`` for ``message``; ``default`` for an unlisted peer."""
         if len(self._by_view) < 2:
-            return self._of.get(peer, stranger)
+            return self._of.get(peer, default)
         of = self._of
         if "view" in message.__struct_fields__:
             view = min(message.slot()[0], len(self._by_view) - 1)
             of = self._by_view[view]
             if view > self._view:
                 self._view, self._of = view, of
-        return of.get(peer, stranger)
+        return of.get(peer, default)
 
     def _run(self, copy: int, event: Event) -> list[Effect]:
         done: list[Effect] = []
@@ -117,7 +117,7 @@ class Twins:
                     done.extend(
                         Send(id_, message)
                         for id_ in to
-                        if copy in self._copies_for(id_, message, NOBODY)
+                        if copy in self._copies_for(id_, message, NEITHER)
                     )
                 case Send(to, message):
                     if copy in self._copies_for(to, message, BOTH):
@@ -135,20 +135,21 @@ class Twins:
                 case _:
                     pass  # the second copy has no disk, and no part in the trace
         if copy:
-            told = sum(isinstance(effect, Send) for effect in done)
-            if told:
-                self.touched.add(DISTORTED, told)
+            sends = sum(isinstance(effect, Send) for effect in done)
+            if sends:
+                self.touched.add(DISTORTED, sends)
         return done
 
 
 def _divisions(attacker: Attacker) -> tuple[dict[NodeId, Copies], ...]:
-    """Peer -> copies, for each pair of groups; who is named in none of several hears nobody."""
+    """Map peers to copies for each pair of groups. With several pairs, a peer in neither group is
+    disconnected."""
     groups = attacker.options.groups
     pairs = list(zip(groups[::2], groups[1::2], strict=False))
     silent = attacker.peers if len(pairs) > 1 else ()
     return tuple(
         {
-            **dict.fromkeys(silent, NOBODY),
+            **dict.fromkeys(silent, NEITHER),
             **{
                 id_: tuple(copy for copy, group in enumerate(pair) if id_ in group)
                 for group in pair

@@ -1,4 +1,4 @@
-"""Opens views that aren't its own to open: the next primary's, and far ones."""
+"""Sends NEW-VIEWs out of turn: for the next primary's view, and for distant views."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from consensus.types import NodeId, View
 from nodes.byzantine.base import Attacker, Behaviour, sent
 
 TURNS: Final = (1, 2, 1000)
-"""How many turns as the primary it may be ahead with a far view."""
+"""Possible distances of the distant view, counted in the attacker's turns as primary."""
 
 
 class UsurpView(Behaviour):
@@ -24,28 +24,28 @@ class UsurpView(Behaviour):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        self._wishes: dict[NodeId, ViewChange] = {}
+        self._view_changes: dict[NodeId, ViewChange] = {}
         """The latest VIEW-CHANGE of each member, its own included."""
         self._opened: tuple[int, View] = (0, 0)
-        """The epoch and the view that it opened last."""
+        """The (epoch, view) that the attacker last tried to usurp."""
 
     def hear(self, message: Message) -> None:
         if isinstance(message, ViewChange) and message.sender in self.attacker.committee:
-            self._wishes[message.sender] = message
+            self._view_changes[message.sender] = message
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         me = self.attacker
         for message in sent(effects):
             if isinstance(message, ViewChange) and message.sender == me.id:
-                self._wishes[me.id] = message
-        own = self._wishes.get(me.id)
+                self._view_changes[me.id] = message
+        own = self._view_changes.get(me.id)
         if own is None or (own.epoch, own.view) <= self._opened:
             return effects
         committee = me.committee
         alike = [
-            wish
+            vc
             for id_ in committee.ids
-            if (wish := self._wishes.get(id_)) and (wish.epoch, wish.view) == (own.epoch, own.view)
+            if (vc := self._view_changes.get(id_)) and (vc.epoch, vc.view) == (own.epoch, own.view)
         ]
         if len(alike) < committee.quorum:
             return effects
@@ -54,6 +54,6 @@ class UsurpView(Behaviour):
         ahead += committee.n * (me.draws.pick(TURNS) - 1)
         views = [own.view] if committee.primary(own.view) != me.id else []
         to = me.options.receivers or me.peers
-        wishes = tuple(alike[: committee.quorum])
-        opened = (me.opened(view, wishes) for view in (*views, own.view + ahead))
+        changes = tuple(alike[: committee.quorum])
+        opened = (me.opened(view, changes) for view in (*views, own.view + ahead))
         return [*effects, *(Broadcast(to, new_view) for new_view in opened)]

@@ -8,8 +8,8 @@ from nodes.byzantine.base import Rewriter
 
 
 class Withhold(Rewriter):
-    """Sends messages of ``options.types`` (votes by default) to nobody in ``options.receivers``
-    (all by default)."""
+    """Drops messages of ``options.types`` (default: votes) for ``options.receivers`` (default:
+    all)."""
 
     STOPPED_BY = (1, 17)
     IDLE = "it had nothing of the kind to say"

@@ -18,13 +18,11 @@ from nodes.byzantine.equivocate import another
 
 
 class WrongDigest(Rewriter):
-    """Sends its second group another batch than its first, under the same digest: in proposals, and
-    in batches that others ask for. Its votes for others' proposals name a digest that nobody
-    proposed.
+    """Sends its second group a different batch under the original digest, in proposals and fetch
+    responses. Its votes for peers' proposals carry an invented digest.
 
-    The signature of a PRE-PREPARE covers the digest and not the batch, so it never signs two
-    things, and nothing is proven against it. A validator that compares the digest (rule 3) drops
-    the message.
+    A PRE-PREPARE's signature covers only the digest, so this leaves no evidence. Validators compare
+    the batch with the digest and drop the message (rule 3).
     """
 
     STOPPED_BY = (3,)
@@ -46,7 +44,7 @@ class WrongDigest(Rewriter):
 
 
 def _swapped(message: Proposal | BatchReply | CertifiedBatch) -> Message:
-    """The same statement beside another batch; no signature of a PRE-PREPARE covers that."""
+    """Replace the message's batch, keeping its digest and signature."""
     batch = message.batch
     if batch is None or not batch.requests:
         return message

@@ -9,11 +9,11 @@ from nodes.byzantine.one_change import changed, changes_of
 
 
 class WrongField(Behaviour):
-    """Before each message of its own, it sends a copy for each of ``options.changes``. If these are
-    left out, it sends one copy with probability ``chance``, and draws what is changed in it.
+    """Precedes each own message by one altered copy for each of ``options.changes``. By default it
+    sends one randomly altered copy with probability ``chance``.
 
-    It signs each copy anew, so only a check of that very field can refuse it. Whoever refuses all
-    copies still gets the true message, and the validator takes part as usual.
+    Copies are re-signed, so only a check of the altered field can reject them. The original
+    follows, so the validator takes part as usual.
     """
 
     STOPPED_BY = (2, 3, 5, 10, 13, 15, 17, 22, 29, 32)
@@ -22,9 +22,9 @@ class WrongField(Behaviour):
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         self._heard: dict[type[Message], Message] = {}
-        """The latest message of each type by somebody else."""
+        """The latest received message of each type."""
         self._sent: dict[type[Message], Message] = {}
-        """The latest one of its own that had another slot than the current one."""
+        """For each type, the attacker's latest message for a slot other than the current one."""
         self._last: dict[type[Message], Message] = {}
         self._changes: dict[str, list[str]] = {}
         """``options.changes`` by type of message."""
@@ -58,7 +58,7 @@ class WrongField(Behaviour):
         return [copy for copy in made if copy is not None]
 
     def _chosen(self, kind: type[Message]) -> list[str]:
-        """What is changed in copies of a message."""
+        """The names of the changes to apply to a message of type ``kind``."""
         options, draws = self.attacker.options, self.attacker.draws
         if options.changes:
             return self._changes.get(kind.TYPE, [])

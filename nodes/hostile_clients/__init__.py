@@ -1,4 +1,4 @@
-"""Hostile clients: one file per attack, each carried out beside an honest client process.
+"""Byzantine clients: one file per attack, each running alongside an honest client process.
 
 To add one, write a file with an ``Attack`` and a row in ``ATTACKS``.
 """
@@ -23,6 +23,6 @@ ATTACKS: Final[dict[str, type[Attack]]] = {
     "wrong-signature": WrongSignature,
     "partial-send": PartialSend,
 }
-"""By the kind of fault that a scenario names."""
+"""Attack classes, by the fault kind that a scenario names."""
 
 __all__ = ["ATTACKS", "Attack", "ClientAttacker", "Purse", "Rogue", "Tactics"]

@@ -1,8 +1,8 @@
-"""The adversary model of clients: one's own key, and all that a party of the ledger may know.
+"""The adversary model of clients.
 
-A hostile client holds its own party's signer and nobody else's. It knows who validates and what
-accounts there are, sees what is sent to its own node, and may send anything to anybody in its own
-name. Any number of clients may be hostile: no property rests on one of them being honest.
+A Byzantine client holds only its own party's key. It knows the validators and accounts, sees the
+messages sent to its node, and may send anything to any node. Any number of clients may be
+Byzantine: no property depends on an honest one.
 """
 
 from __future__ import annotations
@@ -23,34 +23,34 @@ from nodes.node import Node
 from nodes.touched import ATTACKS, Touched
 
 SMALLEST: Final = 1
-"""Minor units of a transfer that is only there to be one."""
+"""The default amount of an attack's transfers, in minor units."""
 
 
 class Purse(msgspec.Struct, frozen=True, kw_only=True):
-    """What the attacker's party had at the beginning of the chain, and what others had."""
+    """The attacker's funds at genesis, and other parties' accounts to target."""
 
     account: str = ""
-    """One of its own accounts; empty if it has none with a balance."""
+    """One of the attacker's accounts; empty if none has a balance."""
     asset: str = ""
     amount: int = 0
-    """In minor units: all that is in it."""
+    """The account's full balance, in minor units."""
     others: tuple[str, ...] = ()
     """Accounts of other parties that held the same asset."""
     owners: tuple[str, ...] = ()
-    """To whom each of them belongs."""
+    """The owner of each account in ``others``."""
 
 
 class Tactics(msgspec.Struct, frozen=True, kw_only=True):
-    """What a scenario can choose about an attack."""
+    """A scenario's settings for a client attack."""
 
     interval_us: int
-    """From one act to the next, in local clock."""
+    """Local time between the steps of the attack."""
     receivers: tuple[NodeId, ...] = ()
-    """The validators that it sends to; empty: the attack's own choice."""
+    """The targeted validators; empty leaves the choice to the attack."""
 
 
 class ClientAttacker(msgspec.Struct, frozen=True, kw_only=True):
-    """Everything that an attack is given. Nothing else reaches it."""
+    """The key, knowledge and settings of a client attack; it has access to nothing else."""
 
     id: NodeId
     party: str
@@ -72,7 +72,7 @@ class ClientAttacker(msgspec.Struct, frozen=True, kw_only=True):
         )
 
     def payment(self, number: int, target: str, amount: int = SMALLEST) -> Request:
-        """A signed TRANSFER from its purse."""
+        """A signed TRANSFER from the attacker's account to ``target``."""
         return self.request(number, self.transfer(self.purse.account, target, amount))
 
     def transfer(self, source: str, target: str, amount: int = SMALLEST) -> bytes:
@@ -82,21 +82,21 @@ class ClientAttacker(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Attack:
-    """What a hostile client does, act by act."""
+    """Base class of client attacks, which proceed in periodic steps."""
 
     def __init__(self, attacker: ClientAttacker, claim: Callable[[], int]) -> None:
-        """``claim`` gives the party's next request number, which nobody else then uses."""
+        """``claim`` reserves and returns the party's next request number."""
         self.attacker: Final = attacker
         self.claim: Final = claim
         self.innocent = False
-        """Whether its last act was one that an honest client could have done."""
+        """Whether an honest client could have made the last step."""
 
     def act(self) -> list[Effect]:
-        """One act: what is signed and sent, in order."""
+        """Return the effects of one attack step, in order."""
         raise NotImplementedError
 
     def to_all(self, message: Message) -> list[Effect]:
-        """``message`` to each of the receivers, or to every validator."""
+        """Send ``message`` to the configured receivers, or else to every validator."""
         receivers = self.attacker.tactics.receivers or self.attacker.validators
         return [Send(to, message) for to in receivers]
 
@@ -110,8 +110,8 @@ class Numbered(Node, Protocol):
 
 
 class Rogue:
-    """Implements ``nodes.byzantine.HostileNode``: the honest process goes on, and an attack beside
-    it, at its interval, from the moment when the timer ``key`` is set for the first time."""
+    """Wraps an honest client and runs an attack step whenever the periodic timer ``key`` fires.
+    Implements ``nodes.byzantine.HostileNode``."""
 
     def __init__(
         self, inner: Node, make: Callable[[Callable[[], int]], Attack], key: TimerKey
@@ -124,16 +124,15 @@ class Rogue:
 
     @property
     def id(self) -> NodeId:
-        """The name of the node inside."""
         return self.inner.id
 
     def claim_number(self) -> int:
-        """The honest process's next number."""
+        """Reserve the wrapped client's next request number."""
         inner: Numbered = self.inner  # type: ignore[assignment]
         return inner.claim_number()
 
     def handle(self, event: Event) -> list[Effect]:
-        """Act when it is time, and leave all else to the honest process."""
+        """Run an attack step on its timer; pass all other events to the wrapped client."""
         if isinstance(event, TimerFired) and event.key == self.key:
             effects = self.attack.act()
             self.touched.chances += 1
@@ -146,5 +145,5 @@ class Rogue:
         return effects
 
     def timers(self) -> tuple[TimerKey, ...]:
-        """The one that the attack goes by."""
+        """The key of the attack's timer."""
         return (self.key,)

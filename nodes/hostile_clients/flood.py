@@ -7,7 +7,7 @@ from nodes.hostile_clients.base import Attack
 
 
 class Flood(Attack):
-    """Each act is one payment of the smallest amount, sent to every validator at once."""
+    """Each step sends one payment of the smallest amount to every validator."""
 
     def act(self) -> list[Effect]:
         target = self.attacker.draws.pick(self.attacker.purse.others)

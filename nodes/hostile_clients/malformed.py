@@ -13,7 +13,7 @@ from consensus.messages import Commit, CoSignature, Message, Reply, Request, sig
 from nodes.hostile_clients.base import Attack, ClientAttacker
 
 ODD_NUMBERS: Final = (0, -1, (1 << 62) + 1, (1 << 63) - 1)
-"""Just outside of what is valid. The largest valid one would end its own window of numbers."""
+"""Invalid request numbers. The largest valid one is omitted: it would exhaust the window."""
 
 
 def _garbage(attacker: ClientAttacker, request: Request) -> Request:
@@ -29,8 +29,8 @@ def _too_long(attacker: ClientAttacker, request: Request) -> Request:
     return replace(request, operation=bytes(MAX_OPERATION_BYTES + 1))
 
 
-def _crowded(attacker: ClientAttacker, request: Request) -> Request:
-    """Countersigned by itself a thousand times: each would cost the receiver a verification."""
+def _too_many_cosigners(attacker: ClientAttacker, request: Request) -> Request:
+    """Add about a thousand valid co-signatures, each of which would cost a verification."""
     times, own = 16 * MAX_COSIGNATURES, (attacker.party, attacker.signer.public_key)
     request = replace(request, cosignatures=(CoSignature(*own, b""),) * times)
     signature = attacker.signer.sign(request.signing_bytes)
@@ -41,19 +41,19 @@ def _odd_number(attacker: ClientAttacker, request: Request) -> Request:
     return replace(request, number=attacker.draws.pick(ODD_NUMBERS))
 
 
-def _elsewhere(attacker: ClientAttacker, request: Request) -> Request:
-    """Of another chain, or of an epoch, which requests have none of."""
+def _wrong_chain_or_epoch(attacker: ClientAttacker, request: Request) -> Request:
+    """Give the request a wrong chain id or a non-zero epoch."""
     return (
         replace(request, chain=bytes(32)) if attacker.draws.below(2) else replace(request, epoch=3)
     )
 
 
-def _nameless(attacker: ClientAttacker, request: Request) -> Request:
+def _bad_sender(attacker: ClientAttacker, request: Request) -> Request:
     return replace(request, sender="x" * (MAX_NAME + 1) if attacker.draws.below(2) else "")
 
 
-def _of_a_validator(attacker: ClientAttacker, request: Request) -> Message:
-    """A vote or an answer, which only validators have a say in."""
+def _validator_message(attacker: ClientAttacker, request: Request) -> Message:
+    """Build a COMMIT or REPLY, which only validators may send."""
     if attacker.draws.below(2):
         return Commit(attacker.chain, 0, attacker.party, 0, request.number, request.digest)
     return Reply(attacker.chain, 0, attacker.party, 0, attacker.party, request.number, b"")
@@ -63,19 +63,19 @@ SHAPES: Final[tuple[Callable[[ClientAttacker, Request], Message], ...]] = (
     _garbage,
     _cut_short,
     _too_long,
-    _crowded,
+    _too_many_cosigners,
     _odd_number,
-    _elsewhere,
-    _nameless,
-    _of_a_validator,
+    _wrong_chain_or_epoch,
+    _bad_sender,
+    _validator_message,
 )
-"""Ways to spoil a request, each as likely as the next."""
+"""The ways to malform a request, drawn uniformly."""
 
 
 class Malformed(Attack):
-    """Each act is a payment spoilt in one of eight ways, and signed as it then is.
+    """Each step malforms a payment in one of eight ways and then signs it.
 
-    What can be ordered gets a receipt with an envelope code, and does nothing.
+    Any that gets ordered has no effect but a receipt with an envelope error code.
     """
 
     def act(self) -> list[Effect]:

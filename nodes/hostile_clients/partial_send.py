@@ -7,10 +7,8 @@ from nodes.hostile_clients.base import Attack
 
 
 class PartialSend(Attack):
-    """Each act is a payment that goes to the receivers, or to one validator that is drawn, once.
-
-    Its request is as good as any other: whoever gets it passes it on to the primary (rule 21).
-    """
+    """Each step sends a valid payment once, to the receivers or to one random validator, which must
+    forward it to the primary (rule 21)."""
 
     def act(self) -> list[Effect]:
         attacker = self.attacker

@@ -10,14 +10,14 @@ from consensus.messages import Request
 from nodes.hostile_clients.base import Attack, ClientAttacker
 
 FRESH_PPM: Final = 200_000
-"""How often it sends something new, to have more to repeat."""
-KEPT: Final = 32
-"""Of its own requests that it goes on repeating."""
+"""Probability that a step sends a new payment instead of a replay."""
+MAX_REMEMBERED: Final = 32
+"""Number of recent requests kept for replay."""
 
 
 class Replay(Attack):
-    """One act in five is a new payment; the others repeat one of the last 32, to every validator:
-    some not executed yet, some answered long ago, byte for byte."""
+    """One step in five sends a new payment; the others resend one of the last 32, executed or not,
+    byte for byte to every validator."""
 
     def __init__(self, attacker: ClientAttacker, claim: Callable[[], int]) -> None:
         super().__init__(attacker, claim)
@@ -29,6 +29,6 @@ class Replay(Attack):
         if self.innocent:
             target = self.attacker.draws.pick(self.attacker.purse.others)
             self._sent.append(self.attacker.payment(self.claim(), target))
-            del self._sent[:-KEPT]
+            del self._sent[:-MAX_REMEMBERED]
             return self.to_all(self._sent[-1])
         return self.to_all(draws.pick(self._sent))

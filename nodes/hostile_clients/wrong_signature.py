@@ -13,12 +13,12 @@ from nodes.hostile_clients.base import Attack, ClientAttacker
 
 
 def _in_anothers_name(attacker: ClientAttacker, request: Request, owner: str) -> Request:
-    """Its own key under another's name: it verifies, and isn't that party's (rule 3)."""
+    """Use the owner's name with the attacker's key; only the ledger can reject this (rule 3)."""
     return attacker.sign(replace(request, sender=owner))
 
 
 def _of_another_request(attacker: ClientAttacker, request: Request, owner: str) -> Request:
-    """A signature that is good, under something else."""
+    """Attach the valid signature of a different request."""
     other = attacker.request(request.number + 1, request.operation)
     return replace(request, sender=owner, signature=other.signature)
 
@@ -34,7 +34,7 @@ def _missing(attacker: ClientAttacker, request: Request, owner: str) -> Request:
 
 
 def _countersigned_for_another(attacker: ClientAttacker, request: Request, owner: str) -> Request:
-    """Says that the owner countersigned, with a signature of its own."""
+    """Add a co-signature in the owner's name, made with the attacker's key."""
     key = attacker.signer.public_key
     claimed = replace(request, cosignatures=(CoSignature(owner, key, b""),))
     signature = attacker.signer.sign(claimed.signing_bytes)
@@ -48,12 +48,12 @@ FORGERIES: Final[tuple[Callable[[ClientAttacker, Request, str], Request], ...]] 
     _missing,
     _countersigned_for_another,
 )
-"""Each as likely as the next."""
+"""The ways to forge a signature, drawn uniformly."""
 
 
 class WrongSignature(Attack):
-    """Each act moves money out of somebody else's account into its own, under a signature that is
-    forged in one of five ways. Whatever of it is ordered must fail."""
+    """Each step tries to transfer another party's money to the attacker, with a signature forged in
+    one of five ways. Any such request that gets ordered must fail."""
 
     def act(self) -> list[Effect]:
         attacker = self.attacker
