@@ -246,7 +246,7 @@ class Observer:
         """Mark the signer of an invalid response as Byzantine; ignore an unauthenticated one."""
         if not self._is_signed(answer):
             return
-        self.roster.liars.add(answer.sender)
+        self.roster.byzantine.add(answer.sender)
         sequence = answer.slot()[1]
         cause = f"{answer.sender} sent {why}"
         self._out.append(Milestone("liar-caught", 0, sequence, answer.digest_bytes, cause))
@@ -327,7 +327,7 @@ class Observer:
 
     def _follow(self, certified: CertifiedState) -> None:
         state = certified.state
-        self.roster.liars.clear()  # a new committee starts unblamed
+        self.roster.byzantine.clear()  # a new committee starts unblamed
         cause = f"epoch {state.epoch}: {', '.join(state.committee.ids)}"
         event = "committee-followed"
         self._out.append(Milestone(event, 0, state.sequence, state.digest, cause))

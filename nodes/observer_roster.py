@@ -11,7 +11,7 @@ class Roster:
     """Picks the node to query: members in turn, skipping Byzantine ones, then non-members."""
 
     def __init__(self) -> None:
-        self.liars: Final[set[NodeId]] = set()
+        self.byzantine: Final[set[NodeId]] = set()
         """Members of the current committee that signed an invalid response."""
         self.tries = 0
         """The number of nodes that failed to answer the current query."""
@@ -27,6 +27,6 @@ class Roster:
             return chosen
         self.turn %= len(members)
         ring = (*members[self.turn :], *members[: self.turn])
-        chosen = next((id_ for id_ in ring if id_ not in self.liars), ring[0])
+        chosen = next((id_ for id_ in ring if id_ not in self.byzantine), ring[0])
         self.turn = members.index(chosen)
         return chosen

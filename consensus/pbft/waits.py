@@ -40,7 +40,7 @@ def waits_for(core: Core) -> str:
         if found and _unwatched(core):
             found += "; no timer watches over open requests (rule 18)"
     if not core.votes:
-        return found or f"nothing: not in office in epoch {core.committee.epoch}"
+        return found or f"nothing: not in the validator set of epoch {core.committee.epoch}"
     return found or "nothing: no open request is known here"
 
 
@@ -70,7 +70,7 @@ def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
         waited_us = core.now_us - min(asked.values())
         words += f", which {_names(asked)} didn't send in {waited_us / 1_000_000:.1f} s"
     else:
-        words += ", which nobody is asked for"
+        words += ", which is not requested from any peer"
     without = [id_ for id_ in core.others if id_ in transfer._without]
     if without:
         whose = "all others" if without == list(core.others) else _names(without)
@@ -307,7 +307,7 @@ def _unwatched(core: Core) -> bool:
 def _votes(core: Core, more: int, name: str, lacking: list[NodeId]) -> str:
     """Format missing votes: ``2 more COMMITs, has none of v1, v2``. Replicas that have only their
     own vote all give one text."""
-    whose = "any other" if lacking == list(core.others) else _names(lacking) or "nobody new"
+    whose = "any other" if lacking == list(core.others) else _names(lacking) or "any further member"
     return f"{more} more {name}{'s' if more > 1 else ''}, has none of {whose}"
 
 

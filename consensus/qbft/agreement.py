@@ -106,7 +106,7 @@ class Agreement:
         core.proposer.accepted()
         core.rounds.accepted()
         core.milestone("pre-prepare-accepted", proposal.view, proposal.sequence, proposal.digest)
-        self.go_on()
+        self.advance()
 
     # -- PREPARE and COMMIT (rules 5 and 6) -----------------------------------------------
 
@@ -122,7 +122,7 @@ class Agreement:
             return
         ballot = height.ballot(message) if message.sequence == height.sequence else None
         if ballot is not None and ballot.take(message, core):
-            self.go_on()
+            self.advance()
 
     def compare(self, shown: tuple[Prepare, ...]) -> None:
         """Report members whose PREPAREs in ``shown`` conflict with those received directly."""
@@ -132,7 +132,7 @@ class Agreement:
             held = current.prepared.prepares
         compare(self.core, held, shown)
 
-    def go_on(self) -> None:
+    def advance(self) -> None:
         """Take the steps that are due at this height: PREPARE what was accepted, COMMIT what a
         quorum prepared, deliver what a quorum sealed. After a crash or a state transfer, too."""
         current = self.current
@@ -226,7 +226,7 @@ class Agreement:
     def open(self) -> None:
         """Start work on the height: replay buffered messages, vote, arm the timer and propose."""
         self.early.take()
-        self.go_on()
+        self.advance()
         self.deliver_next()
         self.core.rounds.watch()
         self.core.proposer.propose_soon()

@@ -131,7 +131,7 @@ class Core(core.Core):
         self.agreement.begin_height()
 
     def vote_again(self) -> None:
-        self.agreement.go_on()
+        self.agreement.advance()
 
     def records(self) -> Iterable[LogRecord]:
         """The records that survive compaction, in boot order: decided height, prepared block, last

@@ -18,7 +18,7 @@ def waits_for(core: Core) -> str:
         reason = f"no vote ever again, because {core.muted}"
         return f"{found}; {reason}" if found else f"nothing: {reason}"
     if not core.votes:
-        return found or f"nothing: not in office in epoch {core.committee.epoch}"
+        return found or f"nothing: not in the validator set of epoch {core.committee.epoch}"
     return found or "nothing: no open request is known here"
 
 

@@ -138,7 +138,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         assert opens is not None, "only of protocols that have such a message"
         return opens((self.chain, view_changes[0].epoch, self.id), view, view_changes, self.sign)
 
-    def in_office(self, committee: Committee) -> Attacker:
+    def for_committee(self, committee: Committee) -> Attacker:
         """A copy of this attacker for another committee, with the key listed there (rule 27)."""
         held = (self.signer,) if self.keys is None else self.keys()
         mine = _key_in(committee, self.id, held) or held[-1]
@@ -268,7 +268,7 @@ class Byzantine:
         behaviour = self.behaviour
         committee = getattr(self.inner, "committee", None)
         if committee is not None and committee is not behaviour.attacker.committee:
-            behaviour.attacker = behaviour.attacker.in_office(committee)
+            behaviour.attacker = behaviour.attacker.for_committee(committee)
         proposer = getattr(self.inner, "proposer", "")
         if proposer != behaviour.attacker.proposer:
             behaviour.attacker = msgspec.structs.replace(behaviour.attacker, proposer=proposer)
@@ -323,7 +323,7 @@ def remember(table: dict[Any, T], key: object, value: T, limit: int) -> None:
 
 
 def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
-    """Count the messages changed, added or dropped between ``honest`` and ``done``, per receiver."""
+    """Count messages changed, added or dropped between ``honest`` and ``done``, per receiver."""
     asked, actual = _sendings(honest), _sendings(done)
     if asked == actual:
         return 0

@@ -1,7 +1,7 @@
-"""Planted bugs: each row of docs/internals/testing.md as a small patch of the code in memory.
+"""The main table of mutants: deliberate bugs, each a small in-memory patch of the code.
 
-``python -m chainsim mutants`` looks for each of them by exploring alone. A row that can't be
-planted yet says why. To add one, write a context manager that swaps what it breaks, and its row.
+``python -m chainsim mutants`` searches for each by exploring. To add one, write a context manager
+that swaps in the broken code, and add its row.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from chainsim.explore.mutants import Mutant
 from tests.mutants import client_and_disk, log, money, transfer, views, votes
 
 MONEY = "explore-money"
-"""Where a coupon falls due: the base of what breaks money."""
+"""The base scenario for ledger mutants; a coupon falls due in it."""
 
 _ROWS = (
     Mutant(

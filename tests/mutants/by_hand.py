@@ -1,8 +1,7 @@
-"""For some planted bugs the scenario that a person would write: what shrinking is held against.
+"""Minimal reference scenarios for some mutants, against which shrinking is compared.
 
-Each breaks a property with its bug in place, and nothing without it: see
-`tests/unit/explore/test_by_hand.py`. Four validators, few transfers, and the fewest faults that
-bring it about.
+Each violates a property only with its mutant applied. They use four validators, few transfers and
+as few faults as possible.
 """
 
 from __future__ import annotations
@@ -48,12 +47,12 @@ target = "dealer-b/cash", amount = "1.00 PKR" }} }},
 
 
 def written(faults: str, *, seed: int = 1, at: tuple[str, ...] = ("100ms",)) -> str:
-    """A whole scenario: one transfer at each of these times, and ``faults``."""
+    """The text of a scenario with ``faults`` and one transfer at each time in ``at``."""
     steps = "".join(STEP.format(at=moment) for moment in at)
     return HEAD.format(seed=seed, steps=steps) + faults
 
 
-TOLD_APART: Final = """
+OVERLAPPING_EQUIVOCATION: Final = """
 [[faults]]
 kind = "byzantine"
 node = "v0"
@@ -62,7 +61,7 @@ groups = [["v1", "v3"], ["v2", "v3"]]
 """
 """v3 sees both proposals."""
 
-TWO_FACED: Final = """
+EQUIVOCATION: Final = """
 [[faults]]
 kind = "byzantine"
 node = "v0"
@@ -80,7 +79,7 @@ for = "2s"
 """
 """Slot 2 is prepared, slot 1 never."""
 
-RESTLESS: Final = """
+SPURIOUS_VIEW_CHANGES: Final = """
 [[faults]]
 kind = "byzantine"
 node = "v3"
@@ -88,7 +87,7 @@ behaviour = "bogus-view-change"
 chance = 1.0
 """
 
-LOST_CALLS: Final = """
+LOST_VIEW_CHANGES: Final = """
 [[faults]]
 kind = "mangle"
 type = "view-change"
@@ -102,7 +101,7 @@ node = "v0"
 at = "50ms"
 for = "5s"
 """
-"""The primary is away, and nobody hears who wants another one."""
+"""The primary is isolated, and all VIEW-CHANGEs of the first second are lost."""
 
 SILENT: Final = """
 [[faults]]
@@ -129,13 +128,13 @@ chance = 1.0
 """
 
 BY_HAND: Final = {
-    4: written(TOLD_APART),
-    6: written(TWO_FACED),
+    4: written(OVERLAPPING_EQUIVOCATION),
+    6: written(EQUIVOCATION),
     13: written(GAP, at=("100ms", "160ms")),
-    18: written(RESTLESS),
-    20: written(LOST_CALLS),
+    18: written(SPURIOUS_VIEW_CHANGES),
+    20: written(LOST_VIEW_CHANGES),
     21: written(SILENT),
     23: written(POWER_CUT),
     26: written(FALSE_REPLIES, seed=3),
 }
-"""By the number of the bug."""
+"""The reference scenarios, by mutant number."""

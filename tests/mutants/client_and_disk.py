@@ -18,8 +18,7 @@ Patch = AbstractContextManager[None]
 
 
 def written_late(kind: type[Any], vote: type[Message]) -> Patch:
-    """Records of this kind are written after everything that an event sends, if it sends such a
-    vote."""
+    """Records of type ``kind`` are persisted only after the ``vote`` that they protect is sent."""
 
     def finish(self: Core) -> list[Effect]:
         effects = original(self)
@@ -38,7 +37,7 @@ def commit_before_durable() -> Patch:
 
 
 def fsync_skipped() -> Patch:
-    """The disk says that it is done, and keeps in its cache what it was given."""
+    """The disk acknowledges an fsync but keeps the writes in its volatile cache."""
 
     def complete(self: Disk, mark: int) -> int:
         count = mark - self.synced

@@ -1,4 +1,4 @@
-"""Makes tables of planted bugs; some are edits of the source of a function, in memory."""
+"""Builds mutant tables, including mutants that edit a function's source in memory."""
 
 from __future__ import annotations
 
@@ -12,15 +12,14 @@ from chainsim.explore.mutants import Mutant
 from chainsim.simulation.swaps import swapped
 
 Edit = tuple[Any, str, str, str]
-"""(owner, function, what its source says, what it says with the bug)."""
+"""(owner, function name, original source text, mutated source text)."""
 Planting = Callable[[], AbstractContextManager[None]]
 Row = tuple[str, str, Planting | tuple[Edit, ...]]
-"""(name, what it breaks, what plants it)."""
+"""(mutant name, violated property, patch or source edits)."""
 
 
 def table(first: int, rows: Iterable[Row], unseen: Mapping[str, str] = {}) -> dict[int, Mutant]:
-    """Numbers the bugs from ``first`` on. ``unseen`` says, by name, why exploring doesn't find
-    one."""
+    """Number the mutants from ``first``. ``unseen`` explains, by name, why exploring misses one."""
     return {
         number: Mutant(
             number=number,
@@ -34,7 +33,7 @@ def table(first: int, rows: Iterable[Row], unseen: Mapping[str, str] = {}) -> di
 
 
 def _planting(name: str, edits: tuple[Edit, ...]) -> Planting:
-    """What makes these edits, for the row of this name."""
+    """Return a context manager factory that applies ``edits``."""
 
     def plant() -> AbstractContextManager[None]:
         return swapped(*(_edited(*edit) for edit in edits))
@@ -44,8 +43,7 @@ def _planting(name: str, edits: tuple[Edit, ...]) -> Planting:
 
 
 def _edited(owner: Any, name: str, right: str, wrong: str) -> tuple[Any, str, Any]:
-    """The function stays the same object, which other modules import by name, and gets other
-    code."""
+    """Return a swap of the function's ``__code__``, which also affects importers of its name."""
     function = _plain(inspect.getattr_static(owner, name))
     source = dedent(inspect.getsource(function))
     assert source.count(right) == 1, f"{name} no longer says: {right}"
@@ -55,5 +53,5 @@ def _edited(owner: Any, name: str, right: str, wrong: str) -> tuple[Any, str, An
 
 
 def _plain(known: Any) -> Any:
-    """The function itself, also of a lazy attribute."""
+    """Unwrap a ``lazy`` attribute to its function; return any other function unchanged."""
     return getattr(known, "_compute", known)

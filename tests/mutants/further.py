@@ -1,7 +1,6 @@
-"""Further planted bugs, beyond the list of MUTANTS: what else could be wrong in this very code.
+"""Further mutants, specific to this implementation.
 
-``python -m chainsim mutants --module tests.mutants.further`` hunts for them. Where exploring can't
-find one, ``UNSEEN`` says why: mostly because a second guard stands behind the first.
+Run them with ``python -m chainsim mutants --module tests.mutants.further``.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ UNSEEN = {
         "a lost proposal costs its view; the next one proposes again, within the bound"
     ),
 }
-"""Why exploring doesn't find it."""
+"""The reason why exploring misses a mutant, by name."""
 
 _ROWS: tuple[Row, ...] = (
     ("checkpoint digests not compared", "agreement", patches.any_checkpoint),
@@ -49,6 +48,6 @@ _ROWS: tuple[Row, ...] = (
 )
 
 FIRST = 101
-"""These numbers don't collide with those of the list."""
+"""The first mutant number of this table."""
 
 MUTANTS = table(FIRST, _ROWS, UNSEEN) | single_checks.MUTANTS | left_out.MUTANTS

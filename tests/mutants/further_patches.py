@@ -45,12 +45,12 @@ def any_checkpoint() -> Patch:
 
 
 def anybodys_requests() -> Patch:
-    """Nobody looks at a request's signatures before it is ordered."""
+    """A request's signatures are not verified before it is ordered."""
     return swapped((Requests, "is_authentic", lambda self, request: True))
 
 
 def window_too_wide() -> Patch:
-    """H = h + L + 1."""
+    """The high watermark is one slot too high."""
 
     def high(self: Core) -> Sequence:
         top = self.stable + self.parameters.window + 1
@@ -60,7 +60,7 @@ def window_too_wide() -> Patch:
 
 
 def boundary_too_early() -> Patch:
-    """The last slot of an epoch is held against the next committee."""
+    """The last slot of an epoch is verified against the next committee."""
 
     def at(self: Configurations, sequence: Sequence) -> Committee:
         for place in range(len(self.boundaries), 0, -1):
@@ -72,7 +72,7 @@ def boundary_too_early() -> Patch:
 
 
 def accused_across_views() -> Patch:
-    """Votes of two views for one sequence are called a contradiction, and the judge agrees."""
+    """Votes of different views for one sequence are reported, and verified, as conflicting."""
 
     def against(core: Core, held: PreparedCertificate, shown: PreparedCertificate) -> None:
         if held.digest == shown.digest:
@@ -89,7 +89,7 @@ def accused_across_views() -> Patch:
 
 
 def any_certificate() -> Patch:
-    """Who catches up believes any certificate that names the batch."""
+    """A replica that catches up accepts any certificate that names the batch."""
 
     def believing(self: Core, certificate: Any) -> bool:
         return True
@@ -98,7 +98,7 @@ def any_certificate() -> Patch:
 
 
 def any_time() -> Patch:
-    """A block's time isn't held against the clock."""
+    """A block's time is not compared with the local clock."""
     return swapped((NormalCase, "_is_ahead_of_clock", lambda self, batch: False))
 
 
@@ -141,7 +141,7 @@ def guard_forgets() -> Patch:
 
 
 def replies_before_block() -> Patch:
-    """REPLYs leave before the block that they speak of is durable."""
+    """REPLYs are sent before their block is durable."""
 
     def execute(self: Validator, now_us: int, order: Any) -> list[Effect]:
         effects = original(self, now_us, order)
@@ -153,12 +153,12 @@ def replies_before_block() -> Patch:
 
 
 def never_impatient_again() -> Patch:
-    """No timer watches over a new view."""
+    """The new-view timer is never started."""
     return swapped((Timeouts, "quorum_wants_view", lambda self: None))
 
 
 def certificates_believed() -> Patch:
-    """P of a VIEW-CHANGE is taken as it is."""
+    """The prepared certificates of a VIEW-CHANGE are not verified."""
 
     def valid(certificate: object, committee: object, authentic: object) -> bool:
         return True
@@ -167,15 +167,15 @@ def certificates_believed() -> Patch:
 
 
 def checkpoints_believed() -> Patch:
-    """C of a VIEW-CHANGE is taken as it is."""
+    """The checkpoint proof of a VIEW-CHANGE is not verified."""
     return swapped((Core, "valid_stable_proof", lambda self, proof, sequence: True))
 
 
 def anybodys_new_view() -> Patch:
-    """A NEW-VIEW may come from whoever signs it."""
+    """A NEW-VIEW is accepted from any member, not only from the view's primary."""
 
     class Anybody:
-        """A committee whose primary is whoever is asked about."""
+        """A committee that reports ``sender`` as the primary of every view."""
 
         def __init__(self, committee: Committee, sender: str) -> None:
             self._committee, self._sender = committee, sender
@@ -217,7 +217,7 @@ def doubled_once() -> Patch:
 
 
 def proposals_not_resent() -> Patch:
-    """STATUS brings votes again, but no proposal."""
+    """Votes are resent in response to STATUS, but proposals are not."""
 
     def resend(self: CatchUp, before: Any, now: Any) -> None:
         start = len(self.core.out)
@@ -249,8 +249,7 @@ def old_commits_count() -> Patch:
 
 
 def stable_at_weak_and_believed() -> Patch:
-    """f+1 CHECKPOINTs make a state stable, and prove it: bug 15 of the list without the check that
-    gives it away."""
+    """f+1 CHECKPOINTs make a state stable and, unlike in mutant 15, also pass as its proof."""
 
     def valid(
         proof: tuple[Checkpoint, ...],

@@ -1,5 +1,4 @@
-"""Planted bugs that leave somebody out, or cost views: a member that never returns, a client that
-is never served, a timer or a committee of the past that still counts.
+"""Mutants that starve a member or a client, or cause spurious view changes.
 
 Each is an edit of the source of one or two functions, in memory. Most follow mistakes that other
 BFT systems had.
@@ -22,7 +21,7 @@ from nodes.responder import Responder
 from tests.mutants.edits import Row, table
 
 FIRST: Final = 301
-"""These numbers don't collide with those of other tables."""
+"""The first mutant number of this table."""
 
 _IDLE = "self._disarm_if_idle()"
 _RESTARTED = f"""due = self.core.now_us + self.request_timeout_us
@@ -52,7 +51,7 @@ UNSEEN: Final = {
         "it must reach a backup just before its key is replaced, and the primary just after"
     ),
 }
-"""Why exploring doesn't find it."""
+"""The reason why exploring misses a mutant, by name."""
 
 _ROWS: Final[tuple[Row, ...]] = (
     (

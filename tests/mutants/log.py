@@ -18,11 +18,10 @@ Patch = AbstractContextManager[None]
 
 
 def stable_at_weak() -> Patch:
-    """f+1 CHECKPOINTs are enough for the one who counts; proofs are checked as ever.
+    """f+1 CHECKPOINTs make a checkpoint stable locally, but proofs still need a quorum.
 
-    With proofs of f+1 believed too it is equivalent here: whoever signs a CHECKPOINT has executed
-    to it, so what is discarded was decided, and one honest holder serves the rest. What shows is
-    that others refuse the VIEW-CHANGE of a replica whose proof is short.
+    The symptom is that peers reject VIEW-CHANGEs with the short proof. If they accepted it, the
+    mutant would be equivalent: one honest signer has executed that far and can serve the state.
     """
 
     def adopt_if(self: Checkpoints, message: Checkpoint) -> None:
@@ -38,7 +37,7 @@ def stable_at_weak() -> Patch:
 
 
 def discarded_on_execution() -> Patch:
-    """What was executed needs no certificate any more."""
+    """A slot's prepared certificate is discarded as soon as the slot executes."""
 
     def on_executed(self: NormalCase, event: Executed) -> None:
         original(self, event)
@@ -51,7 +50,7 @@ def discarded_on_execution() -> Patch:
 
 
 def no_watermarks() -> Patch:
-    """Slots are made wherever somebody asks for one, and the primary proposes without end."""
+    """Slots are created for any sequence, and the primary proposes without limit."""
 
     def slot(self: Core, sequence: Sequence) -> Slot | None:
         known = self.slots.get(sequence)

@@ -1,4 +1,4 @@
-"""Planted bugs of the ledger."""
+"""Mutants of the ledger."""
 
 from __future__ import annotations
 
@@ -41,11 +41,9 @@ def one_leg() -> Patch:
 
 
 def paid_again() -> Patch:
-    """How far a coupon's payment has come is kept in memory alone: whoever is up again after a
-    restart, or took over a state, pays everybody anew.
+    """Coupon progress is lost at a restart or state transfer, so all holders are paid again.
 
-    It so holds another state than its root says, and may not share what others worked out from
-    that root: it executes by itself.
+    The state then no longer matches its root, so the validator must not use the shared memo.
     """
 
     def forget(validator: Validator) -> None:

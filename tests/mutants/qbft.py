@@ -1,8 +1,6 @@
-"""Planted bugs of QBFT: mistakes that were really made with this family of protocols, and those of
-PBFT's list that carry over.
+"""QBFT mutants: real bugs of this protocol family, and the PBFT mutants that carry over.
 
-``python -m chainsim mutants --module tests.mutants.qbft --set consensus.protocol=qbft`` hunts for
-them.
+Run ``python -m chainsim mutants --module tests.mutants.qbft --set consensus.protocol=qbft``.
 """
 
 from __future__ import annotations
@@ -30,8 +28,7 @@ Patch = AbstractContextManager[None]
 
 
 def lock_kept() -> Patch:
-    """Who has prepared a block accepts no other one at that height, whatever justifies it; a
-    proposer proposes the block that itself has prepared, or a new one."""
+    """A validator that prepared a block never accepts or proposes another at that height."""
 
     def on_proposal(self: Agreement, message: Proposal) -> None:
         held = self.current.prepared
@@ -94,7 +91,7 @@ def first_prepared() -> Patch:
 
 
 def prepares_of_any_round() -> Patch:
-    """PREPAREs prove a block for whatever round is said."""
+    """PREPAREs of any round are accepted as proof for the claimed prepared round."""
 
     def valid(
         prepares: tuple[Prepare, ...],
@@ -110,7 +107,7 @@ def prepares_of_any_round() -> Patch:
 
 
 def timer_of_the_first_height() -> Patch:
-    """The timer is taken to run still when the next height begins, if there is more to decide."""
+    """If work is pending at a new height, the round timer counts as armed but never fires."""
 
     def begin_height(self: Rounds, view: View) -> None:
         ran = self._running
@@ -134,7 +131,7 @@ def heights_without_bound() -> Patch:
 
 
 def signers_not_distinct() -> Patch:
-    """Of what justifies a proposal messages are counted, and not who signed them."""
+    """A proposal's justification counts messages instead of distinct signers."""
 
     def are_a_quorum(messages: tuple[Message, ...], committee: Committee) -> bool:
         return len(messages) == committee.quorum
@@ -148,7 +145,7 @@ def commit_before_durable() -> Patch:
 
 
 FIRST = 401
-"""These numbers don't collide with those of other tables."""
+"""The first mutant number of this table."""
 
 MUTANTS = table(
     FIRST,

@@ -1,4 +1,4 @@
-"""Planted bugs in which one comparison is missing: a value is believed that nobody checked.
+"""Mutants that each omit one comparison, so that an unchecked value is trusted.
 
 Each is an edit of the source of one or two functions, in memory.
 """
@@ -18,7 +18,7 @@ from consensus.pbft.view_entrance import Entrance
 from tests.mutants.edits import Planting, Row, table
 
 FIRST: Final = 201
-"""These numbers don't collide with those of other tables."""
+"""The first mutant number of this table."""
 
 _BATCH = '"batch", self.time_us, tuple(r.digest for r in self.requests)'
 
@@ -109,5 +109,5 @@ MUTANTS: Final = table(FIRST, _ROWS)
 
 
 def without(name: str) -> Planting:
-    """What plants the bug of this name."""
+    """Return the patch of the mutant called ``name``."""
     return next(m.apply for m in MUTANTS.values() if m.name == name and m.apply is not None)

@@ -13,7 +13,7 @@ Patch = AbstractContextManager[None]
 
 
 def replies_left_behind() -> Patch:
-    """Who takes over a state keeps its own reply table."""
+    """A validator that installs a fetched state keeps its old reply table."""
 
     def install(self: ReplyTable, tree: StateTree) -> None:
         """Nothing changes."""
@@ -22,5 +22,5 @@ def replies_left_behind() -> Patch:
 
 
 def pieces_believed() -> Patch:
-    """Whatever has the form of a piece is taken for the right one."""
+    """Any well-formed state piece is accepted without checking its hash."""
     return swapped((tree_pieces, "is_right", lambda found, wanted: True))

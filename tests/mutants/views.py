@@ -21,9 +21,9 @@ Patch = AbstractContextManager[None]
 
 
 def _selecting(changed: object) -> Patch:
-    """Another choice of O, at the new primary and at those who check it."""
-    rooms = (new_view, view_change, view_entrance)
-    return swapped(*((room, "select", changed) for room in rooms))
+    """Replace the selection of re-proposals, both at the new primary and at the backups."""
+    modules = (new_view, view_change, view_entrance)
+    return swapped(*((module, "select", changed) for module in modules))
 
 
 def nothing_prepared() -> Patch:
@@ -70,7 +70,7 @@ def only_last_view_prepared() -> Patch:
 
 
 def signers_repeat() -> Patch:
-    """Q entries of V are enough, whoever signed them."""
+    """A NEW-VIEW's quorum of VIEW-CHANGEs may contain one signer several times."""
 
     def well_formed(self: Entrance, message: NewView) -> bool:
         if len(message.view_changes) < self.core.committee.quorum:
@@ -108,7 +108,7 @@ def selection_believed() -> Patch:
 
 
 def gaps_stay() -> Patch:
-    """Slots for which nothing was prepared are left out of O."""
+    """A NEW-VIEW omits unprepared slots instead of filling them with null batches."""
 
     def without_nulls(view_changes: object) -> Selection:
         voters = list(view_changes)  # type: ignore[call-overload]
@@ -146,7 +146,7 @@ def votes_on() -> Patch:
 
 
 def one_moves_all() -> Patch:
-    """Anybody's VIEW-CHANGE for a higher view is followed."""
+    """A single VIEW-CHANGE for a higher view makes a replica join it."""
 
     def join(self: ViewChanger) -> None:
         core = self.core
@@ -166,7 +166,7 @@ def nobody_joins() -> Patch:
 
 
 def said_once() -> Patch:
-    """STATUS never brings a VIEW-CHANGE or a NEW-VIEW again, and nobody asks for one."""
+    """VIEW-CHANGEs and NEW-VIEWs are never resent in response to STATUS."""
     return swapped((CatchUp, "_resend_view", lambda self, before, now: None))
 
 

@@ -43,7 +43,7 @@ def counted_per_message() -> Patch:
         return True
 
     def matching(self: Ballot[Any], digest: bytes, count: int) -> Any:
-        """Fewer than ``count`` if some came again: there are no others to show."""
+        """Count repeats towards ``count``, but return only the distinct votes."""
         known = self.count(digest)
         if known + repeated(self)[digest] < count:
             return None
@@ -119,7 +119,7 @@ def primary_prepares() -> Patch:
 
 
 def everywhere(valid: object) -> tuple[tuple[object, str, object], ...]:
-    """Another check of prepared certificates, in each module that uses it."""
+    """Swaps that replace the check of prepared certificates in each module that uses it."""
     from consensus.pbft import new_view
 
     name = "prepared_certificate_is_valid"
@@ -198,5 +198,5 @@ def later_vote_replaces() -> Patch:
 
 
 def todays_committee() -> Patch:
-    """Certificates of any sequence are held against the newest committee that is known."""
+    """Certificates of any sequence are verified against the newest known committee."""
     return swapped((Configurations, "at", lambda self, sequence: self.newest))

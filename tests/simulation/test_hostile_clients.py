@@ -109,7 +109,7 @@ def first_come_first_served() -> AbstractContextManager[None]:
             client = max(self._ready, key=lambda name: len(self._queues[name].fresh))
             queue = self._queues[client]
             number = queue.fresh[0]
-            self._stale(client, queue, number)
+            self._make_unselectable(client, queue, number)
             chosen.append(queue.waiting[number])
         return tuple(chosen)
 

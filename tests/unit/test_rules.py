@@ -30,17 +30,17 @@ def named_after_rules() -> dict[int, list[Path]]:
     return found
 
 
-def test_the_page_has_every_rule_once_and_in_order() -> None:
+def test_pbft_readme_lists_every_rule_once_and_in_order() -> None:
     assert [rule for rule, _ in code()] == list(RULES)
 
 
 @pytest.mark.parametrize("rule", RULES)
-def test_a_rule_has_tests_named_after_it(rule: int) -> None:
+def test_every_pbft_rule_has_a_test_named_after_it(rule: int) -> None:
     assert named_after_rules().get(rule)
 
 
 @pytest.mark.parametrize("rule", RULES)
-def test_where_a_rule_lives_exists(rule: int) -> None:
+def test_source_files_cited_by_a_pbft_rule_exist(rule: int) -> None:
     names = re.findall(r"`([a-z_/]+\.py)`", dict(code())[rule])
     assert names
     for name in names:

@@ -1,4 +1,4 @@
-"""True proofs of every kind, made with the keys of a workbench."""
+"""Valid evidence of every kind of misbehaviour, signed with a test bench's keys."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def without_a_quorum(bench: Bench) -> Misbehaviour:
 
 
 def with_an_invalid_voter(bench: Bench) -> Misbehaviour:
-    """V counts a VIEW-CHANGE whose certificate is of the view that it asks for."""
+    """A NEW-VIEW that counts a VIEW-CHANGE with a certificate of the requested view itself."""
     batch = Batch(0, (bench.request(1),))
     invalid = view_change(bench, "r0", 1, (certificate(bench, batch, view=1),))
     named = [invalid, view_change(bench, "r1", 1), view_change(bench, "r2", 1)]
@@ -90,7 +90,7 @@ def with_an_invalid_voter(bench: Bench) -> Misbehaviour:
 
 
 def with_a_borrowed_item(bench: Bench) -> Misbehaviour:
-    """O holds a PRE-PREPARE of another view."""
+    """A NEW-VIEW that contains a PRE-PREPARE of another view."""
     honest = new_view(bench, voters(bench))  # type: ignore[arg-type]
     item = vote(bench, PrePrepare, "r1", A, view=5)
     changed: NewView = msgspec.structs.replace(honest, pre_prepares=(item,))  # type: ignore[arg-type]

@@ -1,4 +1,4 @@
-"""A leader that tells two groups two things is convicted by both of them together."""
+"""An equivocating leader is convicted by combining the proposals that different peers received."""
 
 from __future__ import annotations
 
@@ -60,8 +60,8 @@ culprits = ["v0"]
 """
 
 
-def test_a_leader_is_named_whose_two_stories_met_nowhere() -> None:
-    """Of seven validators neither half prepares anything: all that they notice is a time-out."""
+def test_equivocating_leader_is_convicted_even_if_no_replica_sees_both_proposals() -> None:
+    """With seven validators neither half prepares a batch; they only notice a time-out."""
     simulation = build(load_text(SEVEN.format("equivocate"), "two-stories"))
     result = simulation.run()
     assert result.measures.view_changes == 1
@@ -74,6 +74,6 @@ def test_a_leader_is_named_whose_two_stories_met_nowhere() -> None:
     assert evidence_file(proof, origin_of(simulation)) is not None
 
 
-def test_a_leader_that_tells_one_wrong_story_is_not() -> None:
+def test_leader_with_one_consistent_bad_proposal_is_not_convicted() -> None:
     result = build(load_text(SEVEN.format("bad-block-time"), "two-stories")).run()
     assert not result.measures.evidence

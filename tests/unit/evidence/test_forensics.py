@@ -1,4 +1,4 @@
-"""Rule 34, case by case: which NEW-VIEW counts, who is guilty, and who is not."""
+"""Rule 34: fork forensics convicts the right validators, case by case."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def started(bench: Bench, voters: list[ViewChange], view: int = 1) -> NewViewRec
 
 
 def judged(bench: Bench, *logs: Log) -> Findings:
-    """Findings; each proof verifies as a third party would check it."""
+    """Investigate the logs, and verify each resulting proof as a third party would."""
     public: Rules = rules(bench)
     findings = investigate(logs, lambda epoch: public if epoch == 0 else None, PBFT.forensics)
     assert all(verify(proof, public).holds for proof in findings.proofs)
@@ -55,7 +55,7 @@ def batches(bench: Bench) -> tuple[Batch, Batch]:
     return Batch(0, (bench.request(1),)), Batch(0, (bench.request(2),))
 
 
-def test_rule_34_logs_that_agree_accuse_nobody() -> None:
+def test_rule_34_agreeing_logs_yield_no_forks_and_no_culprits() -> None:
     bench = Bench(4)
     one, other = batches(bench)
     same = judged(
@@ -83,7 +83,7 @@ def test_rule_34_in_one_view_the_signers_of_both_quorums_are_guilty() -> None:
     assert {proof.kind for proof in found.proofs} == {"conflicting-commit"}
 
 
-def test_rule_34_who_hides_what_it_committed_is_guilty() -> None:
+def test_rule_34_view_change_that_omits_a_committed_batch_convicts_its_sender() -> None:
     """r1 and r2 committed to the first batch with r0, then start view 1 with r3 as if not."""
     bench = Bench(4)
     one, other = batches(bench)
@@ -97,7 +97,7 @@ def test_rule_34_who_hides_what_it_committed_is_guilty() -> None:
     assert {proof.kind for proof in found.proofs} == {"forgotten-commit"}
 
 
-def test_rule_34_who_was_honest_about_it_is_not_accused() -> None:
+def test_rule_34_validator_that_reports_its_certificate_is_not_accused() -> None:
     """r1 shows its certificate; the primary leaves it out of O, and two backups follow."""
     bench = Bench(4)
     one, other = batches(bench)
@@ -106,16 +106,16 @@ def test_rule_34_who_was_honest_about_it_is_not_accused() -> None:
         view_change(bench, "r1", 1, (certificate(bench, one),)),
         view_change(bench, "r3"),
     ]
-    lie = NewViewRecord(new_view(bench, voters, offers=((1, NULL_DIGEST),)), tuple(voters))
+    forgery = NewViewRecord(new_view(bench, voters, offers=((1, NULL_DIGEST),)), tuple(voters))
     found = judged(
         bench,
         log("r1", decision(bench, one, ("r0", "r1", "r2"))),
-        log("r3", decision(bench, other, ("r0", "r2", "r3"), view=1), lie),
+        log("r3", decision(bench, other, ("r0", "r2", "r3"), view=1), forgery),
     )
     assert found.culprits == ("r0",)
 
 
-def test_rule_34_the_first_new_view_that_lacks_it_counts() -> None:
+def test_rule_34_evidence_comes_from_the_new_view_that_drops_the_decision() -> None:
     """View 1 proposes the batch again, view 2 loses it: what was hidden in view 2 convicts."""
     bench = Bench(4)
     one, other = batches(bench)
@@ -131,7 +131,7 @@ def test_rule_34_the_first_new_view_that_lacks_it_counts() -> None:
     assert {proof.second.view for proof in found.proofs} == {2}  # type: ignore[union-attr]
 
 
-def test_rule_34_of_two_that_lose_it_the_first_counts() -> None:
+def test_rule_34_earliest_of_two_new_views_that_drop_a_decision_gives_the_evidence() -> None:
     bench = Bench(4)
     one, other = batches(bench)
     first = [view_change(bench, name, 1) for name in ("r1", "r2", "r3")]
@@ -150,7 +150,7 @@ def test_rule_34_of_two_that_lose_it_the_first_counts() -> None:
     assert {proof.second.view for proof in found.proofs} == {1}  # type: ignore[union-attr]
 
 
-def test_rule_34_a_new_view_that_starts_above_it_loses_nothing() -> None:
+def test_rule_34_new_view_starting_above_the_forked_sequence_yields_no_culprits() -> None:
     """One VIEW-CHANGE shows a stable checkpoint above: min-s is not below the sequence."""
     bench = Bench(4)
     one, other = batches(bench)
@@ -169,7 +169,7 @@ def test_rule_34_a_new_view_that_starts_above_it_loses_nothing() -> None:
     assert found.culprits == ()
 
 
-def test_rule_34_a_null_batch_or_nothing_in_its_place_loses_it_too() -> None:
+def test_rule_34_decision_replaced_by_a_null_batch_or_omitted_convicts_the_signers() -> None:
     bench = Bench(4)
     one, other = batches(bench)
     beyond = certificate(bench, other, sequence=2)
@@ -183,7 +183,7 @@ def test_rule_34_a_null_batch_or_nothing_in_its_place_loses_it_too() -> None:
         assert found.culprits == ("r1", "r2")
 
 
-def test_rule_34_below_a_stable_checkpoint_nothing_had_to_be_shown() -> None:
+def test_rule_34_omitting_certificates_below_a_stable_checkpoint_is_not_misbehaviour() -> None:
     bench = Bench(4)
     one, other = batches(bench)
     c = tuple(
@@ -203,7 +203,7 @@ def test_rule_34_below_a_stable_checkpoint_nothing_had_to_be_shown() -> None:
     assert found.culprits == ()
 
 
-def test_rule_34_an_entry_of_the_same_view_convicts_those_who_prepared_both() -> None:
+def test_rule_34_conflicting_certificate_of_one_view_convicts_the_signers_of_both() -> None:
     """r1 and r2 show a certificate of view 0 for another batch than the one that they decided."""
     bench = Bench(4)
     one, other = batches(bench)
@@ -218,7 +218,7 @@ def test_rule_34_an_entry_of_the_same_view_convicts_those_who_prepared_both() ->
     assert {proof.kind for proof in found.proofs} == {"contradicted-commit"}
 
 
-def test_rule_34_forged_commits_in_a_log_convict_nobody() -> None:
+def test_rule_34_forged_commits_in_a_log_yield_no_culprits() -> None:
     bench = Bench(4)
     one, other = batches(bench)
     forged = decision(bench, other, ("r3", "r3", "r3"))
@@ -235,8 +235,8 @@ def test_rule_34_forged_commits_in_a_log_convict_nobody() -> None:
     assert found.culprits == ()
 
 
-def test_rule_34_epochs_are_apart() -> None:
-    """Sequence numbers go on from epoch to epoch, views begin anew."""
+def test_rule_34_decisions_of_different_epochs_yield_no_culprits() -> None:
+    """Sequence numbers continue across epochs; views restart at 0."""
     bench = Bench(4)
     one, other = batches(bench)
     commits = tuple(
@@ -251,7 +251,7 @@ def test_rule_34_epochs_are_apart() -> None:
     assert found.culprits == ()
 
 
-def test_rule_34_an_older_certificate_hides_what_was_committed_later() -> None:
+def test_rule_34_reporting_a_certificate_older_than_ones_commit_is_misbehaviour() -> None:
     """r1 and r2 committed in view 1, and show in view 2 what was prepared in view 0."""
     bench = Bench(4)
     one, other = batches(bench)

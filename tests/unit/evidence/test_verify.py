@@ -1,4 +1,4 @@
-"""Rules 33 and 34: what is proof, and that nothing else is."""
+"""Rules 33 and 34: valid evidence verifies, and nothing else does."""
 
 from __future__ import annotations
 
@@ -67,12 +67,12 @@ def content(bench: Bench, what: Misbehaviour) -> EvidenceFile:
     return made
 
 
-def test_every_kind_has_a_case() -> None:
+def test_every_kind_of_misbehaviour_has_a_test_case() -> None:
     assert {name.split(":")[0] for name in CASES} == set(KINDS)
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_rule_33_true_proofs_hold(case: str) -> None:
+def test_rule_33_valid_evidence_verifies_and_names_the_culprit(case: str) -> None:
     bench = Bench(4)
     what = CASES[case](bench)
     verdict = verify(what, rules(bench))
@@ -119,9 +119,8 @@ def put(tree: Any, path: tuple[Any, ...], value: Any) -> Any:
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_rule_33_no_changed_message_is_proof(case: str) -> None:
-    """Each byte, number and name of the messages, of the chain id and of the culprit's key, with
-    the checksum made anew: what binds is the signatures."""
+def test_rule_33_evidence_with_any_altered_field_fails_verification(case: str) -> None:
+    """The file's checksum is recomputed after each change, so only signatures can reject it."""
     bench = Bench(4)
     whole = content(bench, CASES[case](bench))
     scheme = Shared(bench)
@@ -149,8 +148,7 @@ def test_rule_33_no_changed_message_is_proof(case: str) -> None:
     assert tried > 200
 
 
-def test_rule_33_bad_luck_is_no_proof() -> None:
-    """Pairs that honest validators do sign."""
+def test_rule_33_message_pairs_that_honest_validators_sign_are_not_evidence() -> None:
     bench = Bench(4)
     batch = Batch(0, (bench.request(1),))
     shown = certificate(bench, batch)
@@ -182,7 +180,7 @@ def test_rule_33_bad_luck_is_no_proof() -> None:
         assert not verify(what, rules(bench)).holds, what.kind
 
 
-def test_rule_33_an_honest_new_view_is_no_proof_whatever_is_left_out() -> None:
+def test_rule_33_honest_new_view_is_not_evidence_even_with_view_changes_omitted() -> None:
     bench = Bench(4)
     proofs = voters(bench)
     honest = new_view(bench, proofs)  # type: ignore[arg-type]
@@ -191,7 +189,7 @@ def test_rule_33_an_honest_new_view_is_no_proof_whatever_is_left_out() -> None:
         assert not verify(what, rules(bench)).holds
 
 
-def test_rule_33_nobody_is_framed_by_what_no_signature_covers() -> None:
+def test_rule_33_tampering_with_unsigned_content_cannot_frame_a_primary() -> None:
     """A relay puts a batch into a header, or breaks a VIEW-CHANGE's own signature."""
     bench = Bench(4)
     proofs = voters(bench)
@@ -214,7 +212,7 @@ def test_rule_33_nobody_is_framed_by_what_no_signature_covers() -> None:
         assert why in verdict.why
 
 
-def test_rule_33_a_stranger_and_an_unknown_kind_are_no_proof() -> None:
+def test_rule_33_evidence_against_a_non_member_or_of_unknown_kind_is_rejected() -> None:
     bench = Bench(4)
     true = two(bench, PrePrepare)
     strange = msgspec.structs.replace(true, kind="slander")
@@ -224,7 +222,7 @@ def test_rule_33_a_stranger_and_an_unknown_kind_are_no_proof() -> None:
     assert "no member" in verify(true, other).why
 
 
-def test_rule_33_another_chain_or_epoch_is_no_proof() -> None:
+def test_rule_33_evidence_from_another_chain_or_epoch_is_rejected() -> None:
     bench = Bench(4)
     elsewhere = [
         signed(Commit(chain, epoch, "r3", 0, 1, digest), bench.signers["r3"])
@@ -237,7 +235,7 @@ def test_rule_33_another_chain_or_epoch_is_no_proof() -> None:
         ).holds
 
 
-def test_rule_27_the_checkpoints_that_began_an_epoch_are_of_the_committee_before() -> None:
+def test_rule_27_evidence_checks_an_epochs_first_checkpoint_with_the_previous_committee() -> None:
     """An honest new primary counts VIEW-CHANGEs whose C the old committee signed."""
     bench = Bench(4)
     before = Committee(0, bench.committee.members)
@@ -259,20 +257,20 @@ def test_rule_27_the_checkpoints_that_began_an_epoch_are_of_the_committee_before
     )
     assert evidence_file(what, whole) is None
     extra = signed(PrePrepare(CHAIN, 1, "r1", 1, 41, A), bench.signers["r1"])
-    lie = signed(msgspec.structs.replace(message, pre_prepares=(extra,)), bench.signers["r1"])
-    true = evidence_file(Misbehaviour("bogus-new-view", "r1", lie, lie, proofs), whole)
+    forgery = signed(msgspec.structs.replace(message, pre_prepares=(extra,)), bench.signers["r1"])
+    true = evidence_file(Misbehaviour("bogus-new-view", "r1", forgery, forgery, proofs), whole)
     assert true is not None
     assert judge(true, Shared(bench)).holds
     assert not judge(msgspec.structs.replace(true, committee_before=()), Shared(bench)).holds
 
 
-def test_a_verifier_without_the_secrets_believes_no_fast_signature() -> None:
+def test_fast_signature_evidence_fails_without_the_schemes_secrets() -> None:
     bench = Bench(4)
     whole = content(bench, bogus(bench, ()))
     assert not judge(whole, FastScheme()).holds
 
 
-def test_rule_34_the_view_change_must_be_later_and_the_sequence_uncovered() -> None:
+def test_rule_34_forgotten_commit_needs_a_later_view_change_and_an_unstable_sequence() -> None:
     bench = Bench(4)
     true = forgotten(bench)
     assert isinstance(true.first, Commit)

@@ -42,11 +42,11 @@ NO_CERTIFICATE = CommitCertificate(0, 0, 0, b"", ())
 """COMMITs prove nothing to an observer: it is never shown one."""
 
 Tamper = Callable[[Message], Message | None]
-"""What a liar makes of an answer, signed anew; None: it keeps silent."""
+"""Alters a response, which is then re-signed; returning None drops it."""
 
 
 class World:
-    """The chain, its committees, and who serves it."""
+    """A test chain with its committees, proof servers and a light observer."""
 
     def __init__(self, watch: tuple[str, ...] = ("exchange-a/main",), **options: Any) -> None:
         self.scheme = FastScheme()
@@ -60,7 +60,7 @@ class World:
         self.blocks: list[Block] = []
         self.certified: list[CertifiedState] = []
         self.servers = {name: self._server(name) for name in self.keys}
-        self.lies: dict[str, Tamper] = {}
+        self.forgeries: dict[str, Tamper] = {}
         self.down: set[str] = set()
         self.asked: list[tuple[str, Message]] = []
         self.effects: list[Effect] = []
@@ -124,8 +124,8 @@ class World:
         return block
 
     def grow(self, blocks: int = INTERVAL, names: tuple[str, ...] = ()) -> CertifiedState:
-        """So many blocks with a transfer each, and a stable checkpoint after the last; with
-        ``names`` it ends the epoch, and they are the next committee."""
+        """Add blocks of one transfer each and a stable checkpoint. ``names`` starts a new
+        committee."""
         for number in range(blocks):
             pair = ("exchange-a", "dealer-1") if number % 2 else ("dealer-1", "exchange-a")
             self.transfer(*pair, 1000 + number)
@@ -156,7 +156,7 @@ class World:
     # -- talking ---------------------------------------------------------------------------
 
     def answer(self, name: str, question: Message) -> Message | None:
-        """What an honest validator says."""
+        """An honest validator's response to ``question``."""
         epoch = self.configurations.newest.epoch
         if isinstance(question, FetchProof):
             states = self.configurations.since(question.epoch)
@@ -186,8 +186,8 @@ class World:
     def _serve(self, name: str, question: Message) -> list[Effect]:
         self.now_us += 10  # beyond the interval of the servers' patience
         answer = None if name in self.down else self.answer(name, question)
-        if answer is not None and name in self.lies:
-            answer = self.lies[name](answer)
+        if answer is not None and name in self.forgeries:
+            answer = self.forgeries[name](answer)
         if answer is None:
             self.now_us += POLL_US
             return self.observer.handle(TimerFired(self.now_us, ("answer",)))
@@ -208,7 +208,7 @@ class World:
 
     @property
     def steps(self) -> list[tuple[int, int, int]]:
-        """(height, blocks proven, blocks skipped) of each."""
+        """(height, blocks proven, blocks skipped) of each round that the observer completed."""
         return [(e.header.height, e.proven, e.skipped) for e in self.of(BlocksProven)]
 
     def caught(self) -> list[str]:
@@ -233,5 +233,5 @@ def changed(data: bytes, kind: type[Any], **changes: Any) -> bytes:
     return encode(replace(msgspec.msgpack.decode(data, type=kind), **changes))
 
 
-def only(kind: type[Message], lie: Callable[[Any], Message]) -> Callable[[Message], Message]:
-    return lambda answer: lie(answer) if isinstance(answer, kind) else answer
+def only(kind: type[Message], forge: Callable[[Any], Message]) -> Callable[[Message], Message]:
+    return lambda answer: forge(answer) if isinstance(answer, kind) else answer

@@ -1,4 +1,4 @@
-"""Law 5: an adversary has its own keys, those of its coalition, and nothing else."""
+"""An adversary has its own keys, those of its coalition, and nothing else."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ IDS = ("v0", "v1", "v2", "v3")
 
 
 def committee(epoch: int = 0, generation: int = 0, rotated: str = "v1") -> Committee:
-    """``rotated`` has its key of that generation."""
+    """A committee in which ``rotated`` has the key of the given generation."""
     return Committee(
         epoch,
         [Member(id_, KEYS.validator(id_, generation * (id_ == rotated)).public_key) for id_ in IDS],
@@ -64,7 +64,7 @@ def is_signed(message: Commit, members: Committee) -> bool:
     return verifier.verify(key, message.signing_bytes, message.signature)
 
 
-def test_what_a_behaviour_is_given_is_all_listed() -> None:
+def test_attacker_has_only_the_allowed_fields() -> None:
     """Keys: its own, and accessories'. No verifier's secrets, no world, no other node."""
     assert Attacker.__struct_fields__ == (
         "id",
@@ -81,7 +81,7 @@ def test_what_a_behaviour_is_given_is_all_listed() -> None:
     )
 
 
-def test_it_signs_in_its_own_name_only() -> None:
+def test_lone_attacker_can_sign_only_in_its_own_name() -> None:
     alone = attacker()
     assert is_signed(alone.sign(commit("v1")), committee())
     assert not is_signed(alone.sign(commit("v2")), committee()), "another's name, its own key"
@@ -89,7 +89,7 @@ def test_it_signs_in_its_own_name_only() -> None:
         alone.sign_for(commit("v2"))
 
 
-def test_a_coalition_signs_for_its_members_and_for_nobody_else() -> None:
+def test_coalition_can_sign_only_for_its_members() -> None:
     both = attacker(accessories=(Accessory("v2", lambda: keys_of("v2")),))
     assert is_signed(both.sign_for(commit("v1")), committee())
     assert is_signed(both.sign_for(commit("v2")), committee())
@@ -97,23 +97,23 @@ def test_a_coalition_signs_for_its_members_and_for_nobody_else() -> None:
         both.sign_for(commit("v3"))
 
 
-def test_after_a_rotation_it_signs_with_the_key_in_office() -> None:
+def test_attacker_signs_with_its_new_key_once_the_rotation_is_in_force() -> None:
     before = attacker(keys=lambda: keys_of("v1", 2))
     assert is_signed(before.sign(commit("v1")), committee()), "ordered, and not in force yet"
-    after = before.in_office(committee(1, 1))
+    after = before.for_committee(committee(1, 1))
     assert after.committee.epoch == 1
     assert is_signed(after.sign(commit("v1")), committee(1, 1))
     assert not is_signed(before.sign(commit("v1")), committee(1, 1))
 
 
-def test_an_accessory_whose_key_was_rotated_is_spoken_for_with_the_new_one() -> None:
+def test_coalition_signs_for_a_rotated_member_with_its_new_key() -> None:
     accessory = Accessory("v2", lambda: keys_of("v2", 2))
     both = attacker(keys=lambda: keys_of("v1"), accessories=(accessory,))
     rotated = committee(1, 1, "v2")
-    assert is_signed(both.in_office(rotated).sign_for(commit("v2")), rotated)
+    assert is_signed(both.for_committee(rotated).sign_for(commit("v2")), rotated)
 
 
-LIARS = """
+BYZANTINE = """
 [[faults]]
 kind = "byzantine"
 nodes = ["v0", "v2"]
@@ -126,18 +126,19 @@ liveness = "ignore"
 
 
 @pytest.mark.parametrize("behaviour", BEHAVIOURS)
-def test_only_who_colludes_holds_others_keys_and_only_members(behaviour: str) -> None:
-    """Asked of the wrappers that a whole simulation made."""
-    scenario = load_text(BASE.format(n=4) + LIARS.format(behaviour=behaviour))
+def test_only_colluding_attackers_hold_other_members_keys(behaviour: str) -> None:
+    scenario = load_text(BASE.format(n=4) + BYZANTINE.format(behaviour=behaviour))
     simulation = build(scenario)
     world = simulation.world
     made = world.adversary
     assert made is not None
     for id_, other in (("v0", "v2"), ("v2", "v0")):
         options = Options(members=("v0", "v2"))
-        liar = made(id_, behaviour, options, Stream(1, "x"))(world.network.hosts[id_].factory())
-        assert isinstance(liar, Byzantine)
-        given = liar.behaviour.attacker
+        adversary = made(id_, behaviour, options, Stream(1, "x"))(
+            world.network.hosts[id_].factory()
+        )
+        assert isinstance(adversary, Byzantine)
+        given = adversary.behaviour.attacker
         assert given.keys is not None
         assert public(given.keys()) == public((simulation.keys.validator(id_),))
         held = {accessory.id: public(accessory.keys()) for accessory in given.accessories}
@@ -149,15 +150,15 @@ def public(keys: tuple[Signer, ...]) -> list[bytes]:
     return [key.public_key for key in keys]
 
 
-def test_a_clone_has_the_keys_that_lie_on_the_disk() -> None:
+def test_twin_copy_gets_all_keys_of_the_original_validator() -> None:
     simulation = build(load_text(BASE.format(n=4)))
     made = simulation.world.adversary
     assert made is not None
     simulation.nodes.key_rings["v2"].rotate(None)
     host = simulation.world.network.hosts["v2"]
-    liar = made("v2", "twins", Options(), Stream(1, "x"))(host.factory())
-    assert isinstance(liar, Twins)
-    clone = liar._second
+    adversary = made("v2", "twins", Options(), Stream(1, "x"))(host.factory())
+    assert isinstance(adversary, Twins)
+    clone = adversary._second
     assert isinstance(clone, Validator)
     assert public(clone._responder.signers) == public(simulation.nodes.key_rings["v2"].held)
     assert len(clone._responder.signers) == 2
@@ -189,8 +190,9 @@ culprits = ["v2"]
     ("behaviour", "more"),
     [("conflicting-votes", ""), ("random-mutation", "chance = 0.5")],
 )
-def test_rule_27_a_liar_whose_key_was_rotated_goes_on_lying(behaviour: str, more: str) -> None:
-    """What it signs in the new epoch verifies, or it would be no adversary any more."""
+def test_rule_27_byzantine_validator_still_signs_valid_messages_after_key_rotation(
+    behaviour: str, more: str
+) -> None:
     text = BASE.format(n=4) + ROTATED.format(behaviour=behaviour, more=more)
     recorder = Recorder()
     seen: list[Accused] = []
@@ -202,7 +204,7 @@ def test_rule_27_a_liar_whose_key_was_rotated_goes_on_lying(behaviour: str, more
 
 
 @pytest.mark.parametrize("kind", [*BEHAVIOURS.values(), Twins])
-def test_each_names_the_rules_that_stop_it(kind: type[Behaviour | Twins]) -> None:
+def test_every_behaviour_lists_the_rules_that_stop_it(kind: type[Behaviour | Twins]) -> None:
     assert kind.STOPPED_BY
     assert set(kind.STOPPED_BY) <= set(range(1, 35))
     assert list(kind.STOPPED_BY) == sorted(kind.STOPPED_BY)

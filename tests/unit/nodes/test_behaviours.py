@@ -1,4 +1,4 @@
-"""Single behaviours: what they do with what reaches and leaves their node, and what they let be."""
+"""Individual Byzantine behaviours: the events and effects that each alters or leaves alone."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class Honest:
         return list(self.effects)
 
 
-# Who and what is concerned
+# Targeting requests
 
 
 @pytest.mark.parametrize(
@@ -95,19 +95,21 @@ class Honest:
         ({}, {"a"}),
     ],
 )
-def test_a_censor_drops_what_it_is_told_to(options: dict[str, object], dropped: set[str]) -> None:
-    """By client, by type, by either; told nothing, the first client that it hears of."""
+def test_censor_drops_only_the_targeted_requests(
+    options: dict[str, object], dropped: set[str]
+) -> None:
+    """Without options, the target is the first client seen."""
     node = Honest()
-    liar = Byzantine(node, Censor(attacker(**options)))
+    adversary = Byzantine(node, Censor(attacker(**options)))
     for client, body in (("a", SETTLE), ("b", ALLOT), ("c", SETTLE), ("a", SETTLE)):
-        liar.handle(Receive(1, request(client, 1, body)))
-    liar.handle(Receive(1, proposal()))
+        adversary.handle(Receive(1, request(client, 1, body)))
+    adversary.handle(Receive(1, proposal()))
     passed = [e.message for e in node.heard if isinstance(e, Receive)]
     assert {m.sender for m in passed if isinstance(m, Request)} == {"a", "b", "c"} - dropped
     assert passed[-1] == proposal(), "what others order it votes for"
 
 
-def test_what_can_not_be_read_is_of_no_type() -> None:
+def test_undecodable_request_is_targeted_by_client_but_not_by_type() -> None:
     key = KEYS.party("a")
     junk = signed(Request(CHAIN, 0, "a", 1, b"\xc1", key.public_key), key)
     assert not attacker(transactions=("AUCTION_ALLOT",)).concerns(junk)
@@ -117,7 +119,7 @@ def test_what_can_not_be_read_is_of_no_type() -> None:
 # Proposals of one's own
 
 
-def test_the_favoured_come_first_and_the_rest_stand_backward() -> None:
+def test_reordering_puts_favoured_clients_first_and_reverses_the_rest() -> None:
     def order(**options: object) -> list[tuple[str, int]]:
         batch = ReorderTransactions(attacker(**options)).proposed(BATCH)
         assert batch.time_us == BATCH.time_us
@@ -127,27 +129,29 @@ def test_the_favoured_come_first_and_the_rest_stand_backward() -> None:
     assert order() == [("c", 1), ("a", 2), ("b", 1), ("a", 1)]
 
 
-def test_all_are_told_the_same_and_the_honest_part_is_shown_what_they_decide() -> None:
+def test_substituted_batch_goes_to_all_peers_and_its_decision_to_the_wrapped_node() -> None:
     honest = Commit(CHAIN, 0, "v0", 0, 1, BATCH.digest)
     node = Honest(Broadcast(OTHERS, proposal()), Broadcast(OTHERS, honest))
-    liar = Byzantine(node, ReorderTransactions(attacker()))
-    done = liar.handle(Boot(1))
+    adversary = Byzantine(node, ReorderTransactions(attacker()))
+    done = adversary.handle(Boot(1))
     told = [sent(done, id_) for id_ in OTHERS]
     assert told[0] == told[1] == told[2]
-    lie, vote = told[0]
-    assert isinstance(lie, PrePrepare)
+    forgery, vote = told[0]
+    assert isinstance(forgery, PrePrepare)
     assert isinstance(vote, Commit)
-    assert lie.batch is not None
-    assert lie.digest == lie.batch.digest == vote.digest != BATCH.digest, "no vote for the other"
+    assert forgery.batch is not None
+    assert forgery.digest == forgery.batch.digest == vote.digest != BATCH.digest, (
+        "no vote for the other"
+    )
     for id_ in OTHERS[:2]:
-        plain = Commit(CHAIN, 0, id_, 0, 1, lie.digest)
-        liar.handle(Receive(2, signed(plain, KEYS.validator(id_))))
+        plain = Commit(CHAIN, 0, id_, 0, 1, forgery.digest)
+        adversary.handle(Receive(2, signed(plain, KEYS.validator(id_))))
     shown = [e.message for e in node.heard if isinstance(e, Receive)]
     assert [m.TYPE for m in shown] == ["commit", "commit", "certified-batch"]
-    assert shown[-1].batch == lie.batch  # type: ignore[attr-defined]
+    assert shown[-1].batch == forgery.batch  # type: ignore[attr-defined]
 
 
-def test_block_times_are_long_past_or_yet_to_come() -> None:
+def test_bad_block_time_dates_batches_at_zero_or_in_the_future() -> None:
     past = BadBlockTime(attacker(chance_ppm=PPM)).proposed(BATCH)
     ahead = BadBlockTime(attacker(chance_ppm=0, delay_us=5)).proposed(BATCH)
     far = BadBlockTime(attacker(chance_ppm=0)).proposed(BATCH)
@@ -173,9 +177,9 @@ def test_a_forged_allotment_is_a_paisa_off_and_signed_by_the_forger() -> None:
     assert verifier.verify(forged.public_key, forged.signing_bytes, forged.signature)
 
 
-def test_one_digest_and_two_batches() -> None:
-    liar = WrongDigest(attacker(groups=(("v1",), ("v2", "v3"))))
-    done = liar.outbound(1, [Broadcast(OTHERS, proposal())])
+def test_wrong_digest_sends_two_groups_different_batches_under_one_digest() -> None:
+    adversary = WrongDigest(attacker(groups=(("v1",), ("v2", "v3"))))
+    done = adversary.outbound(1, [Broadcast(OTHERS, proposal())])
     first, second = sent(done, "v1")[0], sent(done, "v2")[0]
     assert isinstance(first, PrePrepare)
     assert isinstance(second, PrePrepare)
@@ -183,7 +187,7 @@ def test_one_digest_and_two_batches() -> None:
     assert first.batch != second.batch
 
 
-def test_votes_for_others_proposals_name_nobodys_digest() -> None:
+def test_wrong_digest_alters_votes_for_other_leaders_proposals() -> None:
     theirs = Prepare(CHAIN, 0, "v0", 1, 1, BATCH.digest)
     done = WrongDigest(attacker()).outbound(1, [Send("v2", theirs)])
     (vote,) = sent(done, "v2")
@@ -193,45 +197,47 @@ def test_votes_for_others_proposals_name_nobodys_digest() -> None:
 # Time, and clients
 
 
-def test_proposals_leave_late_in_their_order_and_all_else_at_once() -> None:
-    liar = DelayProposals(attacker(delay_us=100))
+def test_delay_proposals_delays_only_proposals_and_keeps_their_order() -> None:
+    adversary = DelayProposals(attacker(delay_us=100))
     vote = Commit(CHAIN, 0, "v0", 0, 1, BATCH.digest)
     node = Honest()
-    wrapped = Byzantine(node, liar)
+    wrapped = Byzantine(node, adversary)
     node.effects = [Send("v1", proposal()), Send("v1", vote)]
     at_once = wrapped.handle(Receive(1_000, vote))
     assert sent(at_once, "v1") == [vote]
-    assert SetTimer(liar.alarm_key, 100) in at_once
-    assert wrapped.timers() == (liar.alarm_key,)
+    assert SetTimer(adversary.alarm_key, 100) in at_once
+    assert wrapped.timers() == (adversary.alarm_key,)
     node.effects = [Send("v1", proposal(sequence=2))]
     assert sent(wrapped.handle(Receive(1_050, vote)), "v1") == []
-    first = wrapped.handle(TimerFired(1_100, liar.alarm_key))
+    first = wrapped.handle(TimerFired(1_100, adversary.alarm_key))
     assert sent(first, "v1") == [proposal()]
-    assert SetTimer(liar.alarm_key, 50) in first
-    assert sent(wrapped.handle(TimerFired(1_150, liar.alarm_key)), "v1") == [proposal(sequence=2)]
+    assert SetTimer(adversary.alarm_key, 50) in first
+    assert sent(wrapped.handle(TimerFired(1_150, adversary.alarm_key)), "v1") == [
+        proposal(sequence=2)
+    ]
     assert wrapped.timers() == ()
     assert not any(isinstance(event, TimerFired) for event in node.heard), "its own alarm"
 
 
-def test_what_waits_is_lost_with_the_process() -> None:
-    liar = DelayProposals(attacker(delay_us=100))
-    Byzantine(Honest(Send("v1", proposal())), liar).handle(Receive(1_000, proposal()))
-    again = Byzantine(Honest(), liar)
+def test_delayed_proposals_are_lost_at_a_restart() -> None:
+    adversary = DelayProposals(attacker(delay_us=100))
+    Byzantine(Honest(Send("v1", proposal())), adversary).handle(Receive(1_000, proposal()))
+    again = Byzantine(Honest(), adversary)
     assert again.handle(Boot(2_000)) == []
     assert again.timers() == ()
 
 
-def test_a_false_reply_goes_out_once_first_and_in_the_place_of_the_true_one() -> None:
+def test_false_reply_is_sent_once_and_replaces_the_real_reply() -> None:
     asked = request("a", 3)
     true = Reply(CHAIN, 0, "v0", 0, "a", 3, b"what became of it")
     other = Reply(CHAIN, 0, "v0", 0, "b", 1, b"of another one")
     node = Honest(Send("a", true), Send("b", other))
-    liar = Byzantine(node, FalseReply(attacker(clients=("a",))))
-    done = liar.handle(Receive(1, asked))
-    (lie,) = sent(done, "a")
-    assert isinstance(lie, Reply)
-    assert done[0] == Send("a", lie)
-    assert decode_result(lie.result).code == "OK"
-    assert lie.view >= COMMITTEE.n
+    adversary = Byzantine(node, FalseReply(attacker(clients=("a",))))
+    done = adversary.handle(Receive(1, asked))
+    (forgery,) = sent(done, "a")
+    assert isinstance(forgery, Reply)
+    assert done[0] == Send("a", forgery)
+    assert decode_result(forgery.result).code == "OK"
+    assert forgery.view >= COMMITTEE.n
     assert sent(done, "b") == [other]
-    assert sent(liar.handle(Receive(2, asked)), "a") == []
+    assert sent(adversary.handle(Receive(2, asked)), "a") == []

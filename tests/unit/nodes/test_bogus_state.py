@@ -1,4 +1,4 @@
-"""Two behaviours against rule 22: who serves lies, and who vouches for what never was."""
+"""Byzantine behaviours against state transfer: forged pieces and forged checkpoints (rule 22)."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from scenarios.rng import Stream
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 
-def hire(
+def make_byzantine(
     bench: TransferBench, name: str, kind: type[Behaviour], seed: int = 1, **options: Any
 ) -> None:
-    """From now on ``name`` is in hostile hands."""
+    """Make the validator ``name`` Byzantine with the behaviour ``kind``."""
     attacker = Attacker(
         id=name,
         chain=bench.genesis.hash,
@@ -43,10 +43,12 @@ def lagging(bench: TransferBench) -> None:
     bench.heal()
 
 
-def test_rule_22_lies_are_refused_and_the_honest_asked(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tree_pieces, "PIECE_BYTES", 32)  # many pieces, many lies
+def test_rule_22_state_transfer_rejects_a_forged_piece_and_uses_honest_sources(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(tree_pieces, "PIECE_BYTES", 32)  # many pieces, many forgeries
     bench = TransferBench()
-    hire(bench, "r1", BogusState)
+    make_byzantine(bench, "r1", BogusState)
     lagging(bench)
     bench.run_for(10 * SECOND)
     host = bench["r3"]
@@ -56,24 +58,25 @@ def test_rule_22_lies_are_refused_and_the_honest_asked(monkeypatch: pytest.Monke
     assert refused[0].cause.startswith("r1 ")
 
 
-def test_rule_22_believed_lies_do_damage(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Liars against a protocol without the check (MUTANTS 27)."""
+def test_rule_22_forged_pieces_corrupt_the_state_if_hashes_are_not_checked(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(tree_pieces, "is_right", lambda found, wanted: True)
     for seed in range(4):
         bench = TransferBench()
         for name in ("r0", "r1", "r2"):
-            hire(bench, name, BogusState, seed)
+            make_byzantine(bench, name, BogusState, seed)
         lagging(bench)
         bench.run_for(10 * SECOND)
         if bench["r3"].roots[1:] != bench["r0"].roots[1:]:
             return
-    pytest.fail("no lie changed the state")
+    pytest.fail("no forgery changed the state")
 
 
-def test_every_lie_has_the_form_of_a_piece_or_none() -> None:
+def test_bogus_state_alters_every_non_empty_piece() -> None:
     bench = TransferBench()
     bench.blocks(1, 10)
-    hire(bench, "r1", BogusState)
+    make_byzantine(bench, "r1", BogusState)
     validator = bench["r1"].validator
     truth = {path: validator.snapshots.piece(10, path) for path in ("", "header", "state/", "x")}
     behaviour = BogusState(
@@ -94,9 +97,9 @@ def test_every_lie_has_the_form_of_a_piece_or_none() -> None:
             assert (answer.piece == message.piece) == (piece is None)
 
 
-def test_rule_10_invented_checkpoints_move_nobody() -> None:
+def test_rule_10_forged_checkpoints_neither_stall_replicas_nor_start_a_transfer() -> None:
     bench = TransferBench()
-    hire(bench, "r1", BogusCheckpoint)
+    make_byzantine(bench, "r1", BogusCheckpoint)
     claims: list[Message] = []
     real = bench.post
 
@@ -116,9 +119,9 @@ def test_rule_10_invented_checkpoints_move_nobody() -> None:
     assert max(m.sequence for m in claims if isinstance(m, Checkpoint)) > 1000
 
 
-def test_rule_33_two_checkpoints_for_two_groups_are_proven() -> None:
+def test_rule_33_conflicting_checkpoints_sent_to_two_groups_are_reported() -> None:
     bench = TransferBench()
-    hire(bench, "r1", BogusCheckpoint, groups=(("r0",), ("r2", "r3")))
+    make_byzantine(bench, "r1", BogusCheckpoint, groups=(("r0",), ("r2", "r3")))
     bench.blocks(1, 4)
     first, second = (
         next(c for c in _votes(bench, name) if c.sender == "r1") for name in ("r0", "r2")

@@ -86,7 +86,7 @@ def test_a_submission_is_signed_announced_and_sent_to_the_primary() -> None:
     assert send.to == "v0"
     request = send.message
     assert isinstance(request, Request)
-    assert stored == Persist("log", Opened(request, 0))  # before anybody hears of it
+    assert stored == Persist("log", Opened(request, 0))  # before it is sent
     assert announced == RequestSigned(request)
     assert timer == SetTimer(RETRANSMIT, RETRY_US)
     assert (request.sender, request.number, request.epoch) == ("sbp", 1, 0)
@@ -139,12 +139,12 @@ def test_rule_31_junk_replies_are_not_counted() -> None:
     assert only(bench.receive(*_junk(bench)), RequestFinal) == []
     assert bench.client.outstanding == 1
     assert "holds 2" in bench.client.waits_for()
-    # v1's first word stands (rule 32), so only v2 can complete the pair with v0.
+    # v1's first reply counts (rule 32), so only v2 can complete the pair with v0.
     assert only(bench.receive(bench.reply("v1")), RequestFinal) == []
     assert len(only(bench.receive(bench.reply("v2")), RequestFinal)) == 1
 
 
-def test_rule_32_a_validators_first_word_stands() -> None:
+def test_rule_32_client_counts_only_each_validators_first_reply() -> None:
     bench = Bench()
     bench.submit()
     first, second = bench.reply("v0"), bench.reply("v0", result=b"other")
@@ -153,12 +153,12 @@ def test_rule_32_a_validators_first_word_stands() -> None:
     assert len(only(bench.receive(bench.reply("v2")), RequestFinal)) == 1
 
 
-def test_rule_31_a_liar_cannot_make_a_result_final_nor_stop_the_true_one() -> None:
+def test_rule_31_f_false_replies_neither_become_final_nor_block_the_true_result() -> None:
     bench = Bench(7)
     bench.submit()
-    lies = [bench.reply(name, result=b"lie") for name in ("v0", "v1")]
+    forgeries = [bench.reply(name, result=b"lie") for name in ("v0", "v1")]
     truth = [bench.reply(name) for name in ("v2", "v3", "v4")]
-    finals = only(bench.receive(*lies, *truth), RequestFinal)
+    finals = only(bench.receive(*forgeries, *truth), RequestFinal)
     assert [final.result for final in finals] == [b"ok"]
 
 
@@ -176,7 +176,7 @@ def test_rule_21_retransmission_goes_to_all_and_backs_off() -> None:
     assert waits == [*(RETRY_US << step for step in range(MOST_DOUBLINGS + 1)), longest, longest]
 
 
-def test_rule_21_only_what_is_overdue_is_retransmitted() -> None:
+def test_rule_21_client_retransmits_only_overdue_requests() -> None:
     bench = Bench()
     bench.submit(0)
     bench.submit(400_000)
@@ -214,7 +214,7 @@ def test_the_next_request_goes_to_the_primary_of_a_view_that_an_honest_validator
     assert only(bench.submit(), Send)[0].to == "v1"  # an old view lowers nothing
 
 
-def test_other_events_do_nothing() -> None:
+def test_idle_client_ignores_boot_and_timer_events() -> None:
     bench = Bench()
     assert bench.client.handle(Boot(0)) == []
     assert bench.client.handle(TimerFired(5, ("request",))) == []
@@ -248,7 +248,7 @@ def test_rule_29_a_client_follows_the_committee_and_loses_no_reply() -> None:
 
 
 @pytest.mark.parametrize("by", [("v0", "v1"), ("v0", "v1", "v1"), ("v0", "v1", "v4")])
-def test_rule_29_a_committee_that_no_quorum_proves_is_not_believed(by: tuple[str, ...]) -> None:
+def test_rule_29_client_rejects_a_committee_without_a_quorum_proof(by: tuple[str, ...]) -> None:
     bench = Bench()
     bench.submit()
     next_committee(bench)
@@ -257,7 +257,7 @@ def test_rule_29_a_committee_that_no_quorum_proves_is_not_believed(by: tuple[str
     assert bench.client.outstanding == 1
 
 
-def test_rule_29_replies_of_the_old_committee_count_no_more() -> None:
+def test_rule_29_client_ignores_replies_of_the_previous_epoch() -> None:
     bench = Bench()
     bench.submit()
     bench.receive(next_committee(bench))
@@ -279,7 +279,7 @@ def questions(effects: list[Effect]) -> list[FetchProof]:
     return [message for message in sent if isinstance(message, FetchProof)]
 
 
-def test_rule_29_a_lost_question_for_the_committee_is_asked_again() -> None:
+def test_rule_29_client_repeats_a_lost_request_for_the_committee_proof() -> None:
     bench = Bench()
     bench.submit()
     proof = next_committee(bench)
@@ -289,7 +289,7 @@ def test_rule_29_a_lost_question_for_the_committee_is_asked_again() -> None:
     assert len(only(bench.receive(proof), RequestFinal)) == 1
 
 
-def test_rule_29_a_client_many_epochs_behind_asks_until_it_is_there() -> None:
+def test_rule_29_client_many_epochs_behind_fetches_proofs_until_caught_up() -> None:
     bench = Bench()
     bench.submit()
     members = tuple(Member(name, bench.signers[name].public_key) for name in bench.names)
@@ -315,11 +315,11 @@ def test_rule_29_a_client_many_epochs_behind_asks_until_it_is_there() -> None:
     assert len(only(answered(again.epoch), RequestFinal)) == 1
 
 
-def test_rule_32_replies_under_made_up_names_do_not_keep_a_client_from_asking() -> None:
+def test_rule_32_replies_from_invented_senders_do_not_suppress_proof_requests() -> None:
     bench = Bench()
     bench.submit()
     next_committee(bench)
-    liar = bench.reply("v0", epoch=9)
-    names = (msgspec.structs.replace(liar, sender=f"x{n}") for n in range(LATER_REPLIES))
+    adversary = bench.reply("v0", epoch=9)
+    names = (msgspec.structs.replace(adversary, sender=f"x{n}") for n in range(LATER_REPLIES))
     bench.receive(*names)
     assert questions(bench.client.handle(TimerFired(RETRY_US, RETRANSMIT)))

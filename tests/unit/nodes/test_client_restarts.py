@@ -1,4 +1,4 @@
-"""A client's process may end at any moment: what it signed stays signed, once."""
+"""Client restarts: no request is lost, and no request number is used twice."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from consensus.encoding import encode
 from consensus.events import Boot, Submit, TimerFired
 from consensus.messages import FetchProof, Request
 from nodes import client_log
-from nodes.client import QUEUE_LIMIT, RETRANSMIT, UNHEARD
+from nodes.client import MAX_UNANSWERED, QUEUE_LIMIT, RETRANSMIT
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
 from nodes.ledger.replies import PASSED
@@ -21,7 +21,7 @@ from tests.unit.nodes.test_client import Bench, next_committee, only
 
 
 class Machine:
-    """A client whose process comes and goes, and the file that stays."""
+    """A restartable client with its durable log."""
 
     def __init__(self, window: int = 4) -> None:
         self.window = window
@@ -56,7 +56,7 @@ class Machine:
         return self.keep(self.bench.client.handle(Boot(self.now_us, records)))
 
 
-def test_what_is_open_is_sent_again_to_everybody_byte_for_byte() -> None:
+def test_restarted_client_resends_pending_requests_unchanged_to_all_validators() -> None:
     machine = Machine()
     sent = [only(machine.submit(), Send)[0].message for _ in range(3)]
     machine.final(2)
@@ -69,7 +69,7 @@ def test_what_is_open_is_sent_again_to_everybody_byte_for_byte() -> None:
 
 
 @given(st.lists(st.sampled_from(["submit", "final", "reboot"]), max_size=60), st.integers(1, 5))
-def test_every_ticket_gets_one_number_and_every_number_one_operation(
+def test_tickets_and_request_numbers_stay_one_to_one_across_restarts(
     steps: list[str], window: int
 ) -> None:
     machine = Machine(window)
@@ -103,7 +103,9 @@ def test_every_ticket_gets_one_number_and_every_number_one_operation(
     assert sorted(done) == sorted(signed)
 
 
-def test_the_file_is_written_anew_and_says_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compacted_client_log_keeps_pending_requests_committee_and_next_number(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(client_log, "REWRITE_AFTER", 5)
     machine = Machine()
     machine.bench.client.handle(Boot(0))
@@ -120,7 +122,7 @@ def test_the_file_is_written_anew_and_says_the_same(monkeypatch: pytest.MonkeyPa
     assert only(machine.submit(), Send)[0].message.number == 25
 
 
-def test_numbers_that_others_claimed_are_not_used_again() -> None:
+def test_claimed_request_numbers_are_not_reused_after_a_restart() -> None:
     machine = Machine()
     assert [machine.bench.client.claim_number() for _ in range(3)] == [1, 2, 3]
     machine.keep(machine.bench.client.handle(TimerFired(1, RETRANSMIT)))
@@ -129,8 +131,8 @@ def test_numbers_that_others_claimed_are_not_used_again() -> None:
 
 
 @pytest.mark.parametrize("kept", [0, 1, 2])
-def test_who_forgot_numbers_takes_the_next_one_from_the_clock(kept: int) -> None:
-    """In the window there would be an answer, to another operation."""
+def test_client_that_lost_its_log_takes_the_next_number_from_the_clock(kept: int) -> None:
+    """A reused number would get the cached reply of another operation."""
     machine = Machine()
     for number in (1, 2, 3, 4, 5):
         machine.submit()
@@ -142,7 +144,7 @@ def test_who_forgot_numbers_takes_the_next_one_from_the_clock(kept: int) -> None
     assert only(machine.submit(), Send)[0].message.number == 7_000_001
 
 
-def test_a_window_that_has_moved_on_is_left_behind() -> None:
+def test_window_passed_reply_refuses_the_submission_and_skips_numbers_ahead() -> None:
     machine = Machine(window=2)
     for _ in range(4):
         machine.submit()
@@ -155,7 +157,7 @@ def test_a_window_that_has_moved_on_is_left_behind() -> None:
     assert machine.bench.client.outstanding == 2
 
 
-def test_a_full_queue_refuses_by_ticket() -> None:
+def test_full_client_queue_refuses_a_submission_and_names_its_ticket() -> None:
     machine = Machine(window=1)
     for _ in range(QUEUE_LIMIT + 1):
         machine.submit()
@@ -163,12 +165,12 @@ def test_a_full_queue_refuses_by_ticket() -> None:
     assert machine.bench.client.outstanding == QUEUE_LIMIT + 1
 
 
-def test_who_hears_nothing_asks_all_who_keep_the_ledger_who_is_in_office() -> None:
+def test_client_without_replies_asks_the_whole_directory_for_the_committee() -> None:
     bench = Bench(keepers=("v0", "v1", "v2", "v3", "v4"))
     bench.submit()
     questions: list[Any] = []
-    for turn in range(1, UNHEARD + 1):
+    for turn in range(1, MAX_UNANSWERED + 1):
         effects = bench.client.handle(TimerFired(turn * 10_000_000, RETRANSMIT))
         asked = [e for e in only(effects, Broadcast) if isinstance(e.message, FetchProof)]
         questions.append([e.to for e in asked])
-    assert questions == [[]] * (UNHEARD - 2) + [[("v0", "v1", "v2", "v3", "v4")]] * 2
+    assert questions == [[]] * (MAX_UNANSWERED - 2) + [[("v0", "v1", "v2", "v3", "v4")]] * 2

@@ -54,14 +54,14 @@ def test_rule_32_a_signed_request_of_another_chain_or_size_is_not_answered() -> 
         assert replies(world.validators["r3"].handle(Receive(20, changed))) == []
 
 
-def test_rule_30_a_client_that_replaced_its_key_still_learns_what_became_of_its_request() -> None:
-    """The key of the envelope counts, not the one in force: rotating it is such a request."""
+def test_rule_30_cached_reply_is_resent_for_a_request_signed_with_another_key() -> None:
+    """A client that lost the reply to its key rotation retransmits under the old key."""
     world, _ = executed()
     again = world.request("c0", 1, key="eve")
     assert len(replies(world.validators["r3"].handle(Receive(20, again)))) == 1
 
 
-def test_rule_32_a_verifier_forgets_before_it_holds_too_many_bytes(
+def test_rule_32_verifier_cache_stays_within_its_byte_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(crypto, "MEMO_BYTES", 1000)
@@ -74,7 +74,7 @@ def test_rule_32_a_verifier_forgets_before_it_holds_too_many_bytes(
         assert 0 < kept <= 1000
 
 
-def test_rule_32_a_client_keeps_one_answer_of_each_validator_for_what_is_open() -> None:
+def test_rule_32_client_keeps_one_reply_per_validator_and_pending_request() -> None:
     bench = ClientBench()
     bench.submit()
     for number in range(-5, 200):
@@ -87,8 +87,7 @@ def test_rule_32_a_client_keeps_one_answer_of_each_validator_for_what_is_open() 
     assert len(open_.views) == 1
 
 
-def test_rule_32_a_path_that_leads_nowhere_has_no_piece() -> None:
-    """Found by reading: a digit that is none got out of ``handle``."""
+def test_rule_32_invalid_state_tree_path_yields_no_piece() -> None:
     tree = StateTree().update([(b"%d" % number, b"value") for number in range(100)])
     assert cut(tree, "") is not None
     for prefix in ("zz", "0z", "\x00", "G", "-", "0" * (MAX_DEPTH + 1), "٣"):

@@ -1,4 +1,4 @@
-"""Law 2: which effects of a node act at once, and which wait for its disk."""
+"""The host's ordering of effects: some act at once, others wait for an fsync."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.unit.simulation.dummies import ping
 
 
 class Driver:
-    """As the docstring of ``nodes.host`` has it, with a disk that may lose what isn't synced."""
+    """The driver loop from the docstring of ``nodes.host``, with manually completed fsyncs."""
 
     def __init__(self) -> None:
         self.disk = Disk()
@@ -32,7 +32,7 @@ class Driver:
         self.left: list[tuple[Effect, int]] = []
         """(message, how many writes were durable when it left)"""
         self.told: list[tuple[Effect, int]] = []
-        """The same for the record of the run."""
+        """(trace record, the number of durable writes when it was emitted)"""
         self.mark = 0
 
     def work(self, effects: Iterable[Effect], now_us: int = 0) -> None:
@@ -57,7 +57,7 @@ def send(number: int) -> Send:
     return Send("b", ping("a", number))
 
 
-def test_a_message_waits_for_the_writes_before_it_and_nothing_else_does() -> None:
+def test_messages_wait_for_earlier_writes_but_timers_and_writes_do_not() -> None:
     driver = Driver()
     first, second = send(1), Broadcast(("b", "c"), ping("a", 2))
     driver.work([first, Persist("log", 1), second, SetTimer(("t",), 5), Compact((), "blocks")], 10)
@@ -83,7 +83,7 @@ def test_one_fsync_covers_all_that_was_appended_when_it_started() -> None:
     assert driver.host.sync() == 0, "nothing is left to sync"
 
 
-def test_no_message_overtakes_one_that_its_driver_has_still_to_send() -> None:
+def test_new_message_does_not_overtake_a_queued_one() -> None:
     driver = Driver()
     driver.work([Persist("log", 1), send(1)])
     driver.disk.complete(driver.mark)
@@ -91,7 +91,7 @@ def test_no_message_overtakes_one_that_its_driver_has_still_to_send() -> None:
     assert list(driver.host.release()) == [send(1), send(2)]
 
 
-def test_the_record_doesnt_tell_what_a_crash_can_undo() -> None:
+def test_trace_omits_steps_whose_writes_a_crash_lost() -> None:
     driver = Driver()
     reached = [Milestone("prepared", 0, number) for number in range(3)]
     driver.work([reached[0], Persist("log", 1), reached[1], Persist("log", 2), reached[2]])
@@ -101,7 +101,7 @@ def test_the_record_doesnt_tell_what_a_crash_can_undo() -> None:
     assert list(driver.host.disclose()) == []
 
 
-def test_nothing_of_a_dead_process_acts() -> None:
+def test_crash_drops_queued_messages_and_timers() -> None:
     driver = Driver()
     driver.work([Persist("log", 1), send(1), SetTimer(("t",), 5)])
     driver.host.end()
@@ -110,7 +110,7 @@ def test_nothing_of_a_dead_process_acts() -> None:
     assert driver.host.timers.next_us is None
 
 
-def test_a_process_can_end_between_two_effects() -> None:
+def test_host_applies_effects_one_at_a_time_so_a_crash_can_separate_them() -> None:
     host = Host(Disk())
     rest = host.apply(0, [Milestone("prepared", 0), SetTimer(("t",), 5), send(1)])
     assert next(rest) == Milestone("prepared", 0)
@@ -130,7 +130,7 @@ def test_timers_expire_in_order_once_each_and_not_early() -> None:
     assert timers.next_us == 130
 
 
-def test_a_cancelled_timer_and_work_leave_nothing_to_do() -> None:
+def test_cancelled_timer_and_compute_effect_leave_no_timer_or_record() -> None:
     driver = Driver()
     driver.work([SetTimer(("t",), 5), CancelTimer(("t",)), Compute(signatures=1)])
     assert driver.host.timers.next_us is None
@@ -141,7 +141,9 @@ STEPS = st.lists(st.sampled_from(["write", "send", "reach", "fsync ends"]), max_
 
 
 @given(STEPS)
-def test_whatever_leaves_rests_on_durable_writes_and_leaves_in_order(steps: list[str]) -> None:
+def test_messages_and_records_leave_in_order_after_their_writes_are_durable(
+    steps: list[str],
+) -> None:
     driver = Driver()
     needs: list[tuple[int, int]] = []
     """(number of a message or milestone, how many writes came before it)"""

@@ -1,4 +1,4 @@
-"""What a hostile client is given, and that it signs with nothing else (law 5)."""
+"""Client attacks: their capabilities, their messages and their timer."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ KEY = ("attack", "0.1")
 
 
 class Honest:
-    """A client inside, which only counts."""
+    """A stub client that hands out request numbers and records events."""
 
     id = "mallory"
 
@@ -65,7 +65,7 @@ def acts(kind: str, count: int = 200, receivers: tuple[str, ...] = ()) -> list[S
 
 
 def signers(message: Message) -> list[int]:
-    """Which of the others' keys its signature, or a cosignature, verifies under."""
+    """The indices of the other parties' keys under which any signature of ``message`` verifies."""
     verify = SCHEME.verifier().verify
     signatures = [message.signature]  # type: ignore[attr-defined]
     if isinstance(message, Request):
@@ -78,7 +78,7 @@ def signers(message: Message) -> list[int]:
     ]
 
 
-def test_an_attack_is_given_its_own_key_and_what_every_party_knows() -> None:
+def test_client_attacker_has_only_its_own_key_and_public_data() -> None:
     assert ClientAttacker.__struct_fields__ == (
         "id",
         "party",
@@ -92,7 +92,7 @@ def test_an_attack_is_given_its_own_key_and_what_every_party_knows() -> None:
 
 
 @pytest.mark.parametrize("kind", ATTACKS)
-def test_nothing_that_it_sends_is_signed_by_anybody_else(kind: str) -> None:
+def test_no_attack_message_carries_another_partys_valid_signature(kind: str) -> None:
     sends = acts(kind)
     assert sends
     assert {send.to for send in sends} <= set(VALIDATORS)
@@ -101,11 +101,11 @@ def test_nothing_that_it_sends_is_signed_by_anybody_else(kind: str) -> None:
 
 
 @pytest.mark.parametrize("kind", ATTACKS)
-def test_it_sends_to_the_receivers_if_some_are_named(kind: str) -> None:
+def test_attack_sends_only_to_the_configured_receivers(kind: str) -> None:
     assert {send.to for send in acts(kind, receivers=("v1", "v2"))} == {"v1", "v2"}
 
 
-def test_a_double_spend_shows_two_faces_under_each_number() -> None:
+def test_double_spend_sends_two_operations_under_one_request_number() -> None:
     told: dict[int, dict[bytes, set[str]]] = {}
     for send in acts("double-spend", 20):
         assert isinstance(send.message, Request)
@@ -117,7 +117,7 @@ def test_a_double_spend_shows_two_faces_under_each_number() -> None:
         assert set().union(*faces.values()) == set(VALIDATORS)
 
 
-def test_a_replay_sends_the_same_bytes() -> None:
+def test_replay_attack_mostly_resends_identical_requests() -> None:
     requests = [send.message for send in acts("replay") if send.to == "v0"]
     assert len({request.digest_bytes for request in requests}) < len(requests) // 2
 
@@ -127,7 +127,7 @@ def rogue() -> tuple[Honest, Rogue]:
     return inner, Rogue(inner, lambda claim: ATTACKS["flood"](attacker(), claim), KEY)
 
 
-def test_the_attack_goes_by_its_own_timer_and_leaves_the_rest_to_the_honest_process() -> None:
+def test_attack_runs_on_its_timer_and_passes_other_events_to_the_client() -> None:
     inner, both = rogue()
     effects = both.handle(TimerFired(5, KEY))
     assert effects[0] == SetTimer(KEY, 1000)
@@ -139,6 +139,6 @@ def test_the_attack_goes_by_its_own_timer_and_leaves_the_rest_to_the_honest_proc
     assert both.timers() == (KEY,)
 
 
-def test_after_a_restart_it_goes_on() -> None:
+def test_attack_timer_is_armed_again_after_a_restart() -> None:
     _, both = rogue()
     assert both.handle(Boot(9)) == [SetTimer(KEY, 0)]

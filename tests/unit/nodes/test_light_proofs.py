@@ -1,4 +1,4 @@
-"""Rule 29: no bit of what proves a header, a receipt or a balance can be changed."""
+"""Rule 29: tampered proofs of headers, receipts and balances are rejected."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def flipped(data: bytes, at: int) -> bytes:
 
 
 @given(st.integers(0, 5), st.integers(0, 10**6))
-def test_rule_29_no_bit_of_a_header_can_be_changed(which: int, at: int) -> None:
+def test_rule_29_flipped_bit_never_yields_a_different_verified_header(which: int, at: int) -> None:
     assert chained(PIECES, 6, TIP.hash) is not None
     pieces = list(PIECES)
     pieces[which] = flipped(pieces[which], at)
@@ -39,7 +39,7 @@ def test_rule_29_no_bit_of_a_header_can_be_changed(which: int, at: int) -> None:
 
 
 @given(st.integers(0, 5), st.integers(0, 10**6), st.integers(0, 3))
-def test_rule_29_no_bit_of_a_receipt_or_its_path_can_be_changed(
+def test_rule_29_tampered_receipt_proof_never_yields_a_different_receipt(
     which: int, at: int, part: int
 ) -> None:
     block = HISTORY.blocks[which]
@@ -62,7 +62,9 @@ def test_rule_29_no_bit_of_a_receipt_or_its_path_can_be_changed(
 
 
 @given(st.integers(0, 10**6), st.integers(0, 10**6))
-def test_rule_29_no_bit_of_a_balance_or_its_path_can_be_changed(level: int, at: int) -> None:
+def test_rule_29_tampered_balance_proof_never_yields_a_different_balance(
+    level: int, at: int
+) -> None:
     server = HISTORY.servers["v0"]
     tip = HISTORY.blocks[4].header
     server._answers.forget()
@@ -84,8 +86,8 @@ def test_rule_29_no_bit_of_a_balance_or_its_path_can_be_changed(level: int, at: 
     assert told is None or told == held
 
 
-def test_rule_29_a_receipt_goes_with_the_request_that_it_is_of() -> None:
-    """Were a block's two trees ever about different things, neither would prove the other."""
+def test_rule_29_receipt_paired_with_another_request_is_rejected() -> None:
+    """Even if both inclusion proofs are valid."""
     first, second = HISTORY.blocks[:2]
     (evidence,) = evidence_of(first, ACCOUNT)
     (other,) = evidence_of(second, ACCOUNT)
@@ -96,7 +98,7 @@ def test_rule_29_a_receipt_goes_with_the_request_that_it_is_of() -> None:
     assert receipt_under(first.header, evidence) is not None
 
 
-def test_rule_29_what_the_ledger_did_by_itself_has_no_request() -> None:
+def test_rule_29_system_receipt_verifies_only_without_a_request() -> None:
     receipt = replace(HISTORY.blocks[0].receipts[0], index=-1, client="")
     block = replace(HISTORY.blocks[0], batch=NULL_BATCH, receipts=(), system_receipts=(receipt,))
     header = replace(block.header, receipts_root=root([receipt.digest]))
@@ -108,8 +110,10 @@ def test_rule_29_what_the_ledger_did_by_itself_has_no_request() -> None:
 
 
 @pytest.mark.parametrize("changes", [{"height": 2}, {"index": 1}, {"number": 77}])
-def test_rule_29_a_receipt_says_itself_where_it_belongs(changes: dict[str, int]) -> None:
-    """Whatever the roots commit to: a receipt of another place is no news of this one."""
+def test_rule_29_receipt_with_wrong_height_index_or_number_is_rejected(
+    changes: dict[str, int],
+) -> None:
+    """Even if the receipts root commits to it."""
     block = HISTORY.blocks[0]
     receipt = replace(block.receipts[0], **changes)
     header = replace(block.header, receipts_root=root([receipt.digest]))

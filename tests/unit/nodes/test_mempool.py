@@ -29,21 +29,21 @@ def filled(*entries: tuple[str, int]) -> Mempool:
     return pool
 
 
-def test_clients_take_turns_in_order_of_name_and_number() -> None:
+def test_selection_is_round_robin_by_client_name_and_request_number() -> None:
     pool = filled(("b", 2), ("b", 1), ("a", 3), ("c", 1), ("b", 3))
     assert keys(pool.select(3)) == [("a", 3), ("b", 1), ("c", 1)]
     assert keys(pool.select(3)) == [("b", 2), ("b", 3)]
     assert pool.select(3) == ()
 
 
-def test_the_turn_goes_on_where_the_last_proposal_stopped() -> None:
+def test_selection_resumes_after_the_client_served_last() -> None:
     pool = filled(*((client, number) for client in "abc" for number in (1, 2)))
     assert keys(pool.select(1)) == [("a", 1)]
     assert keys(pool.select(1)) == [("b", 1)]
     assert keys(pool.select(4)) == [("c", 1), ("a", 2), ("b", 2), ("c", 2)]
 
 
-def test_long_operations_fill_a_batch_and_leave_room_for_others() -> None:
+def test_batch_byte_limit_caps_large_operations_without_excluding_other_clients() -> None:
     pool = filled(("b", 1), ("c", 1))
     for number in range(1, 9):
         pool.add(request("a", number, bytes(BATCH_BYTES // 4)))
@@ -55,7 +55,7 @@ def test_long_operations_fill_a_batch_and_leave_room_for_others() -> None:
     assert keys(pool.select(99)) == [("a", 9)], "one is never too long"
 
 
-def test_what_is_unproposed_stays_so_and_holds_each_clients_oldest() -> None:
+def test_unproposed_includes_each_clients_oldest_request_and_selects_nothing() -> None:
     pool = filled(*((client, number) for client in "abc" for number in (1, 2, 3)))
     pool.mark_selected((request("b", 1),))
     assert keys(pool.unproposed(1)) == [("a", 1), ("b", 2), ("c", 1)]
@@ -83,7 +83,7 @@ def test_a_full_pool_refuses_and_evicts_nothing() -> None:
     assert pool.add(request("c", 1))
 
 
-def test_the_first_request_under_a_number_stays() -> None:
+def test_second_request_with_the_same_client_and_number_is_refused() -> None:
     pool = Mempool()
     first, second = request("a", 1, b"pay x"), request("a", 1, b"pay y")
     assert pool.add(first)
@@ -94,7 +94,7 @@ def test_the_first_request_under_a_number_stays() -> None:
 
 
 @pytest.mark.parametrize("held_first", [True, False])
-def test_anothers_proposal_with_the_other_request_holds_ours_back(held_first: bool) -> None:
+def test_pooled_request_is_not_selected_while_a_proposal_uses_its_number(held_first: bool) -> None:
     """A Byzantine client signed two operations with one number, and sent us this one."""
     pool = Mempool()
     ours, theirs = request("a", 1, b"pay x"), request("a", 1, b"pay y")
@@ -122,14 +122,14 @@ def test_a_new_view_makes_everything_selectable_again() -> None:
     assert len(pool.select(5)) == 3
 
 
-def test_what_the_ledger_would_refuse_is_not_taken() -> None:
+def test_pool_refuses_requests_that_the_ledger_would_reject() -> None:
     pool = Mempool(acceptable=lambda item: item.number > 3)
     assert not pool.add(request("a", 3))
     assert pool.add(request("a", 4))
 
 
 @pytest.mark.parametrize("selected", [True, False])
-def test_a_forged_request_that_failed_leaves_the_clients_own(selected: bool) -> None:
+def test_failed_forgery_leaves_the_clients_own_request_in_the_pool(selected: bool) -> None:
     """E_SIG leaves the number unused: the client's own request must still be ordered."""
     pool = Mempool(acceptable=lambda _item: True)
     own, forged = request("a", 1, b"mine"), request("a", 1, b"forged")
@@ -141,7 +141,7 @@ def test_a_forged_request_that_failed_leaves_the_clients_own(selected: bool) -> 
     assert pool.select(5) == (own,)
 
 
-def test_a_failed_forgery_holds_back_nothing_that_comes_later() -> None:
+def test_failed_forgery_does_not_block_a_later_request_with_its_number() -> None:
     pool = Mempool()
     forged, own = request("a", 1, b"forged"), request("a", 1, b"mine")
     pool.mark_selected((forged,))
@@ -150,7 +150,7 @@ def test_a_failed_forgery_holds_back_nothing_that_comes_later() -> None:
     assert pool.select(5) == (own,)
 
 
-def test_clients_that_have_nothing_left_leave_no_trace() -> None:
+def test_pool_keeps_no_state_for_clients_without_requests() -> None:
     pool = Mempool()
     for number in range(100):
         item = request(f"client-{number}", 1)
@@ -161,7 +161,7 @@ def test_clients_that_have_nothing_left_leave_no_trace() -> None:
     assert not any(leftovers)
 
 
-def test_the_oldest_are_a_live_view_that_nobody_can_write() -> None:
+def test_oldest_returns_a_live_read_only_mapping() -> None:
     pool = Mempool()
     oldest = pool.oldest()
     pool.add(request("a", 5))
@@ -176,7 +176,7 @@ BATCHES = st.lists(REQUESTS, max_size=4).map(tuple)
 
 
 class MempoolModel(RuleBasedStateMachine):
-    """Compares with lists that are searched from end to end."""
+    """Compares the mempool with a naive model made of plain lists."""
 
     PER_CLIENT, TOTAL = 4, 9
 

@@ -1,4 +1,4 @@
-"""Rule 29, light observers: everything is proven, liars are caught, and others asked instead."""
+"""Rule 29: a light observer accepts only proven data, and survives silent validators."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ from nodes.observer import Phase
 from tests.unit.nodes.observer_bench import ACCOUNT, NAMES, OTHER, World, only
 from tests.unit.protocol.strategies import BY_TYPE
 
-# What it believes
+# Verified data
 
 
-def test_rule_29_it_believes_blocks_receipts_and_balances_up_to_a_checkpoint() -> None:
+def test_rule_29_observer_verifies_blocks_receipts_and_balances_up_to_a_checkpoint() -> None:
     world = World((ACCOUNT, OTHER))
     world.grow()
-    world.transfer("dealer-1", "dealer-2", 7)  # nobody certified that yet
+    world.transfer("dealer-1", "dealer-2", 7)  # not certified yet
     world.poll()
     assert world.steps == [(5, 5, 0)]
     assert world.observer.height == 5
@@ -51,7 +51,7 @@ def test_rule_29_it_believes_blocks_receipts_and_balances_up_to_a_checkpoint() -
     assert not world.caught()
 
 
-def test_rule_29_headers_chain_back_over_several_answers() -> None:
+def test_rule_29_observer_fetches_a_long_header_range_in_several_requests() -> None:
     world = World()
     world.grow(2 * proof_server.MAX_HEADERS + 2)
     world.poll()
@@ -62,7 +62,7 @@ def test_rule_29_headers_chain_back_over_several_answers() -> None:
     assert world.receipts == world.expected(ACCOUNT)
 
 
-def test_rule_29_nothing_is_asked_twice_and_nothing_told_twice() -> None:
+def test_rule_29_repeated_polls_report_each_block_and_receipt_once() -> None:
     world = World()
     for _ in range(3):
         world.grow()
@@ -72,7 +72,7 @@ def test_rule_29_nothing_is_asked_twice_and_nothing_told_twice() -> None:
     assert world.receipts == world.expected(ACCOUNT)
 
 
-def test_rule_29_an_asset_that_a_receipt_names_is_followed_from_then_on() -> None:
+def test_rule_29_observer_starts_tracking_an_asset_seen_in_a_receipt() -> None:
     world = World()
     world.transfer("dealer-1", "exchange-a", 10_000_000, "pib-51-3y")
     world.grow(4)
@@ -83,7 +83,7 @@ def test_rule_29_an_asset_that_a_receipt_names_is_followed_from_then_on() -> Non
     assert world.balances[10, ACCOUNT, "pib-51-3y"] == 101 * 100_000_000 - 90_000_000
 
 
-def test_rule_29_absence_is_proven_too() -> None:
+def test_rule_29_observer_verifies_a_zero_balance_for_an_unknown_account() -> None:
     world = World(("nobody/main",))
     world.grow()
     world.poll()
@@ -94,7 +94,7 @@ def test_rule_29_absence_is_proven_too() -> None:
 # Committees
 
 
-def test_rule_29_it_follows_committees_that_each_one_before_proves() -> None:
+def test_rule_29_observer_follows_a_chain_of_committee_changes() -> None:
     world = World()
     world.grow(5, (*NAMES, "v4"))
     world.grow(5, ("v1", "v2", "v3", "v4"))
@@ -114,8 +114,8 @@ def test_rule_29_it_follows_committees_that_each_one_before_proves() -> None:
     assert questioned <= {"v2", "v3", "v4", "v5"}
 
 
-def test_rule_29_a_committee_of_the_past_certifies_nothing() -> None:
-    """The keys of those who left may be anybody's: what they sign after their epoch is a lie."""
+def test_rule_29_observer_rejects_a_checkpoint_signed_by_a_former_committee() -> None:
+    """The keys of former members may have leaked."""
     world = World()
     world.grow(5, ("v1", "v2", "v3", "v4"))
     world.poll()
@@ -124,23 +124,23 @@ def test_rule_29_a_committee_of_the_past_certifies_nothing() -> None:
         replace(true.state, header_hash=b"f" * 32), world.committee_of(0, NAMES)
     )
     for name in ("v1", "v2", "v3", "v4"):
-        world.lies[name] = lambda answer: (
+        world.forgeries[name] = lambda answer: (
             replace(answer, states=(stale,)) if isinstance(answer, StateProof) else answer
         )
     world.poll()
     assert world.observer.height == 5
     assert len(world.caught()) == 4
-    world.lies.clear()
+    world.forgeries.clear()
     world.poll()
     assert world.observer.height == 10
 
 
-def test_rule_29_of_a_committee_that_is_not_proven_it_believes_nothing_and_accuses_nobody() -> None:
+def test_rule_29_observer_ignores_an_unproven_committee_without_blaming_the_sender() -> None:
     world = World()
     world.grow(5, ("v1", "v2", "v3", "v4"))
     world.grow(5)
     for name in NAMES:  # the proof of the change is left out
-        world.lies[name] = lambda answer: (
+        world.forgeries[name] = lambda answer: (
             replace(answer, states=answer.states[-1:]) if isinstance(answer, StateProof) else answer
         )
     world.poll(2)
@@ -148,7 +148,7 @@ def test_rule_29_of_a_committee_that_is_not_proven_it_believes_nothing_and_accus
     assert not world.caught()
 
 
-def test_rule_29_fewer_votes_than_a_quorum_prove_nothing() -> None:
+def test_rule_29_observer_rejects_a_checkpoint_with_less_than_a_quorum() -> None:
     world = World()
     world.grow()
 
@@ -158,7 +158,7 @@ def test_rule_29_fewer_votes_than_a_quorum_prove_nothing() -> None:
             return replace(answer, states=(replace(last, proof=last.proof[:2]),))
         return answer
 
-    world.lies = dict.fromkeys(NAMES, few)
+    world.forgeries = dict.fromkeys(NAMES, few)
     world.poll()
     assert world.observer.height == 0
     assert len(world.caught()) == 4
@@ -167,7 +167,7 @@ def test_rule_29_fewer_votes_than_a_quorum_prove_nothing() -> None:
 # Silence, gaps, limits
 
 
-def test_rule_29_one_that_answers_is_enough() -> None:
+def test_rule_29_observer_progresses_with_only_one_responsive_validator() -> None:
     world = World()
     world.grow()
     world.down = {"v0", "v1", "v2"}
@@ -176,7 +176,7 @@ def test_rule_29_one_that_answers_is_enough() -> None:
     assert world.receipts == world.expected(ACCOUNT)
 
 
-def test_rule_29_when_nobody_answers_it_rests_and_asks_again() -> None:
+def test_rule_29_observer_retries_at_the_next_poll_if_no_validator_answers() -> None:
     world = World()
     world.grow()
     world.down = set(NAMES)
@@ -188,21 +188,21 @@ def test_rule_29_when_nobody_answers_it_rests_and_asks_again() -> None:
     assert world.observer.height == 5
 
 
-def test_rule_29_a_truncated_range_is_completed_by_others() -> None:
+def test_rule_29_observer_fetches_the_rest_of_a_truncated_header_range() -> None:
     world = World()
     world.grow()
 
     def half(answer: Headers) -> Message:
         return replace(answer, headers=answer.headers[2:])
 
-    world.lies["v1"] = only(Headers, half)
+    world.forgeries["v1"] = only(Headers, half)
     world.poll()
     assert not world.caught()
     assert world.steps == [(5, 5, 0)]
     assert world.receipts == world.expected(ACCOUNT)
 
 
-def test_rule_29_blocks_that_nobody_has_any_more_are_skipped_and_said_to_be() -> None:
+def test_rule_29_observer_reports_pruned_blocks_as_skipped() -> None:
     world = World()
     world.grow()
     world.poll()
@@ -220,7 +220,7 @@ def test_rule_29_blocks_that_nobody_has_any_more_are_skipped_and_said_to_be() ->
     assert not world.caught()
 
 
-def test_rule_29_balances_that_nobody_keeps_any_more_are_done_without() -> None:
+def test_rule_29_observer_verifies_receipts_even_if_balances_are_pruned() -> None:
     world = World()
     world.grow()
     for server in world.servers.values():
@@ -231,7 +231,7 @@ def test_rule_29_balances_that_nobody_keeps_any_more_are_done_without() -> None:
     assert not world.caught()
 
 
-def test_rule_32_a_server_answers_observers_alone_each_thing_once_in_a_while() -> None:
+def test_rule_32_proof_server_answers_only_observers_within_rate_and_size_limits() -> None:
     world = World()
     world.grow(proof_server.MAX_HEADERS + 6)
     server = proof_server.ProofServer(
@@ -257,7 +257,7 @@ def test_rule_32_a_server_answers_observers_alone_each_thing_once_in_a_while() -
 # Trusted checkpoints
 
 
-def test_rule_29_it_starts_from_a_checkpoint_that_it_trusts() -> None:
+def test_rule_29_observer_starts_from_a_trusted_checkpoint() -> None:
     world = World()
     world.grow(5, ("v1", "v2", "v3", "v4"))
     trusted = world.trusted()
@@ -289,7 +289,7 @@ def test_rule_29_a_trusted_checkpoint_that_is_too_old_is_refused(
     assert bool(later) == goes_on
 
 
-def test_rule_29_who_was_away_too_long_goes_on_from_no_old_checkpoint() -> None:
+def test_rule_29_observer_stops_when_its_last_checkpoint_becomes_too_old() -> None:
     world = World(max_age_us=3_600_000_000)
     world.grow()
     world.poll()
@@ -301,7 +301,7 @@ def test_rule_29_who_was_away_too_long_goes_on_from_no_old_checkpoint() -> None:
     assert "too old" in world.observer.stopped
 
 
-def test_rule_29_a_trusted_checkpoint_names_its_header() -> None:
+def test_rule_29_trusted_checkpoint_with_a_mismatched_header_is_refused() -> None:
     world = World()
     world.grow()
     trusted = world.trusted()
@@ -310,8 +310,8 @@ def test_rule_29_a_trusted_checkpoint_names_its_header() -> None:
         world.new_observer(trusted=other)
 
 
-def test_rule_29_two_certified_histories_stop_it() -> None:
-    """More than f are hostile: whatever it went on to believe, others would believe otherwise."""
+def test_rule_29_observer_stops_on_two_conflicting_certified_histories() -> None:
+    """This takes more than f Byzantine validators."""
     world = World()
     world.grow()
     world.poll()
@@ -326,7 +326,7 @@ def test_rule_29_two_certified_histories_stop_it() -> None:
     assert twin.steps == []
 
 
-# Whatever comes
+# Arbitrary input
 
 
 @cache
@@ -338,7 +338,9 @@ def grown() -> World:
 
 @settings(max_examples=300, deadline=None)
 @given(st.data())
-def test_rule_29_whatever_comes_nothing_raises_and_nothing_is_believed(data: st.DataObject) -> None:
+def test_rule_29_arbitrary_responses_neither_crash_nor_advance_the_observer(
+    data: st.DataObject,
+) -> None:
     """At each step of a round any message at all, in the name of the one that was asked."""
     world = grown()
     world.now_us += 1_000_000  # or validators would refuse the same questions
@@ -365,7 +367,7 @@ def names(asked: list[tuple[NodeId, Message]]) -> list[NodeId]:
     return [name for name, _ in asked]
 
 
-def test_rule_29_the_questions_go_round() -> None:
+def test_rule_29_observer_polls_the_validators_in_rotation() -> None:
     world = World(())
     world.grow()
     world.poll()

@@ -1,4 +1,4 @@
-"""``random-mutation``: what each of its mutations makes of a message, and what alone stops it."""
+"""``random-mutation``: the effect of each mutation, and the check that makes it harmless."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ IDS = ("v0", "v1", "v2", "v3")
 COMMITTEE = Committee(0, [Member(id_, KEYS.validator(id_).public_key) for id_ in IDS])
 
 
-def liar(seed: int = 1) -> RandomMutation:
+def mutator(seed: int = 1) -> RandomMutation:
     return RandomMutation(
         Attacker(
             id="v1",
@@ -58,18 +58,18 @@ MINE = vote(Commit, "v1")
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_spoofed_sender_has_no_signature_of_its_own(seed: int) -> None:
-    spoofed = liar(seed)._spoof_sender(MINE)
+def test_message_with_a_spoofed_sender_fails_verification(seed: int) -> None:
+    spoofed = mutator(seed)._spoof_sender(MINE)
     assert spoofed is not None
     assert spoofed.sender in ("v0", "v2", "v3")
     assert not verifies(spoofed)
 
 
 @pytest.mark.parametrize("kind", [Prepare, Commit])
-def test_a_retyped_vote_keeps_its_signature_which_is_of_the_other_type(
+def test_retyped_vote_keeps_its_signature_and_fails_verification(
     kind: type[Prepare | Commit],
 ) -> None:
-    behaviour = liar()
+    behaviour = mutator()
     theirs = vote(kind, "v2")
     list(behaviour.inbound(Receive(1, theirs)))
     found = behaviour._retype(PrePrepare(CHAIN, 0, "v1", 0, 1, NULL_BATCH.digest))
@@ -80,8 +80,8 @@ def test_a_retyped_vote_keeps_its_signature_which_is_of_the_other_type(
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_spliced_message_has_one_field_of_another_one(seed: int) -> None:
-    behaviour = liar(seed)
+def test_splicing_copies_at_most_one_field_from_the_donor_message(seed: int) -> None:
+    behaviour = mutator(seed)
     donor = vote(Commit, "v2", 9)
     list(behaviour.inbound(Receive(1, donor)))
     found = behaviour._splice(MINE)
@@ -95,15 +95,15 @@ def test_a_spliced_message_has_one_field_of_another_one(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_what_is_replayed_in_another_epoch_is_either_signed_anew_or_not_at_all(seed: int) -> None:
-    found = liar(seed)._other_epoch(MINE)
+def test_message_moved_to_another_epoch_verifies_only_if_signed_again(seed: int) -> None:
+    found = mutator(seed)._other_epoch(MINE)
     assert isinstance(found, Commit)
     assert found.epoch == 1
     assert verifies(found) == (found.signature != MINE.signature)
 
 
 def only(mutation: str) -> Patch:
-    """It knows no other."""
+    """Restrict ``RandomMutation`` to one mutation."""
 
     def begin(self: RandomMutation, attacker: Attacker) -> None:
         original(self, attacker)
@@ -114,7 +114,7 @@ def only(mutation: str) -> Patch:
 
 
 def any_member_will_do() -> Patch:
-    """A signature counts if some member's key made it, whoever is named as the sender."""
+    """A signature is accepted under any member's key, regardless of the named sender."""
 
     def authentic(self: Core, message: Message) -> bool:
         committee = self.committee
@@ -135,17 +135,17 @@ latency = "300ms"
 at = "0s"
 until = "3s"
 """
-"""It prepares at once, and can't commit yet."""
+"""A slow link, so that v3 sends its PREPARE at once but cannot commit yet."""
 ALONE: dict[str, tuple[Callable[[], Patch], NodeId, str]] = {
     "_spoof_sender": (any_member_will_do, "v0", ""),
     "_retype": (votes.one_domain, "v0", V3_HEARS_LATE),
     "_splice": (weakened.digest_believed, "v1", CRASHED_PRIMARY),
 }
-"""Mutation -> (what must be broken for it to do harm, who does it, beside what)."""
+"""Mutation -> (patch that removes its check, Byzantine node, additional faults)."""
 
 
 @pytest.mark.parametrize("mutation", ALONE)
-def test_alone_it_does_harm_where_its_guard_is_broken(mutation: str) -> None:
+def test_each_mutation_violates_safety_when_its_check_is_removed(mutation: str) -> None:
     guard, node, besides = ALONE[mutation]
     fault = byzantine("random-mutation", node, "chance = 1.0") + besides
     with guard(), only(mutation):
@@ -154,7 +154,7 @@ def test_alone_it_does_harm_where_its_guard_is_broken(mutation: str) -> None:
 
 
 @pytest.mark.parametrize("mutation", ALONE)
-def test_alone_it_does_none_where_it_is_not(mutation: str) -> None:
+def test_each_mutation_is_harmless_against_the_unmodified_protocol(mutation: str) -> None:
     _, node, besides = ALONE[mutation]
     fault = byzantine("random-mutation", node, "chance = 1.0") + besides
     with only(mutation):

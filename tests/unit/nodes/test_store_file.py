@@ -1,4 +1,4 @@
-"""What a boot makes of a file of blocks that holds more than one chain's."""
+"""Booting from a block file that contains blocks of two chains."""
 
 from __future__ import annotations
 
@@ -13,8 +13,7 @@ def _chain(seed: int) -> list[Block]:
 
 
 def test_rule_11_only_blocks_that_lead_to_the_stable_state_are_kept() -> None:
-    """Found by exploring a broken quorum: who had diverged, and took over the others' state, died
-    at its next boot."""
+    """A validator that diverged and then installed the quorum's state has blocks of both chains."""
     own, others = _chain(1), _chain(2)
     assert own[3].header.height == others[3].header.height
     assert own[3].header != others[3].header

@@ -1,4 +1,4 @@
-"""What a hostile primary or client must not be able to do to a validator's other clients."""
+"""A Byzantine primary or client cannot harm a validator or its other clients."""
 
 from __future__ import annotations
 
@@ -75,8 +75,8 @@ class World:
         return signed(Request(self.genesis.hash, 0, who, number, op, signer.public_key), signer)
 
 
-def test_a_forged_request_is_no_answer_to_the_client() -> None:
-    """A hostile primary orders a request in c0's name under its own key."""
+def test_forged_request_does_not_finalise_the_clients_real_request() -> None:
+    """A Byzantine primary orders a request in c0's name under its own key."""
     world = World()
     world.client.handle(Submit(0, b"op"))  # request 1 is on its way
     forged = world.request("c0", 1, b"forged", key="eve")
@@ -91,7 +91,7 @@ def test_a_forged_request_is_no_answer_to_the_client() -> None:
 
 
 def test_a_request_below_the_window_leaves_the_pool() -> None:
-    """c0 (hostile) gives 1 to r2 alone and 2**40 to the primary."""
+    """c0 (Byzantine) gives 1 to r2 alone and 2**40 to the primary."""
     world = World()
     v = world.validators["r2"]
     effects = v.handle(Receive(1, world.request("c0", 1)))
@@ -104,7 +104,7 @@ def test_a_request_below_the_window_leaves_the_pool() -> None:
     ]
 
 
-def test_whoever_asks_for_what_its_window_left_behind_is_told_so() -> None:
+def test_request_below_the_window_gets_a_window_passed_reply() -> None:
     """Else it would ask for ever, and send nothing new."""
     world = World()
     v = world.validators["r2"]
@@ -117,8 +117,8 @@ def test_whoever_asks_for_what_its_window_left_behind_is_told_so() -> None:
     assert answers == {1: True, 65: False}
 
 
-def test_forwarded_is_bounded() -> None:
-    """two operations under one number: one to the backup, the other ordered."""
+def test_table_of_forwarded_requests_stays_bounded() -> None:
+    """The client signs two operations per number: the backup gets one, the other is ordered."""
     world = World()
     v = world.validators["r2"]
     for n in range(1, 200):

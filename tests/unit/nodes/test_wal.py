@@ -1,4 +1,4 @@
-"""Rule 25: the bytes of durable files. Whatever is wrong with them shows, and nothing raises."""
+"""Rule 25: reading a durable file detects all damage and never raises."""
 
 from __future__ import annotations
 
@@ -28,8 +28,7 @@ EVERY_RECORD = {kind.__name__ for kind in LogRecord.__args__}  # type: ignore[at
 
 @functools.cache
 def real_logs() -> tuple[tuple[Any, ...], ...]:
-    """All that the replicas of a run with a view change and checkpoints wrote to their logs, and
-    what is left after the last compaction."""
+    """Each replica's full and compacted vote log from a run with a view change and checkpoints."""
     bench = Bench(4, checkpoint_interval=2, window=4)
     logs: list[list[Any]] = []
     for host in bench.hosts.values():
@@ -67,7 +66,7 @@ def read(data: bytes, mark: Mark, id_: FileId = ID) -> Reading:
     return wal.read(data, id_.owner, id_.area, mark, LOG)
 
 
-# What is written is read
+# Round trips
 
 
 def test_rule_25_a_real_log_is_read_as_it_was_written() -> None:
@@ -83,8 +82,7 @@ def test_rule_25_a_real_log_is_read_as_it_was_written() -> None:
     assert seen == EVERY_RECORD
 
 
-def test_rule_25_what_was_signed_verifies_after_a_boot() -> None:
-    """A decoded message says, byte for byte, what was signed."""
+def test_rule_25_logged_messages_keep_their_signed_bytes_and_signatures() -> None:
     log = real_logs()[1]
     data = wal.new_file(ID, [encode(record) for record in log])
     again = read(data, Mark(ID.generation, len(log), len(data))).records
@@ -114,7 +112,7 @@ def test_rule_25_blocks_are_read_as_they_were_written() -> None:
         assert again.batch.digest == block.batch.digest
 
 
-# What is damaged shows
+# Damage detection
 
 
 def test_rule_25_every_flipped_bit_below_the_mark_is_damage() -> None:
@@ -157,7 +155,7 @@ def test_rule_25_a_torn_tail_beyond_the_mark_is_cut_at_every_byte() -> None:
             assert not reading.damage
 
 
-def test_rule_25_a_frame_in_another_place_is_damage() -> None:
+def test_rule_25_reordered_or_duplicated_frames_are_reported_as_damage() -> None:
     records, data, mark = small()
     header, one, two, three = wal.ends(data)
     frames = [data[header:one], data[one:two], data[two:three]]
@@ -190,7 +188,7 @@ def test_rule_25_an_older_file_than_the_durable_one_is_damage() -> None:
     assert "generation 3 lies where 4 was durable" in read(data, later).damage
 
 
-def test_a_file_that_took_its_place_before_the_mark_followed_says_itself_what_it_held() -> None:
+def test_file_newer_than_its_mark_is_validated_against_its_own_header() -> None:
     records, data, mark = small()
     before = Mark(mark.generation - 1, 100, 10_000)
     assert read(data, before).records == records
@@ -203,8 +201,8 @@ def test_a_file_that_took_its_place_before_the_mark_followed_says_itself_what_it
     assert not read(more[:-1], before).damage
 
 
-def test_a_record_that_nobody_knows_is_damage() -> None:
-    """Its checksum is right; it is somebody else's format."""
+def test_record_of_unknown_type_is_reported_as_damage() -> None:
+    """Even though its checksum is valid."""
     data = wal.new_file(ID, [encode({"type": "of-the-future"}), encode(None)])
     reading = read(data, Mark(ID.generation, 2, len(data)))
     assert reading.records == ()
@@ -216,7 +214,9 @@ def test_a_record_that_nobody_knows_is_damage() -> None:
 
 @settings(max_examples=300)
 @given(st.binary(max_size=400), st.integers(0, 5), st.integers(0, 5), st.integers(0, 500))
-def test_arbitrary_bytes_never_raise(data: bytes, generation: int, records: int, n: int) -> None:
+def test_reading_arbitrary_bytes_as_a_log_or_superblock_never_raises(
+    data: bytes, generation: int, records: int, n: int
+) -> None:
     for whole in (data, wal.MAGIC + data, small()[1] + data):
         for format_ in FORMATS.values():
             reading = wal.read(whole, "r1", "log", Mark(generation, records, n), format_.decoder)
@@ -284,7 +284,7 @@ def test_rule_25_every_flipped_bit_and_every_cut_of_the_superblock_is_amnesia() 
     assert records
 
 
-def test_rule_25_a_disk_without_superblock_is_amnesia_and_so_is_one_without_its_log() -> None:
+def test_rule_25_missing_superblock_or_vote_log_is_amnesia() -> None:
     _, log, mark = small()
     assert "its disk is empty" in durable.find({}, "r1", FORMATS).forgotten
     assert "its superblock" in durable.find({"log": log}, "r1", FORMATS).forgotten
@@ -292,7 +292,7 @@ def test_rule_25_a_disk_without_superblock_is_amnesia_and_so_is_one_without_its_
     assert "its vote log is damaged" in lost.forgotten
 
 
-def test_rule_25_a_disk_that_is_said_to_be_new_holds_no_votes() -> None:
+def test_rule_25_never_booted_disk_that_contains_votes_is_amnesia() -> None:
     _, log, mark = small()
     image = {SUPERBLOCK: superblock(booted=False, log=mark), "log": log}
     assert "said to be new" in durable.find(image, "r1", FORMATS).forgotten
@@ -326,7 +326,7 @@ def test_rule_25_damage_in_the_vote_log_is_amnesia_and_elsewhere_is_cut_off() ->
 
 @example(b"")
 @given(st.binary(max_size=30))
-def test_what_lies_beside_a_file_is_never_read(data: bytes) -> None:
+def test_leftover_replacement_file_is_ignored_at_boot(data: bytes) -> None:
     _, log, mark = small()
     image = {SUPERBLOCK: superblock(log=mark), "log": log, "log" + NEW_SUFFIX: data}
     found = durable.find(image, "r1", FORMATS)

@@ -45,7 +45,7 @@ Rule = Callable[[str, str, Message], bool]
 
 
 class Host:
-    """One replica, what is on its disk, its timers, and what it said about itself."""
+    """One replica with its disk, timers, milestones and reports."""
 
     def __init__(self, bench: Bench, id_: str) -> None:
         self.bench = bench
@@ -53,12 +53,12 @@ class Host:
         self.log: list[Any] = []
         self.blocks: list[ExecutedBlock] = []
         self.torn = b""
-        """The record that it was writing when it crashed."""
+        """The record that was being written at the crash."""
         self.up = False
         self.milestones: list[Milestone] = []
         self.reports: list[Misbehaviour] = []
         self.order = nodes.host.Host(nodes.host.Disk())
-        """What it writes is durable at once, so its disk counts nothing, and no message waits."""
+        """The effect scheduler. Writes are durable at once here, so no message waits."""
         self.timers = self.order.timers.due_us
         self.signer = bench.signers[id_]
         self.next_signer: Signer | None = None
@@ -89,8 +89,7 @@ class Host:
         return True
 
     def from_bytes(self, area: Area) -> tuple[Any, ...]:
-        """What its disk holds, as a boot reads it: written to a file, with what ``torn`` is of
-        one more record behind it, and decoded."""
+        """Round-trip a file's records through their byte format, followed by any torn record."""
         records = self.log if area == "log" else self.blocks
         id_ = FileId(self.id, area)
         data = new_file(id_, [encode(record) for record in records])
@@ -148,7 +147,7 @@ class Host:
         self.handle(Executed(self.bench.now_us, state))
 
     def _next_state(self, order: Deliver, header: bytes) -> CheckpointState:
-        """As the ledger counts epochs: what was scheduled is in force after its last slot."""
+        """The checkpoint state after a block, with epoch changes applied as the ledger does."""
         if self.blocks:
             before = self.blocks[-1].state
             epoch, members, scheduled = before.epoch, before.members, before.scheduled
@@ -176,7 +175,7 @@ class Host:
             self.bench.post(self.id, order.to, signed(message, self.bench.signers[self.id]))
 
     def reached(self, event: str) -> list[Milestone]:
-        """Its milestones of one kind."""
+        """The replica's milestones of type ``event``."""
         return [m for m in self.milestones if m.event == event]
 
     @property
@@ -186,11 +185,11 @@ class Host:
 
 
 class Bench:
-    """n replicas and a network without time of its own."""
+    """n replicas on a network without latency."""
 
     host_type: type[Host] = Host
     maker: type = Replica
-    """What makes the replicas."""
+    """The replica class."""
 
     def __init__(self, n: int = 4, **parameters: int) -> None:
         scheme = self.scheme = FastScheme()
@@ -216,14 +215,14 @@ class Bench:
         self.changes: dict[int, tuple[Member, ...]] = {}
         """Executing the request of this number orders that committee (rule 27)."""
         self.observers = frozenset({"r4", "watcher"})
-        """Who may ask without being a member (those of them that ``observe`` starts)."""
+        """Non-members whose queries are answered; ``observe`` creates them."""
         self.prepare()
         self.hosts: dict[str, Host] = {name: self.host_type(self, name) for name in names}
         for host in self.hosts.values():
             host.start()
 
     def prepare(self) -> None:
-        """Called before there are hosts, for other kinds of them."""
+        """A hook for subclasses, called before the hosts are created."""
 
     def observe(self, name: str) -> Host:
         """One more node, outside the committee."""
@@ -240,7 +239,7 @@ class Bench:
         return self.hosts[name]
 
     def post(self, source: str, to: str, message: Message) -> None:
-        """A message leaves its sender."""
+        """Count a sent message and queue it for delivery."""
         self.sent[message.TYPE] += 1
         self.queue.append((source, to, message))
 

@@ -1,7 +1,6 @@
-"""Everything that a replica holds in tables, by name, and how much each may ever hold (rule 32).
+"""The size limit of every container in a replica (rule 32).
 
-``held`` looks at the objects themselves, so a table that nobody thought of is found: the tests
-want a limit for each.
+``held`` finds containers by introspection, so a new one fails the tests until it has a limit.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from nodes.mempool import PROPOSED_LIMIT, TOTAL_LIMIT
 CONTAINERS = (dict, list, set, deque, tuple, SortedDict, SortedList)
 
 
-def rooms(core: Core) -> dict[str, Any]:
+def components(core: Core) -> dict[str, Any]:
     """The objects that hold a replica's state, by name."""
     found = {
         name: value
@@ -37,12 +36,12 @@ def rooms(core: Core) -> dict[str, Any]:
 
 
 def held(core: Core) -> dict[str, int]:
-    """Table -> how many entries it holds, of nested tables the innermost."""
+    """The number of innermost entries of each container, by name."""
     sizes = {}
-    for room, owner in rooms(core).items():
+    for component, owner in components(core).items():
         for name, value in vars(owner).items():
             if isinstance(value, CONTAINERS):
-                sizes[f"{room}.{name.lstrip('_')}"] = entries(value)
+                sizes[f"{component}.{name.lstrip('_')}"] = entries(value)
     return sizes
 
 
@@ -56,21 +55,19 @@ def entries(table: Any) -> int:
 
 
 Limit = Callable[[Core], int]
-"""The most entries, from what is configured and from what was executed."""
+"""Computes a container's maximum size from a replica's parameters and progress."""
 
 
 def n(core: Core) -> int:
-    """Members."""
     return core.committee.n
 
 
 def window(core: Core) -> int:
-    """L."""
     return core.parameters.window
 
 
 def boundaries(core: Core) -> int:
-    """Checkpoints in a window, and those that own execution took beyond it: no peer's doing."""
+    """The number of checkpoints in the window, plus any that execution reached beyond it."""
     beyond = max(0, core.executed - core.high)
     return (window(core) + beyond) // core.parameters.checkpoint_interval
 
@@ -78,7 +75,7 @@ def boundaries(core: Core) -> int:
 LIMITS: dict[str, Limit] = {
     "core.slots": window,
     "core.reported": lambda c: n(c) * REPORTS_KEPT,
-    "core.out": lambda c: 1_000_000,  # made anew for each event
+    "core.out": lambda c: 1_000_000,  # recreated for each event
     "guard.signed": lambda c: 3 * window(c) + 2 + boundaries(c),
     "requests.forwarded": lambda c: FORWARDS_KEPT,
     "normal.held": window,
@@ -108,7 +105,7 @@ LIMITS: dict[str, Limit] = {
     "pool.proposed": lambda c: PROPOSED_LIMIT,
     "pool.oldest": lambda c: TOTAL_LIMIT,
 }
-"""The most that each table holds, whatever is sent."""
+"""The maximum size of each container under any input."""
 
 FIXED = frozenset(
     {
@@ -122,7 +119,7 @@ FIXED = frozenset(
         "catch_up.progress",
     }
 )
-"""Of one size, or of the committee's."""
+"""Containers whose size is constant or set by the configuration."""
 
 
 def over(core: Core) -> list[str]:

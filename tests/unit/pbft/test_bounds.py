@@ -19,7 +19,7 @@ def vote(bench: Bench, sender: str, view: int, sequence: int, digest: bytes = b"
     return signed(Prepare(CHAIN, 0, sender, view, sequence, digest), bench.signers[sender])
 
 
-def test_rule_32_a_flood_for_the_future_is_capped_and_evicts_nobody() -> None:
+def test_rule_32_flood_of_future_votes_is_capped_and_evicts_no_other_senders_vote() -> None:
     bench = Bench(4)
     host = bench["r1"]
     future = host.replica.core.normal.future
@@ -32,7 +32,7 @@ def test_rule_32_a_flood_for_the_future_is_capped_and_evicts_nobody() -> None:
     assert honest in future.take(1, 20)
 
 
-def test_rule_32_far_sequences_are_not_kept() -> None:
+def test_rule_32_votes_far_beyond_the_window_are_not_buffered() -> None:
     bench = Bench(4)
     host = bench["r1"]
     for sequence in range(41, 10_000, 7):
@@ -102,7 +102,7 @@ def captured() -> list[Message]:
 MESSAGES = captured()
 
 
-def test_the_sample_is_wide() -> None:
+def test_captured_sample_covers_at_least_ten_message_types() -> None:
     assert len(MESSAGES) >= 10
     assert {type(m) for m in MESSAGES} <= set(MESSAGE_TYPES)
 

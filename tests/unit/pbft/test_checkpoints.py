@@ -27,7 +27,7 @@ def vote(bench: Bench, sender: str, sequence: int, digest: bytes) -> Checkpoint:
     return signed(Checkpoint(CHAIN, 0, sender, sequence, digest), bench.signers[sender])
 
 
-def test_rule_09_everybody_signs_the_state_at_each_boundary(bench: Bench) -> None:
+def test_rule_09_every_replica_signs_its_state_at_each_checkpoint(bench: Bench) -> None:
     run_blocks(bench, 1, 1)
     assert bench.sent["checkpoint"] == 0
     run_blocks(bench, 2, 2)
@@ -53,7 +53,9 @@ def test_rule_09_the_digest_covers_state_replies_configuration_and_height(bench:
     assert len(digests) == 9
 
 
-def test_rule_10_stable_takes_a_quorum_alike(bench: Bench) -> None:
+def test_rule_10_checkpoint_becomes_stable_only_with_a_quorum_of_matching_votes(
+    bench: Bench,
+) -> None:
     host = bench["r1"]
     bench.rule = lambda _from, to, m: not (isinstance(m, Checkpoint) and to == "r1")
     run_blocks(bench, 1, 2)
@@ -72,7 +74,7 @@ def test_rule_10_stable_takes_a_quorum_alike(bench: Bench) -> None:
     assert len({c.sender for c in proof.certified.proof}) == 3
 
 
-def test_rule_10_a_proof_for_what_is_not_executed_waits(bench: Bench) -> None:
+def test_rule_10_proven_checkpoint_becomes_stable_only_after_it_is_executed(bench: Bench) -> None:
     host = bench["r3"]
     bench.rule = lambda _from, to, m: to != "r3" or isinstance(m, Checkpoint)
     run_blocks(bench, 1, 2)
@@ -89,13 +91,12 @@ def test_rule_11_one_checkpoint_beyond_the_window_is_kept_per_sender(bench: Benc
     for sequence in (100, 200, 150):
         bench["r1"].receive(vote(bench, "r2", sequence, b"d" * 32))
     assert {s: c.sequence for s, c in core.checkpoints._ahead.items()} == {"r2": 200}
-    assert core.catch_up._target == 0  # one liar moves nobody
+    assert core.catch_up._target == 0  # one sender is not enough
     bench["r1"].receive(vote(bench, "r3", 120, b"d" * 32))
     assert core.catch_up._target == 120  # what a weak quorum has passed
 
 
-def test_rule_11_a_laggard_beyond_its_window_votes_again(bench: Bench) -> None:
-    """Found in sovereign-day: it executed ever further above H and never took part again."""
+def test_rule_11_replica_lagging_beyond_its_window_catches_up_and_votes_again(bench: Bench) -> None:
     bench.rule = lambda _from, to, _m: to != "r3"
     run_blocks(bench, 1, 21)
     bench.rule = lambda _from, _to, _m: True
@@ -142,14 +143,14 @@ def test_rule_33_two_checkpoints_of_one_key_are_reported(bench: Bench) -> None:
     assert [r.kind for r in host.reports] == ["conflicting-checkpoint"]
 
 
-def test_the_log_stays_short(bench: Bench) -> None:
+def test_compaction_keeps_the_vote_log_bounded(bench: Bench) -> None:
     run_blocks(bench, 1, 100)
     assert {host.replica.stable for host in bench.hosts.values()} == {100}
     assert max(len(host.log) for host in bench.hosts.values()) <= 4 * 4
 
 
 def test_rule_10_nothing_is_discarded_before_a_checkpoint_is_stable(bench: Bench) -> None:
-    """Executed is not settled: the next view must still hear of what was prepared."""
+    """A VIEW-CHANGE must still carry the certificates of executed slots."""
     run_blocks(bench, 1, 1)
     host = bench["r2"]
     assert host.replica.executed == 1

@@ -28,7 +28,7 @@ class Cutting(Bench):
     """A bench in which one host dies after a number of effects, once."""
 
     guarded = GUARDED
-    """Types of which nobody signs two under one key."""
+    """Message types for which conflicting signatures fail the test."""
 
     def __init__(self, victim: str, after: int, n: int) -> None:
         self.signed: dict[tuple[str, str, int, int], bytes] = {}
@@ -59,7 +59,7 @@ class Cutting(Bench):
         host.handle = guarded  # type: ignore[method-assign,assignment]
 
     def post(self, source: str, to: str, message: Message) -> None:
-        """Watches that nobody signs two things under one key."""
+        """Assert that the sender signed nothing conflicting, then queue the message."""
         if message.TYPE in self.guarded and message.sender == source:
             key = (message.TYPE, message.sender, *message.slot())
             digest = statement(message)
@@ -91,10 +91,10 @@ def play(victim: str, after: int, n: int, kind: type[Cutting] = Cutting) -> Cutt
         if not bench[victim].up:
             bench[victim].start()
         bench.run_for(2 * SECOND)
-        level = len({host.replica.status() for host in hosts(bench)}) == 1
+        caught_up = len({host.replica.status() for host in hosts(bench)}) == 1
         done = all(host.up and len(requests_of(host)) == 6 for host in hosts(bench))
-        # One that left its view alone is never level: it gets a few more rounds of STATUS.
-        if done and (level or bench.now_us > 12 * SECOND):
+        # A replica that left its view alone never matches: allow a few more STATUS rounds.
+        if done and (caught_up or bench.now_us > 12 * SECOND):
             break  # from here on they only exchange STATUS
     return bench
 
@@ -109,7 +109,7 @@ def hosts(bench: Bench) -> list[Host]:
 
 
 def effects_of(victim: str, n: int, kind: type[Cutting] = Cutting) -> int:
-    """How many effects the victim has when nothing is cut."""
+    """The number of effects of the victim in a run without a crash."""
     plenty = 1_000_000
     return plenty - play(victim, plenty, n, kind).left
 
@@ -118,8 +118,10 @@ def effects_of(victim: str, n: int, kind: type[Cutting] = Cutting) -> int:
     ("victim", "n", "step"),
     [("r0", 4, 1), ("r1", 4, 1), ("r2", 4, 1), ("r1", 7, 19), ("r2", 7, 23)],
 )
-def test_rule_23_every_cut_recovers_and_contradicts_nothing(victim: str, n: int, step: int) -> None:
-    """With seven replicas every so many."""
+def test_rule_23_replica_crashed_after_any_effect_recovers_without_conflicting_votes(
+    victim: str, n: int, step: int
+) -> None:
+    """With seven replicas, crash points are sampled."""
     total = effects_of(victim, n)
     assert total > 100
     saw_view_change = False

@@ -25,7 +25,7 @@ def damaged(**fault: Any) -> Cluster:
 
 
 def votes_after_the_fault(c: Cluster) -> list[Signed]:
-    """What r1 signed after it had gone down."""
+    """The messages that r1 signed after it went down."""
     down = next(r.at_us for r in c.records if isinstance(r, NodeChanged) and r.state == "down")
     return [r for r in c.records if isinstance(r, Signed) and r.node == "r1" and r.at_us >= down]
 
@@ -38,7 +38,9 @@ def votes_after_the_fault(c: Cluster) -> list[Signed]:
     ],
     ids=["rot", "amnesia"],
 )
-def test_rule_25_who_forgot_what_it_signed_never_votes_again(fault: dict[str, Any]) -> None:
+def test_rule_25_validator_with_a_lost_or_damaged_vote_log_never_votes_again(
+    fault: dict[str, Any],
+) -> None:
     c = damaged(**fault)
     assert votes_after_the_fault(c) == []
     halts = [r for r in c.records if isinstance(r, Reached) and r.event == "halted"]
@@ -48,7 +50,7 @@ def test_rule_25_who_forgot_what_it_signed_never_votes_again(fault: dict[str, An
     c.check("agreement", "durability")
 
 
-def test_rule_25_who_lost_blocks_fetches_them_again_and_keeps_its_key() -> None:
+def test_rule_25_validator_with_damaged_blocks_refetches_them_and_keeps_voting() -> None:
     c = damaged(kind="bit-rot", node="r1", area="blocks", records=2)
     repairs = [r for r in c.records if isinstance(r, Reached) and r.event == "disk-repaired"]
     assert [repair.node for repair in repairs] == ["r1"]

@@ -1,4 +1,4 @@
-"""Rule 33: what shows when certificates are held side by side, and that proofs are complete."""
+"""Rule 33: replicas detect equivocation by comparing certificates, and report complete proofs."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ from tests.unit.pbft.test_view_change import certificate, new_view, view_change
 
 
 def quiet(n: int = 4) -> Bench:
-    """Nothing that replicas say arrives: tests hand them messages."""
+    """A bench that drops all messages, so that tests deliver their own."""
     bench = Bench(n)
     bench.rule = lambda _from, _to, _message: False
     return bench
 
 
 def proven(host: Host) -> list[tuple[str, str]]:
-    """Whom a replica accuses of what; each accusation is checked as a third party would."""
+    """The (culprit, kind) of each of the replica's reports, verified as a third party would."""
     bench = host.bench
     window = bench.parameters.window
     rules = public_rules(CHAIN, bench.committee, None, window, bench.verifier, KINDS)
@@ -50,7 +50,7 @@ def proposal(bench: Bench, batch: Batch) -> PrePrepare:
     return signed(message, bench.signers["r0"])
 
 
-def test_rule_33_a_proposal_in_p_that_differs_from_the_accepted_one() -> None:
+def test_rule_33_view_change_with_a_conflicting_proposal_convicts_the_primary() -> None:
     bench = quiet()
     host = bench["r3"]
     host.receive(proposal(bench, batch_of(bench, 1)))
@@ -58,7 +58,7 @@ def test_rule_33_a_proposal_in_p_that_differs_from_the_accepted_one() -> None:
     assert proven(host) == [("r0", "conflicting-pre-prepare")]
 
 
-def test_rule_33_a_prepare_in_p_that_differs_from_the_one_that_came() -> None:
+def test_rule_33_view_change_with_a_conflicting_prepare_convicts_its_signer() -> None:
     bench = quiet()
     host = bench["r3"]
     host.receive(signed(Prepare(CHAIN, 0, "r2", 0, 1, b"a" * 32), bench.signers["r2"]))
@@ -77,7 +77,7 @@ def test_rule_33_two_certificates_of_one_view_name_all_who_signed_both() -> None
     assert proven(host) == [("r0", "conflicting-pre-prepare"), ("r2", "conflicting-prepare")]
 
 
-def test_rule_33_certificates_of_two_views_contradict_nobody() -> None:
+def test_rule_33_different_certificates_of_different_views_are_not_reported() -> None:
     bench = quiet(7)
     host = bench["r6"]
     host.receive(view_change(bench, "r1", 2, (certificate(bench, batch_of(bench, 1)),)))
@@ -85,7 +85,7 @@ def test_rule_33_certificates_of_two_views_contradict_nobody() -> None:
     assert proven(host) == []
 
 
-def test_rule_33_commits_in_a_certificate_are_held_against_those_that_came() -> None:
+def test_rule_33_certificate_with_a_conflicting_commit_convicts_its_signer() -> None:
     bench = quiet()
     host = bench["r3"]
     batch = batch_of(bench, 1)
@@ -100,8 +100,7 @@ def test_rule_33_commits_in_a_certificate_are_held_against_those_that_came() -> 
     assert proven(host) == [("r1", "conflicting-commit")]
 
 
-def test_rule_33_a_replica_that_stops_exports_what_it_was_shown() -> None:
-    """Two quorums of view 0 decided two batches: whoever signed in both is named."""
+def test_rule_33_replica_halted_by_a_fork_reports_the_signers_of_both_certificates() -> None:
     bench = Bench(4)
     bench.submit(1)
     bench.settle()
@@ -150,7 +149,7 @@ def test_rule_15_a_new_view_that_counts_an_invalid_view_change_is_refused_at_onc
 
 
 def with_batch(message: Message, batch: Batch) -> Message:
-    """What a relay makes of it: the signature still verifies."""
+    """Attach a batch to the embedded proposals, as a relay could; the signature stays valid."""
     if hasattr(message, "pre_prepares"):
         padded = tuple(p.with_batch(batch) for p in message.pre_prepares)
         return msgspec.structs.replace(message, pre_prepares=padded)  # type: ignore[call-arg]
@@ -161,7 +160,7 @@ def with_batch(message: Message, batch: Batch) -> Message:
     return msgspec.structs.replace(message, prepared=prepared)  # type: ignore[call-arg]
 
 
-def test_rule_32_a_batch_smuggled_into_p_or_o_is_refused_and_accuses_nobody() -> None:
+def test_rule_32_view_messages_with_attached_batches_are_dropped_without_a_report() -> None:
     bench = quiet()
     host = bench["r3"]
     batch = batch_of(bench, 1)
@@ -179,8 +178,7 @@ def test_rule_32_a_batch_smuggled_into_p_or_o_is_refused_and_accuses_nobody() ->
     assert proven(host) == []
 
 
-def test_rule_33_nobody_is_accused_of_what_somebody_else_made_up() -> None:
-    """Contradictions under broken signatures, of every type that a replica compares."""
+def test_rule_33_conflicting_messages_are_reported_only_with_valid_signatures() -> None:
     bench = quiet()
     host = bench["r3"]
     one, other = batch_of(bench, 1), batch_of(bench, 2)
@@ -194,7 +192,7 @@ def test_rule_33_nobody_is_accused_of_what_somebody_else_made_up() -> None:
     ]
     for message in true:
         host.receive(message)
-    lies: list[Message] = [
+    forgeries: list[Message] = [
         msgspec.structs.replace(true[0], digest=other.digest, batch=other),  # type: ignore[call-arg]
         msgspec.structs.replace(true[1], digest=other.digest),  # type: ignore[call-arg]
         msgspec.structs.replace(true[2], digest=other.digest),  # type: ignore[call-arg]
@@ -202,10 +200,10 @@ def test_rule_33_nobody_is_accused_of_what_somebody_else_made_up() -> None:
         msgspec.structs.replace(true[4], prepared=(certificate(bench, one),)),  # type: ignore[call-arg]
         msgspec.structs.replace(true[5], view_changes=()),  # type: ignore[call-arg]
     ]
-    for message in lies:
+    for message in forgeries:
         host.receive(message)
     assert host.reports == []
-    for message in lies:
+    for message in forgeries:
         host.receive(signed(message, bench.signers[message.sender]))
     assert sorted(kind for _, kind in proven(host)) == [
         "conflicting-checkpoint",

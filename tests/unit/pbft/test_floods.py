@@ -1,4 +1,4 @@
-"""Rule 32: each table of a replica, flooded by whoever can, stays within its limit."""
+"""Rule 32: every table of a replica stays within its limit under a flood."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ from consensus.pbft.new_view import view_change_is_valid
 from nodes import mempool
 from tests.unit.pbft.bench import CHAIN, Bench, Host
 from tests.unit.pbft.tables import FIXED, LIMITS, held, over
-from tests.unit.pbft.test_hostile_peers import junk_new_view
+from tests.unit.pbft.test_byzantine_peers import junk_new_view
 from tests.unit.pbft.test_view_change import certificate, view_change
 
 SECOND = 1_000_000
@@ -52,7 +52,7 @@ ROOT = Path(__file__).parents[3]
 
 
 def quiet(n: int = 4, **parameters: int) -> tuple[Bench, Host]:
-    """A replica that hears only what the test gives it; all others are hostile."""
+    """A bench and a replica that receives only the messages that the test delivers."""
     bench = Bench(n, **parameters)
     bench.rule = lambda _from, _to, _message: False
     return bench, bench["r1"]
@@ -66,7 +66,7 @@ def limit(host: Host, table: str) -> int:
     return LIMITS[table](host.replica.core)
 
 
-def test_every_table_has_a_limit() -> None:
+def test_every_replica_table_has_a_size_limit() -> None:
     bench = Bench(4)
     bench.submit(1)
     bench.settle()
@@ -75,13 +75,13 @@ def test_every_table_has_a_limit() -> None:
     assert set(held(core)) == set(LIMITS) | (FIXED & set(held(core)))
 
 
-def test_a_table_without_a_limit_is_found() -> None:
+def test_limit_check_reports_a_table_without_a_limit() -> None:
     core = Bench(4)["r1"].replica.core
     core.views.hoard = {}  # type: ignore[attr-defined]
     assert over(core) == ["views.hoard has no limit"]
 
 
-def test_the_page_names_every_table() -> None:
+def test_pbft_readme_lists_every_bounded_table() -> None:
     page = (ROOT / "consensus/pbft/README.md").read_text("utf-8")
     section = page.split("## Bounds\n", 1)[1].split("\n## ", 1)[0]
     named = set(re.findall(r"^\| `([\w.]+)` \|", section, re.MULTILINE))
@@ -115,7 +115,7 @@ def reports(bench: Bench, host: Host) -> None:
 
 
 def views(bench: Bench, host: Host) -> None:
-    """Two others call for ever higher views, and it joins each."""
+    """Two peers request ever higher views, and the replica joins each."""
     for view in range(1, 300):
         for sender in ("r2", "r3"):
             host.receive(view_change(bench, sender, view))
@@ -139,7 +139,7 @@ def held_proposals(bench: Bench, host: Host) -> None:
 
 
 def certified(bench: Bench, sequence: int) -> CertifiedBatch:
-    """What three hostile validators can make of anything."""
+    """A batch certified by the three other validators."""
     batch = Batch(sequence, (bench.request(sequence, "c1"),))
     commits = tuple(
         signed(Commit(CHAIN, 0, id_, 0, sequence, batch.digest), bench.signers[id_])
@@ -175,7 +175,7 @@ def status_of(bench: Bench, sender: str, epoch: int = 0, **changed: object) -> S
 
 
 def status(bench: Bench, host: Host) -> None:
-    """Members, strangers, and members' names in epochs that nobody knows."""
+    """Flood with STATUS from members, non-members and unknown epochs."""
     for number in range(300):
         bench.now_us += 2 * SECOND
         for sender in ("r0", "r2", "r3", "c0", "c1"):
@@ -184,7 +184,7 @@ def status(bench: Bench, host: Host) -> None:
 
 
 def fetches(bench: Bench, host: Host) -> None:
-    """Whatever it has, everybody asks for it, again and again."""
+    """All peers repeatedly request every batch and VIEW-CHANGE that the replica has."""
     slots(bench, host)
     for sender in ("r2", "r3"):
         host.receive(view_change(bench, sender, 1))
@@ -221,8 +221,7 @@ FLOODS: list[tuple[Flood, dict[str, str]]] = [
     (status, {"catch_up.previous": "", "catch_up.heard_us": "", "catch_up.attempts": ""}),
     (fetches, {"answers.given": ""}),
 ]
-"""A flood, and the tables that it is meant for: "full" are filled to the last place, "by senders"
-to what those who take part may have."""
+"""Each flood with its target tables: "full" reach their limit, "by senders" the senders' share."""
 
 
 @pytest.mark.parametrize(
@@ -243,25 +242,27 @@ def test_rule_32_a_flood_fills_no_table_beyond_its_limit(
             assert size(host, table) in shares, table
 
 
-def test_rule_32_a_thousand_views_leave_one_entry_in_the_guard() -> None:
+def test_rule_32_many_view_changes_leave_one_entry_in_the_sign_guard() -> None:
     bench, host = quiet()
     views(bench, host)
     assert size(host, "guard.signed") == 1
 
 
-def test_rule_32_held_proposals_of_decided_slots_go() -> None:
+def test_rule_32_postponed_proposals_below_the_stable_checkpoint_are_dropped() -> None:
     bench, host = quiet()
     held_proposals(bench, host)
     assert min(host.replica.core.normal._held) > host.replica.stable
 
 
-def test_rule_32_caught_batches_reach_no_further_than_their_cap() -> None:
+def test_rule_32_certified_batches_are_buffered_only_up_to_their_cap() -> None:
     bench, host = quiet()
     caught(bench, host)
     assert max(host.replica.core.catch_up._caught) == BATCHES_AHEAD
 
 
-def test_rule_32_requests_fill_no_more_than_the_pool(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rule_32_request_flood_keeps_forward_and_deadline_tables_bounded(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(requests, "FORWARDS_KEPT", 20)
     bench, host = quiet()
     for number in range(1, 200):
@@ -271,7 +272,9 @@ def test_rule_32_requests_fill_no_more_than_the_pool(monkeypatch: pytest.MonkeyP
     assert size(host, "pool.digests") == 199
 
 
-def test_rule_32_numbers_of_others_proposals_are_capped(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rule_32_mempool_caps_the_remembered_numbers_of_proposed_requests(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(mempool, "PROPOSED_LIMIT", 30)
     bench = Bench(4)
     pool = mempool.Mempool()
@@ -335,7 +338,7 @@ def test_rule_32_an_oversized_request_is_neither_kept_nor_accepted_in_a_batch(wh
     assert not host.reached("pre-prepare-accepted")
 
 
-def test_rule_32_a_batch_beyond_the_maximum_is_not_even_kept_for_later() -> None:
+def test_rule_32_oversized_batch_for_a_later_view_is_not_buffered() -> None:
     bench, host = quiet(block_max_txs=3)
     for count, kept in ((4, 0), (3, 1)):
         batch = Batch(0, tuple(bench.request(number) for number in range(1, count + 1)))
@@ -344,7 +347,7 @@ def test_rule_32_a_batch_beyond_the_maximum_is_not_even_kept_for_later() -> None
         assert size(host, "future.kept") == kept
 
 
-def test_rule_32_nobody_is_led_to_a_view_that_no_number_holds() -> None:
+def test_rule_32_views_above_the_maximum_are_ignored() -> None:
     bench, host = quiet()
     for sender in ("r0", "r2", "r3"):
         host.receive(view_change(bench, sender, 2**64 - 1))
@@ -398,7 +401,7 @@ def test_rule_32_an_implausible_status_is_not_kept(changed: dict[str, object]) -
 # -- answers -------------------------------------------------------------------------------
 
 
-def test_rule_32_each_question_is_answered_once_per_half_interval() -> None:
+def test_rule_32_each_fetch_request_is_answered_once_per_half_interval() -> None:
     bench, host = quiet()
     slots(bench, host)
     asked = questions(bench, host)
@@ -411,9 +414,7 @@ def test_rule_32_each_question_is_answered_once_per_half_interval() -> None:
     assert len(later) == len(asked)
 
 
-def test_rule_32_a_spoofed_status_of_an_unknown_epoch_silences_nobody() -> None:
-    """Anybody can put r3's name under a STATUS without a signature, or with one that nobody can
-    check, of an epoch that nobody knows."""
+def test_rule_32_spoofed_status_does_not_stop_the_named_replica_from_catching_up() -> None:
     bench = Bench(4)
     bench.rule = lambda _from, to, _m: to != "r3"
     bench.submit(1)
@@ -430,7 +431,7 @@ def test_rule_32_a_spoofed_status_of_an_unknown_epoch_silences_nobody() -> None:
     assert size(host, "catch_up.previous") <= limit(host, "catch_up.previous")
 
 
-def test_rule_32_a_member_that_floods_status_delays_nobody_elses() -> None:
+def test_rule_32_status_flood_of_one_member_does_not_block_anothers_status() -> None:
     bench, host = quiet()
     for _ in range(100):
         host.receive(status_of(bench, "r2"))

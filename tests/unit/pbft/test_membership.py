@@ -1,4 +1,4 @@
-"""Rules 27 to 29: the committee changes by order, at a boundary, and everybody follows."""
+"""Rules 27 to 29: a committee change takes effect at an epoch boundary on all replicas."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def old(bench: Bench) -> list[Member]:
     ("at", "interval", "window", "wanted"),
     [(1, 2, 4, 4), (2, 2, 4, 6), (3, 2, 4, 6), (4, 2, 4, 8), (7, 10, 20, 30), (11, 10, 20, 30)],
 )
-def test_rule_27_the_boundary_leaves_room_for_what_is_in_flight(
+def test_rule_27_epoch_ends_at_the_first_checkpoint_beyond_all_slots_in_flight(
     at: int, interval: int, window: int, wanted: int
 ) -> None:
     assert boundary_after(at, interval, window) == wanted
@@ -92,7 +92,7 @@ def test_rule_27_quorum_primary_and_proposer_order_switch_together(bench: Bench)
     assert bench["r0"].blocks[-1].certificate.epoch == 1
 
 
-def test_rule_27_a_primary_that_does_not_fill_is_deposed(bench: Bench) -> None:
+def test_rule_27_primary_that_does_not_fill_the_epochs_last_slots_is_replaced(bench: Bench) -> None:
     bench.rule = lambda source, _to, m: not (isinstance(m, PrePrepare) and m.sequence > 3)
     order(bench, *old(bench)[::-1])
     assert bench["r1"].replica.executed == 3
@@ -218,8 +218,7 @@ def test_rule_27_keys_rotate_at_the_boundary() -> None:
     assert all(bench["r2"].replica.core.authentic(m) for m in seen)
 
 
-def test_rule_27_a_further_key_outlives_another_change_of_the_committee() -> None:
-    """The epoch that begins is of another change: the new key's turn is still to come."""
+def test_rule_27_pending_rotation_key_survives_an_unrelated_committee_change() -> None:
     bench = Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
     host = bench["r1"]
     host.next_signer = bench.scheme.signer(b"n" * 32)
@@ -236,7 +235,9 @@ def test_rule_27_a_further_key_outlives_another_change_of_the_committee() -> Non
     assert not core.votes, "the first key is erased by now"
 
 
-def test_rule_29_a_laggard_of_an_earlier_epoch_is_led_through_the_switch(bench: Bench) -> None:
+def test_rule_29_replica_of_an_earlier_epoch_catches_up_across_the_committee_change(
+    bench: Bench,
+) -> None:
     bench.rule = lambda source, to, _m: "r3" not in (source, to)
     order(bench, *old(bench)[::-1])
     bench.submit(4, to="r3")
@@ -250,7 +251,7 @@ def test_rule_29_a_laggard_of_an_earlier_epoch_is_led_through_the_switch(bench: 
     assert bench["r3"].history == bench["r2"].history
 
 
-def test_rule_29_a_state_proof_that_no_quorum_signed_teaches_nothing(bench: Bench) -> None:
+def test_rule_29_state_proof_without_a_valid_quorum_is_ignored(bench: Bench) -> None:
     joiner = bench.observe("r4")
     joiner.start()
     order(bench, *old(bench), bench.member("r4"))
@@ -266,7 +267,7 @@ def test_rule_29_a_state_proof_that_no_quorum_signed_teaches_nothing(bench: Benc
 
 
 @pytest.mark.parametrize("name", ["r0", "r2"])
-def test_rule_27_a_restart_finds_its_epoch_again(bench: Bench, name: str) -> None:
+def test_rule_27_restarted_replica_recovers_its_epoch(bench: Bench, name: str) -> None:
     order(bench, *old(bench)[::-1])
     bench.crash(name)
     bench[name].start()
@@ -277,7 +278,7 @@ def test_rule_27_a_restart_finds_its_epoch_again(bench: Bench, name: str) -> Non
     assert {host.replica.executed for host in bench.hosts.values()} == {7}
 
 
-def test_rule_27_a_restart_before_the_boundary_remembers_it(bench: Bench) -> None:
+def test_rule_27_pending_epoch_boundary_survives_a_restart(bench: Bench) -> None:
     bench.rule = lambda _from, _to, m: not (isinstance(m, PrePrepare) and m.sequence > 4)
     order(bench, *old(bench)[::-1])
     for name in bench.hosts:
@@ -298,13 +299,13 @@ def test_rule_32_early_messages_of_the_next_epoch_are_capped_per_sender(bench: B
         vote = Prepare(CHAIN, 1, "r2", 0, sequence, b"d" * 32)
         bench["r1"].receive(signed(vote, bench.signers["r2"]))
     honest = signed(Prepare(CHAIN, 1, "r0", 0, 7, b"d" * 32), bench.signers["r0"])
-    for _ in range(200):  # whoever repeats what r0 said uses up none of its places
+    for _ in range(200):  # replays do not use up r0's share
         bench["r1"].receive(honest)
     assert len(membership.early["r2"]) == 3 * bench.parameters.window
     assert list(membership.early["r0"].values()) == [honest]
 
 
-def test_rule_25_blocks_lost_below_the_epoch_are_executed_again_without_a_second_switch(
+def test_rule_25_reexecuting_lost_blocks_does_not_repeat_a_committee_change(
     bench: Bench,
 ) -> None:
     order(bench, *old(bench)[::-1])
@@ -320,7 +321,7 @@ def test_rule_25_blocks_lost_below_the_epoch_are_executed_again_without_a_second
     assert host.replica.core.boundary is None
 
 
-def test_rule_29_a_removed_validator_answers_with_what_it_holds_and_raises_nothing() -> None:
+def test_rule_29_removed_validator_handles_status_messages_without_raising() -> None:
     bench = Bench(5, checkpoint_interval=2, window=4, block_interval_us=1)
     order(bench, *[m for m in old(bench) if m.id != "r2"])
     questions: list[Message] = []
@@ -338,14 +339,18 @@ def test_rule_29_a_removed_validator_answers_with_what_it_holds_and_raises_nothi
         bench["r2"].receive(question)
 
 
-def test_rule_28_a_joiner_is_not_silenced_by_who_asks_in_its_name(bench: Bench) -> None:
+def test_rule_28_spoofed_unsigned_status_does_not_stop_a_joiner_from_catching_up(
+    bench: Bench,
+) -> None:
     joiner = bench.observe("r4")
     joiner.start()
-    lie = Status(CHAIN, 0, "r4", 0, True, 0, 1 << 40, b"", b"", ())  # unsigned, as a joiner's is
+    forgery = Status(
+        CHAIN, 0, "r4", 0, True, 0, 1 << 40, b"", b"", ()
+    )  # unsigned, as a joiner's is
     order(bench, *old(bench), bench.member("r4"))
     for _ in range(15):
         for name in ("r0", "r1", "r2", "r3"):
-            bench[name].receive(lie)
+            bench[name].receive(forgery)
         bench.run_for(2 * bench.parameters.status_interval_us)
     assert joiner.replica.executed == 6
     assert joiner.replica.core.votes

@@ -1,4 +1,4 @@
-"""The exact message counts of a fault-free network (end of the rules)."""
+"""PBFT's exact message counts for a decision, a checkpoint and a view change."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.unit.pbft.bench import Bench
 
 
 @pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), (10, 180)])
-def test_counts_per_decision(n: int, per_decision: int) -> None:
+def test_decision_takes_2n_times_n_minus_1_messages(n: int, per_decision: int) -> None:
     bench = Bench(n)
     decisions = 5
     for number in range(1, decisions + 1):
@@ -23,7 +23,7 @@ def test_counts_per_decision(n: int, per_decision: int) -> None:
     assert sum(traffic.values()) == decisions * per_decision
 
 
-def test_counts_of_a_checkpoint() -> None:
+def test_checkpoint_takes_one_message_from_each_replica_to_each_peer() -> None:
     bench = Bench(4, checkpoint_interval=2, window=4)
     for number in range(1, 5):
         bench.submit(number)
@@ -32,7 +32,7 @@ def test_counts_of_a_checkpoint() -> None:
     assert {host.replica.stable for host in bench.hosts.values()} == {4}
 
 
-def test_counts_of_a_view_change_at_four() -> None:
+def test_replacing_a_crashed_primary_of_four_takes_twelve_messages() -> None:
     bench = Bench(4)
     bench.crash("r0")
     bench.submit(1, to="all")

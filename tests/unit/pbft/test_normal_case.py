@@ -45,7 +45,7 @@ def commit(bench: Bench, sender: str, digest: bytes, view: int = 0, sequence: in
 
 
 def votes(host: Host, message: Message) -> list[Message]:
-    """What ``host`` broadcasts in answer to ``message``."""
+    """The messages that ``host`` broadcasts in response to ``message``."""
     return [e.message for e in host.receive(message) if isinstance(e, Broadcast)]
 
 
@@ -102,7 +102,9 @@ def test_rule_02_a_vote_under_a_false_name_counts_nothing(bench: Bench, batch: B
     assert host.replica.core.slots[1].prepares.count(batch.digest) == 1  # its own
 
 
-def test_rule_03_a_proposal_is_accepted_once_and_first(bench: Bench, batch: Batch) -> None:
+def test_rule_03_backup_keeps_the_first_proposal_and_reports_a_conflicting_one(
+    bench: Bench, batch: Batch
+) -> None:
     host = bench["r1"]
     first = pre_prepare(bench, batch)
     other = Batch(0, (bench.request(2),))
@@ -128,11 +130,13 @@ def test_rule_03_a_proposal_is_accepted_once_and_first(bench: Bench, batch: Batc
     ],
     ids=str,
 )
-def test_rule_03_what_a_backup_refuses(bench: Bench, batch: Batch, fields: dict[str, Any]) -> None:
+def test_rule_03_backup_refuses_a_proposal_with_any_invalid_field(
+    bench: Bench, batch: Batch, fields: dict[str, Any]
+) -> None:
     assert votes(bench["r1"], pre_prepare(bench, batch, **fields)) == []
 
 
-def test_rule_03_only_the_primary_proposes(bench: Bench, batch: Batch) -> None:
+def test_rule_03_proposal_from_a_backup_is_refused(bench: Bench, batch: Batch) -> None:
     assert votes(bench["r1"], pre_prepare(bench, batch, sender="r2")) == []
 
 
@@ -152,7 +156,7 @@ def test_rule_03_a_batch_over_the_limit_is_refused() -> None:
     assert votes(bench["r1"], pre_prepare(bench, batch)) == []
 
 
-def test_rule_03_the_digest_binds_time_and_order(bench: Bench) -> None:
+def test_rule_03_batch_digest_covers_block_time_and_request_order(bench: Bench) -> None:
     one, two = bench.request(1), bench.request(2)
     digests = {
         Batch(0, (one, two)).digest,
@@ -208,7 +212,7 @@ def test_rule_05_no_commit_before_prepared(bench: Bench, batch: Batch) -> None:
     assert len(host.blocks) == 1
 
 
-def test_rule_05_a_prepare_is_no_commit(bench: Bench, batch: Batch) -> None:
+def test_rule_05_prepare_signature_is_not_accepted_on_a_commit(bench: Bench, batch: Batch) -> None:
     vote = prepare(bench, "r2", batch.digest)
     as_commit = Commit(CHAIN, 0, "r2", 0, 1, batch.digest, vote.signature)
     host = bench["r1"]
@@ -229,7 +233,7 @@ def test_rule_05_decided_takes_a_quorum_of_commits(bench: Bench, batch: Batch) -
     assert len(host.blocks) == 1
 
 
-def test_rule_06_execution_is_in_order_though_commits_are_not(bench: Bench) -> None:
+def test_rule_06_batches_committed_out_of_order_execute_in_order(bench: Bench) -> None:
     host = bench["r1"]
     batches = {n: Batch(0, (bench.request(n),)) for n in (1, 2)}
     for n in (2, 1):
@@ -256,7 +260,7 @@ def test_rule_07_the_primary_pipelines_up_to_the_high_watermark() -> None:
     assert list(bench["r0"].replica.core.slots) == [1, 2, 3, 4]
 
 
-def test_rule_07_what_the_window_has_no_room_for_waits_and_is_proposed() -> None:
+def test_rule_07_requests_beyond_the_window_are_proposed_once_it_advances() -> None:
     bench = Bench(
         4, block_max_txs=1, checkpoint_interval=2, window=4, request_timeout_us=60_000_000
     )
@@ -271,8 +275,8 @@ def test_rule_07_what_the_window_has_no_room_for_waits_and_is_proposed() -> None
         assert sum(len(b.batch.requests) for b in host.blocks) == 7
 
 
-def test_rule_07_batches_of_long_operations_go_one_after_another(bench: Bench) -> None:
-    """Else one client's could take longer to send than anybody waits for the primary."""
+def test_rule_07_size_limited_batches_are_proposed_one_at_a_time(bench: Bench) -> None:
+    """Otherwise sending them could take longer than the request time-out."""
     bench.crash("r0")
     signer = bench.signers["c0"]
     for number in range(1, 21):
@@ -318,7 +322,9 @@ def test_rule_08_a_proposal_from_the_past_is_accepted(bench: Bench, batch: Batch
     assert [type(m) for m in votes(bench["r1"], pre_prepare(bench, batch))] == [Prepare]
 
 
-def test_rule_08_a_clock_that_is_set_back_keeps_nobody_waiting(bench: Bench) -> None:
+def test_rule_08_setting_the_clock_back_delays_neither_proposals_nor_forwarding(
+    bench: Bench,
+) -> None:
     """Block times follow the clock; intervals count the time that passed."""
     primary, backup = bench["r0"], bench["r1"]
     bench.now_us = 60_000_000
@@ -372,7 +378,9 @@ def test_rule_33_two_votes_of_one_key_are_reported_with_both_messages(
     ]
 
 
-def test_rule_33_a_forged_contradiction_accuses_nobody(bench: Bench, batch: Batch) -> None:
+def test_rule_33_conflicting_vote_with_a_forged_signature_is_not_reported(
+    bench: Bench, batch: Batch
+) -> None:
     host = bench["r1"]
     host.receive(prepare(bench, "r3", batch.digest))
     forged = Prepare(CHAIN, 0, "r3", 0, 1, DIGEST, b"junk")
@@ -381,8 +389,8 @@ def test_rule_33_a_forged_contradiction_accuses_nobody(bench: Bench, batch: Batc
     assert host.replica.core.slots[1].prepares.count(batch.digest) == 1
 
 
-def test_rule_08_a_null_batch_has_no_time_of_its_own(bench: Bench) -> None:
-    """Its digest covers none: a liar could give each validator another block time under it."""
+def test_rule_08_null_batch_does_not_advance_block_time(bench: Bench) -> None:
+    """The null digest covers no time, so a primary could give each validator a different one."""
     genesis = Genesis(
         chain="test",
         validators=(Seat(id="r0", public_key=b"k" * 32),),

@@ -1,8 +1,7 @@
-"""What one event leads to comes before what executing leads to (rules 6 and 23).
+"""``Deliver`` is the last effect of an event (rules 6 and 23).
 
-The validator puts the effects of executing a batch where ``Deliver`` stands. A replica that gets
-far in one event (it catches up, enters a view, moves its watermark) may compact its log in there:
-what the event itself still wrote behind that would bring an older log back.
+The validator splices the effects of execution in at ``Deliver``, and they may compact the log. A
+later write of the original event could then restore an older log.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ SECOND = 1_000_000
 
 
 class Watched(Host):
-    """Keeps what each event led to, and where its log's stable checkpoint stood after each."""
+    """A host that records each event's effects and its log's stable checkpoint over time."""
 
     def handle(self, event: Event) -> list[Effect]:
         effects = super().handle(event)
@@ -37,8 +36,7 @@ class WatchedBench(Bench):
 
 
 def caught_up() -> Watched:
-    """r3, which missed eight decisions and a view change, and gets them the last one first: the
-    first one lets it execute all, and enter the view on the way, in one event."""
+    """Return r3 after it missed eight blocks and a view change, and caught up in one event."""
     bench = WatchedBench(4, checkpoint_interval=2, window=8, block_max_txs=1)
     bench.rule = lambda source, to, message: "r3" not in (source, to)
     decide(bench, (1, 2, 3, 4))
@@ -74,7 +72,7 @@ def decide(bench: Bench, numbers: Iterable[int]) -> None:
         bench.run_for(SECOND // 10)
 
 
-def test_rule_23_nothing_that_an_event_leads_to_follows_what_executing_leads_to() -> None:
+def test_rule_23_deliver_is_the_last_effect_of_an_event_except_compute() -> None:
     deliveries = 0
     for effects in caught_up().led_to:
         for place, effect in enumerate(effects):
@@ -84,7 +82,7 @@ def test_rule_23_nothing_that_an_event_leads_to_follows_what_executing_leads_to(
     assert deliveries == 8
 
 
-def test_rule_23_a_compacted_log_never_goes_back_to_an_older_one() -> None:
+def test_rule_23_logged_stable_checkpoint_never_decreases_during_catch_up() -> None:
     marks = caught_up().marks
     assert marks == sorted(marks)
     assert marks[-1] >= 4

@@ -1,4 +1,4 @@
-"""Rules 16, 23 and 24: what a replica is after a crash."""
+"""Rules 16, 23 and 24: a replica's state after a crash."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def test_rule_23_a_prepared_certificate_survives_the_crash(bench: Bench) -> None
     assert {h.replica.view for h in bench.hosts.values()} == {0}
 
 
-def test_all_restart_and_go_on(bench: Bench) -> None:
+def test_cluster_keeps_deciding_after_all_replicas_restart(bench: Bench) -> None:
     for number in range(1, 26):
         bench.submit(number)
         bench.run_for(100_000)
@@ -139,7 +139,7 @@ def test_a_new_primary_that_crashes_after_its_new_view_enters_it_again(bench: Be
     assert len(bench["r1"].blocks) == 1
 
 
-def test_rule_23_truncating_the_log_keeps_what_lies_above_the_checkpoint() -> None:
+def test_rule_23_log_compaction_keeps_prepared_slots_above_the_checkpoint() -> None:
     """Slot 3 is prepared when the checkpoint at 2 becomes stable; then everybody crashes."""
     bench = Bench(
         4,

@@ -1,7 +1,4 @@
-"""Rules 13, 23, 24 and 27 across two crashes: what a boot took from one file, the other follows.
-
-A fresh reader of the code found these; the first decided one height twice with nobody hostile.
-"""
+"""Rules 13, 23, 24 and 27: the vote log and the block file stay consistent over two crashes."""
 
 from __future__ import annotations
 
@@ -106,7 +103,7 @@ def test_rule_23_two_power_cuts_never_decide_a_height_twice() -> None:
 
 
 @pytest.mark.usefixtures("replaced_often")
-def test_rule_13_certificates_above_a_mark_that_only_one_file_knew_survive() -> None:
+def test_rule_13_certificates_survive_a_second_crash_after_an_interrupted_compaction() -> None:
     bench = TransferBench()
     arm = cut_between_files(bench, "r3")
     bench.blocks(1, 5)
@@ -135,7 +132,7 @@ def test_rule_13_certificates_above_a_mark_that_only_one_file_knew_survive() -> 
     assert certified_slots(bench, "r3") >= sent
 
 
-def test_rule_13_certificates_above_an_installed_state_survive() -> None:
+def test_rule_13_certificates_survive_a_second_crash_after_an_interrupted_install() -> None:
     bench = TransferBench()
     bench.blocks(1, 3)
     bench.without("r3")
@@ -163,7 +160,9 @@ def bench() -> Bench:
     return Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
 
 
-def test_rule_27_the_boundary_is_known_though_the_blocks_are_lost(bench: Bench) -> None:
+def test_rule_27_epoch_boundary_is_recovered_from_the_log_when_blocks_are_lost(
+    bench: Bench,
+) -> None:
     bench.rule = lambda _from, _to, m: not (isinstance(m, PrePrepare) and m.sequence > 4)
     order(bench, *old(bench)[::-1])
     host = bench["r3"]
@@ -193,7 +192,9 @@ def test_rule_24_a_signed_checkpoint_is_remembered_though_its_block_is_lost(benc
 
 
 @pytest.mark.parametrize("stable", [0, 4])
-def test_rule_23_a_block_whose_own_commit_the_log_does_not_know_is_no_promise(stable: int) -> None:
+def test_rule_23_block_is_dropped_at_boot_if_the_log_lost_its_prepared_certificate(
+    stable: int,
+) -> None:
     """Torn writes kept the block, and not the certificate behind the COMMIT that it rests on."""
     bench = TransferBench()
     bench.blocks(1, stable + 1)

@@ -15,22 +15,22 @@ from tests.unit.pbft.bench import Bench
 
 SIZES = (1, 2, 3, 4, 5, 6, 7, 8, 10, 13, 16, 31, 64, 65, 100)
 QUORUMS = (1, 2, 2, 3, 4, 4, 5, 6, 7, 9, 11, 21, 43, 44, 67)
-"""ceil((n + f + 1) / 2), by hand."""
+"""The expected quorum for each of ``SIZES``: ceil((n + f + 1) / 2)."""
 CAN_LOSE_ONE = tuple(n for n in SIZES if n - quorum_size(n) >= 1)
-"""A quorum is left without the primary."""
+"""The sizes at which a quorum remains without the primary."""
 SECOND = 1_000_000
 
 
-def test_the_smallest_have_no_spare_validator() -> None:
+def test_only_committees_of_one_or_two_need_every_validator() -> None:
     assert [n for n in SIZES if n not in CAN_LOSE_ONE] == [1, 2]
 
 
-def test_rule_01_quorums_by_hand() -> None:
+def test_rule_01_quorum_sizes_match_the_reference_table() -> None:
     assert tuple(quorum_size(n) for n in SIZES) == QUORUMS
 
 
 @pytest.mark.parametrize("n", SIZES)
-def test_rule_01_a_fault_free_decision(n: int) -> None:
+def test_rule_01_fault_free_decision_sends_the_exact_number_of_messages(n: int) -> None:
     bench = Bench(n, checkpoint_interval=1, window=2)
     bench.submit(1)
     bench.settle()
@@ -73,8 +73,8 @@ def test_rule_14_a_crashed_primary_is_replaced(n: int) -> None:
 
 
 @pytest.mark.parametrize("n", [n for n in SIZES if 4 <= n <= 31])
-def test_rule_13_what_was_prepared_survives_the_primary(n: int) -> None:
-    """All are prepared, nobody hears a COMMIT, and the primary dies: the next proposes it again."""
+def test_rule_13_prepared_batch_is_decided_after_the_primary_crashes(n: int) -> None:
+    """All replicas prepare, all COMMITs are lost, and the next primary re-proposes the batch."""
     bench = Bench(n)
     bench.rule = lambda _from, _to, m: m.TYPE != "commit"
     bench.submit(1, to="all")
@@ -92,7 +92,6 @@ def test_rule_13_what_was_prepared_survives_the_primary(n: int) -> None:
 
 @pytest.mark.parametrize("n", [n for n in SIZES if n >= 4])
 def test_rule_01_a_quorum_decides_and_one_fewer_does_not(n: int) -> None:
-    """The last n - Q are cut off: it goes on. One more is: it stands still, and nothing forks."""
     assert n - quorum_size(n) >= max_faulty(n)
     for cut, decided in ((n - quorum_size(n), 1), (n - quorum_size(n) + 1, 0)):
         bench = Bench(n)

@@ -1,4 +1,4 @@
-"""Rule 22: who is too far behind fetches the state, checks it, and installs it in one step."""
+"""Rule 22: a replica far behind fetches the state, verifies it and installs it atomically."""
 
 from __future__ import annotations
 
@@ -62,7 +62,9 @@ def test_rule_22_a_laggard_fetches_the_state_instead_of_executing(bench: Transfe
     assert host.replica.status() == (0, True, 80, 80)
 
 
-def test_rule_22_small_gaps_are_executed(bench: TransferBench) -> None:
+def test_rule_22_small_lag_is_closed_with_blocks_instead_of_a_state_transfer(
+    bench: TransferBench,
+) -> None:
     bench.blocks(1, 20)
     bench.without("r3")
     bench.blocks(21, 23)
@@ -73,7 +75,7 @@ def test_rule_22_small_gaps_are_executed(bench: TransferBench) -> None:
     assert bench.sent["fetch-state"] == 0
 
 
-def test_rule_22_after_a_transfer_it_votes_again(bench: TransferBench) -> None:
+def test_rule_22_replica_votes_again_after_a_state_transfer(bench: TransferBench) -> None:
     behind(bench)
     bench.run_for(5 * SECOND)
     bench.without("r1")  # now it takes r3's votes
@@ -82,7 +84,7 @@ def test_rule_22_after_a_transfer_it_votes_again(bench: TransferBench) -> None:
     assert len(bench["r3"].reached("prepared")) == 10
 
 
-def test_rule_22_the_reply_table_comes_with_it(bench: TransferBench) -> None:
+def test_rule_22_state_transfer_includes_the_reply_table(bench: TransferBench) -> None:
     behind(bench)
     bench.run_for(5 * SECOND)
     assert bench["r3"].validator.ledger.cached_reply("c0", 80) is not None
@@ -91,7 +93,7 @@ def test_rule_22_the_reply_table_comes_with_it(bench: TransferBench) -> None:
     assert not len(bench["r3"].validator.mempool)
 
 
-def test_rule_22_what_waits_and_was_executed_meanwhile_leaves_the_pool(
+def test_rule_22_state_transfer_drops_already_executed_requests_from_the_pool(
     bench: TransferBench,
 ) -> None:
     bench["r3"].receive(bench.request(7))
@@ -104,7 +106,7 @@ def test_rule_22_what_waits_and_was_executed_meanwhile_leaves_the_pool(
     assert bench["r3"].validator.mempool.oldest() == {"c0": 1000}
 
 
-def test_rule_22_it_votes_on_nothing_meanwhile(bench: TransferBench) -> None:
+def test_rule_22_replica_does_not_vote_during_a_state_transfer(bench: TransferBench) -> None:
     behind(bench)
     host = bench["r3"]
     bench.rule = lambda _from, to, m: not isinstance(m, State)  # it never ends
@@ -129,13 +131,15 @@ def test_rule_22_it_votes_on_nothing_meanwhile(bench: TransferBench) -> None:
     assert host.replica.view == 0
 
 
-def test_rule_22_a_weak_quorum_alike_starts_the_fetching(bench: TransferBench) -> None:
+def test_rule_22_weak_quorum_starts_a_transfer_but_installing_needs_a_quorum(
+    bench: TransferBench,
+) -> None:
     behind(bench)
     host = bench["r3"]
     core = bench["r0"].replica.core
     votes = {c.sender: c for c in core.checkpoints.proof}
     host.receive(votes["r0"])
-    assert not host.replica.core.transferring  # one may be a liar
+    assert not host.replica.core.transferring  # one sender may be Byzantine
     fetches = [m for m in bench.sent_by("r3") if isinstance(m, FetchState)]
     assert not fetches
     host.receive(votes["r1"])
@@ -154,7 +158,7 @@ def test_rule_22_a_weak_quorum_alike_starts_the_fetching(bench: TransferBench) -
     assert host.height == 80
 
 
-def test_rule_22_checkpoints_that_differ_start_nothing(bench: TransferBench) -> None:
+def test_rule_22_mismatched_checkpoints_start_no_state_transfer(bench: TransferBench) -> None:
     host = bench["r3"]
     for sender, digest in (("r0", b"a" * 32), ("r1", b"b" * 32), ("r2", b"c" * 32)):
         vote = Checkpoint(bench.genesis.hash, 0, sender, 100, digest)
@@ -162,7 +166,7 @@ def test_rule_22_checkpoints_that_differ_start_nothing(bench: TransferBench) -> 
     assert not host.replica.core.transferring
 
 
-def test_rule_22_several_sources_at_once(
+def test_rule_22_state_pieces_are_fetched_from_all_peers(
     bench: TransferBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tree_pieces, "PIECE_BYTES", 32)
@@ -185,17 +189,17 @@ def test_rule_22_several_sources_at_once(
 def test_rule_22_a_wrong_piece_is_refused_and_another_source_asked(
     bench: TransferBench, path: str
 ) -> None:
-    """Whoever is asked first for this piece lies about it."""
+    """The first peer asked for the piece corrupts it."""
     behind(bench)
-    liars: list[str] = []
+    byzantine: list[str] = []
     real = bench.post
 
     def post(source: str, to: str, message: Message) -> None:
-        if isinstance(message, State) and message.path == path and not liars:
-            liars.append(source)
+        if isinstance(message, State) and message.path == path and not byzantine:
+            byzantine.append(source)
             wrong = message.piece[:-1] + bytes([message.piece[-1] ^ 1])
-            lie = msgspec.structs.replace(message, piece=wrong)
-            message = signed(lie, bench.signers[source])
+            forgery = msgspec.structs.replace(message, piece=wrong)
+            message = signed(forgery, bench.signers[source])
         real(source, to, message)
 
     bench.post = post  # type: ignore[method-assign]
@@ -208,12 +212,14 @@ def test_rule_22_a_wrong_piece_is_refused_and_another_source_asked(
         host.receive(proof[2])
     bench.run_for(8 * SECOND)
     assert host.roots == bench["r0"].roots
-    assert len(liars) == 1
+    assert len(byzantine) == 1
     (refused,) = host.reached("state-piece-refused")
-    assert liars[0] in refused.cause
+    assert byzantine[0] in refused.cause
 
 
-def test_rule_22_a_wrong_piece_in_anothers_name_blames_nobody(bench: TransferBench) -> None:
+def test_rule_22_wrong_piece_is_blamed_on_its_sender_only_if_validly_signed(
+    bench: TransferBench,
+) -> None:
     behind(bench)
     host = bench["r3"]
     bench.rule = lambda _from, _to, m: not isinstance(m, State)
@@ -244,21 +250,23 @@ def test_rule_22_unasked_pieces_are_dropped_unread(bench: TransferBench) -> None
     assert not transfer._refused
 
 
-def test_rule_22_a_source_that_falls_silent_is_passed_over(bench: TransferBench) -> None:
+def test_rule_22_state_transfer_completes_despite_a_silent_source(bench: TransferBench) -> None:
     behind(bench)
     bench.rule = lambda source, _to, m: not (isinstance(m, State) and source == "r1")
     bench.run_for(10 * SECOND)
     assert bench["r3"].roots == bench["r0"].roots
 
 
-def test_rule_22_one_honest_source_is_enough(bench: TransferBench) -> None:
+def test_rule_22_state_transfer_completes_with_one_responsive_source(bench: TransferBench) -> None:
     behind(bench)
     bench.rule = lambda source, _to, m: not (isinstance(m, State) and source in ("r1", "r2"))
     bench.run_for(20 * SECOND)
     assert bench["r3"].roots == bench["r0"].roots
 
 
-def test_rule_22_a_newer_state_is_fetched_if_nobody_has_the_old_one(bench: TransferBench) -> None:
+def test_rule_22_transfer_switches_to_a_newer_state_if_peers_pruned_the_target(
+    bench: TransferBench,
+) -> None:
     behind(bench)
     host = bench["r3"]
     bench.rule = lambda _from, _to, m: not isinstance(m, State)
@@ -274,20 +282,20 @@ def test_rule_22_a_newer_state_is_fetched_if_nobody_has_the_old_one(bench: Trans
     assert [i.header.height for i in host.installed] == [100]
 
 
-def test_rule_22_a_lone_source_that_dribbles_does_not_hold_the_transfer(
+def test_rule_22_transfer_abandons_a_state_that_only_one_slow_source_serves(
     bench: TransferBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """r1 alone still has the old state, and sends a piece of it now and then."""
     monkeypatch.setattr(tree_pieces, "PIECE_BYTES", 32)
     behind(bench)
-    host, liar = bench["r3"], bench["r1"]
+    host, adversary = bench["r3"], bench["r1"]
     bench.rule = lambda _from, _to, m: not isinstance(m, State)
     bench.run_for(3 * SECOND)
-    old = liar.validator.snapshots.get(80)
+    old = adversary.validator.snapshots.get(80)
     assert old is not None
     bench.without("r3")
     bench.blocks(81, 100)
-    liar.validator.snapshots.keep(old)
+    adversary.validator.snapshots.keep(old)
     given = [0]
 
     def dribble(source: str, _to: str, message: Message) -> bool:
@@ -318,7 +326,7 @@ def test_rule_22_pieces_in_flight_are_bounded(bench: TransferBench) -> None:
     assert len(transfer._asked) == 3 * PIECES_PER_SOURCE
 
 
-def test_rule_22_answers_are_limited_in_rate_and_to_who_is_known(
+def test_rule_22_pieces_are_served_only_to_known_nodes_within_a_rate_limit(
     bench: TransferBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(state_transfer, "ANSWERS_PER_INTERVAL", 5)
@@ -343,7 +351,7 @@ def test_rule_22_answers_are_limited_in_rate_and_to_who_is_known(
         1,
         0,
         0,
-    ]  # and so may be anybody
+    ]  # unsigned requests have their own limit
     assert ask("r1", "r1", "x" * 1000) == 0
     assert [ask("r1", "r1", f"state/{digit}") for digit in range(7)] == [1, 1, 1, 1, 1, 0, 0]
     assert ask("r2", "r2") == 1  # one's flood takes nothing from another
@@ -351,7 +359,7 @@ def test_rule_22_answers_are_limited_in_rate_and_to_who_is_known(
     assert ask("r1", "r1") == 1
 
 
-def test_rule_22_who_does_not_hold_the_state_says_so(bench: TransferBench) -> None:
+def test_rule_22_request_for_a_pruned_state_gets_an_empty_piece(bench: TransferBench) -> None:
     bench.blocks(1, 10)
     bench.settle()
     message = FetchState(bench.genesis.hash, 0, "r1", 4, "header")
@@ -360,7 +368,7 @@ def test_rule_22_who_does_not_hold_the_state_says_so(bench: TransferBench) -> No
     assert answer.piece == b""
 
 
-def test_rule_22_who_does_not_hold_it_is_not_asked_again(
+def test_rule_22_peer_without_the_state_is_not_asked_again(
     bench: TransferBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tree_pieces, "PIECE_BYTES", 32)
@@ -383,7 +391,9 @@ def test_rule_22_who_does_not_hold_it_is_not_asked_again(
     assert max(asked["r1"], asked["r2"]) <= 2  # what was under way already
 
 
-def test_rule_22_blocks_are_not_sent_to_who_will_fetch_the_state(bench: TransferBench) -> None:
+def test_rule_22_blocks_are_not_sent_to_a_peer_that_needs_a_state_transfer(
+    bench: TransferBench,
+) -> None:
     behind(bench)
     status = Status(bench.genesis.hash, 0, "r3", 0, True, 0, 0, b"", b"", ())
     for _ in range(2):
@@ -408,7 +418,7 @@ def test_rule_23_the_installed_state_is_one_record_with_its_proof(bench: Transfe
     assert host.replica.stable == 80
 
 
-def test_rule_22_the_install_survives_the_loss_of_everything_after_it(
+def test_rule_22_installed_state_survives_losing_later_vote_log_writes(
     bench: TransferBench,
 ) -> None:
     """The record of the installed state is durable, the vote log's new beginning isn't."""
@@ -440,8 +450,7 @@ def test_rule_25_a_lost_store_file_is_fetched_again_and_the_key_stays(
     assert host.height == 84
 
 
-def test_rule_22_a_thousand_blocks_behind() -> None:
-    """A late starter takes what is there, however long it took to come about."""
+def test_rule_22_replica_a_thousand_blocks_behind_catches_up_without_executing_any() -> None:
     bench = TransferBench(checkpoint_interval=100, window=200, block_max_txs=1)
     bench.crash("r3")
     bench.without("r3")
@@ -471,8 +480,9 @@ def test_rule_22_a_thousand_blocks_behind() -> None:
     assert bench.sent["state"] < 20
 
 
-def test_rule_22_the_store_file_stays_short(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Blocks and snapshots are written as they come, and the file is replaced now and then."""
+def test_rule_22_compaction_keeps_the_block_file_bounded_and_bootable(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(TransferBench, "rewrite_after", 128)
     bench = TransferBench()
     lengths = []
@@ -490,7 +500,7 @@ def test_rule_22_the_store_file_stays_short(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 def voted_by(bench: TransferBench, name: str) -> list[Message]:
-    """From now on: what ``name`` votes."""
+    """Return a list that collects all future votes of ``name``."""
     voted: list[Message] = []
     real = bench.post
 
@@ -504,7 +514,7 @@ def voted_by(bench: TransferBench, name: str) -> list[Message]:
 
 
 @pytest.mark.parametrize("idle", [True, False])
-def test_rule_11_who_diverged_takes_over_the_others_state_and_never_votes_on(
+def test_rule_11_diverged_replica_installs_the_quorums_state_and_never_votes_again(
     bench: TransferBench, idle: bool
 ) -> None:
     bench.blocks(1, 5)
@@ -529,7 +539,9 @@ def test_rule_11_who_diverged_takes_over_the_others_state_and_never_votes_on(
     assert not voted
 
 
-def test_rule_26_a_wrong_state_at_boot_is_fetched(bench: TransferBench) -> None:
+def test_rule_26_state_mismatch_at_boot_is_repaired_by_a_state_transfer(
+    bench: TransferBench,
+) -> None:
     bench.blocks(1, 5)
     host = bench["r1"]
     bench.crash("r1")
@@ -552,8 +564,8 @@ def test_rule_26_a_wrong_state_at_boot_is_fetched(bench: TransferBench) -> None:
     assert host.roots == bench["r0"].roots
 
 
-def test_rule_22_a_target_that_never_becomes_stable_is_given_up_for_one_that_is() -> None:
-    """W signed CHECKPOINT(8), a third vote is lost, and its sender dies: 6 is what there is."""
+def test_rule_22_transfer_switches_from_a_never_stable_target_to_a_stable_one() -> None:
+    """Only f+1 CHECKPOINTs for 8 arrive and a third signer crashes, so 6 is the stable one."""
     bench = TransferBench()
     bench.without("r3")
     bench.blocks(1, 6)
@@ -575,7 +587,7 @@ def test_rule_22_a_target_that_never_becomes_stable_is_given_up_for_one_that_is(
     assert bench["r0"].replica.executed >= 9
 
 
-def test_rule_22_a_slot_prepared_while_fetching_gets_ones_commit_afterwards() -> None:
+def test_rule_22_slot_prepared_during_a_transfer_is_voted_on_afterwards() -> None:
     bench = Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
     host = bench["r3"]
     core = host.replica.core
@@ -613,7 +625,7 @@ def test_rule_18_timers_run_again_after_a_transfer_that_was_not_needed() -> None
     assert host.reached("view-change-started")
 
 
-def test_rule_32_a_replayed_question_for_proofs_is_answered_once_per_interval() -> None:
+def test_rule_32_replayed_proof_request_is_answered_once_per_interval() -> None:
     bench = TransferBench()
     bench.blocks(1, 4)
     question = FetchProof(bench.genesis.hash, 0, "c0", "c0.desk")

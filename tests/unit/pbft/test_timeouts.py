@@ -1,5 +1,4 @@
-"""When a primary is given up (rules 18, 20 and 21): not for what it was never told, not too early
-on a slow network, and soon again once a disturbance is over."""
+"""Rules 18, 20 and 21: request forwarding, and time-outs that back off and recover."""
 
 from __future__ import annotations
 
@@ -58,11 +57,11 @@ def views(bench: Bench) -> set[int]:
     return {host.replica.view for host in bench.hosts.values() if host.up}
 
 
-# -- what a primary was never told (rules 18 and 21) ------------------------------------------
+# -- forwarding (rules 18 and 21) ------------------------------------------------------
 
 
-def test_rule_21_what_waits_at_one_backup_is_told_to_the_next_primary() -> None:
-    """A client tells each request to one replica: only the dead primary is deposed."""
+def test_rule_21_requests_pending_at_one_backup_are_forwarded_to_the_next_primary() -> None:
+    """The client sends each request to one replica; only the crashed primary is replaced."""
     bench = Bench(4)
     bench.crash("r0")
     number = 0
@@ -77,7 +76,7 @@ def test_rule_21_what_waits_at_one_backup_is_told_to_the_next_primary() -> None:
     assert executed == set(range(1, number + 1))
 
 
-def test_rule_21_a_word_that_is_lost_is_said_again_before_anybody_is_blamed() -> None:
+def test_rule_21_lost_forward_is_repeated_before_a_view_change_starts() -> None:
     bench = Bench(4)
     lost: list[Message] = []
 
@@ -98,9 +97,9 @@ def test_rule_21_a_word_that_is_lost_is_said_again_before_anybody_is_blamed() ->
     assert FORWARD not in bench["r1"].timers, "nothing waits any more"
 
 
-def test_rule_21_what_waits_is_said_again_in_time_once_time_outs_fell() -> None:
-    """The next primary is told the oldest request alone. Once that is executed, the second has a
-    configured time-out, so what was doubled mustn't delay the word of it."""
+def test_rule_21_forward_timer_shrinks_when_the_back_off_is_reset() -> None:
+    """The next primary gets only the oldest request. Once that executes, the second has the base
+    time-out and must be forwarded within it."""
     bench = Bench(4, block_max_txs=1)
     bench.rule = lambda _from, _to, m: not isinstance(m, PrePrepare)
     for number in (1, 2):
@@ -115,7 +114,7 @@ def test_rule_21_what_waits_is_said_again_in_time_once_time_outs_fell() -> None:
     assert views(bench) == {9}
 
 
-def test_rule_21_what_a_proposal_holds_is_not_said_again() -> None:
+def test_rule_21_proposed_request_is_not_forwarded_again() -> None:
     bench = Bench(4)
     bench.rule = lambda _from, _to, m: isinstance(m, PrePrepare)
     bench.submit(1, to="all")
@@ -126,7 +125,7 @@ def test_rule_21_what_a_proposal_holds_is_not_said_again() -> None:
 
 
 @pytest.mark.parametrize("view", [0, 1])
-def test_rule_18_what_nobody_can_execute_any_more_deposes_nobody(view: int) -> None:
+def test_rule_18_request_that_became_unexecutable_causes_no_view_change(view: int) -> None:
     """A client's key is replaced after backups heard of its request, and before the primary did."""
     bench = Bench(4)
     bench.rule = lambda _from, to, m: not (isinstance(m, Request) and to in ("r0", "r1"))
@@ -149,8 +148,10 @@ def test_rule_18_what_nobody_can_execute_any_more_deposes_nobody(view: int) -> N
 
 
 @pytest.mark.parametrize(("clients", "each", "told"), [(1, 9, 4), (2, 5, 4), (2, 1, 2)])
-def test_rule_32_no_more_than_a_batch_is_told_at_once(clients: int, each: int, told: int) -> None:
-    """And of every client its oldest, for which a deadline runs."""
+def test_rule_32_backup_forwards_at_most_one_batch_of_requests_at_a_time(
+    clients: int, each: int, expected: int
+) -> None:
+    """The batch includes each client's oldest request, which has a deadline."""
     bench = Bench(4, block_max_txs=4)
     host = bench["r2"]
     bench.rule = lambda _from, _to, _m: False
@@ -159,18 +160,18 @@ def test_rule_32_no_more_than_a_batch_is_told_at_once(clients: int, each: int, t
             host.receive(bench.request(number, client))
     effects = host.handle(TimerFired(SECOND, FORWARD))
     sent = [e.message for e in effects if isinstance(e, Send)]
-    assert len(sent) == told
+    assert len(sent) == expected
     assert {m.sender for m in sent if isinstance(m, Request) and m.number == 1} == {
         "c0",
         "c1",
     } - ({"c1"} if clients == 1 else set())
 
 
-# -- how long is waited (rule 20) --------------------------------------------------------------
+# -- back-off (rule 20) ----------------------------------------------------------------
 
 
-def test_rule_20_time_outs_fall_back_once_what_waited_is_executed() -> None:
-    """Long before a checkpoint: one more dead leader must not cost what the disturbance did."""
+def test_rule_20_back_off_is_reset_once_the_pending_requests_execute() -> None:
+    """The reset comes before any checkpoint, so the next crashed primary costs one time-out."""
     bench = Bench(4)
     bench.rule = lambda _from, _to, m: not isinstance(m, PrePrepare)
     for client in ("c0", "c1"):
@@ -191,8 +192,8 @@ def test_rule_20_time_outs_fall_back_once_what_waited_is_executed() -> None:
     assert {len(host.blocks) for host in bench.hosts.values() if host.up} == {height + 1}
 
 
-def test_rule_20_who_starves_in_view_after_view_gets_more_time() -> None:
-    """However well the others are served meanwhile."""
+def test_rule_20_time_outs_keep_doubling_while_one_client_starves() -> None:
+    """Even though other clients are served meanwhile."""
     bench = Bench(4, checkpoint_interval=2, window=4)
     bench.rule = lambda _from, _to, m: (
         not (
@@ -209,8 +210,8 @@ def test_rule_20_who_starves_in_view_after_view_gets_more_time() -> None:
     assert bench["r2"].replica.core.timeouts.doublings >= 3
 
 
-def test_rule_20_on_a_slow_network_time_outs_stay_as_long_as_it_needs() -> None:
-    """Every message takes 3 s, a request more than 9 s, and nobody is deposed for it twice."""
+def test_rule_20_time_outs_stay_long_enough_on_a_slow_network() -> None:
+    """Every message takes 3 s and a request over 9 s; view changes stop once time-outs adapt."""
     bench = SlowBench(4)
     number = 0
     for _ in range(10):

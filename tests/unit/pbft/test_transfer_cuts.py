@@ -51,7 +51,7 @@ class Cutting(TransferBench):
         host.handle = guarded  # type: ignore[method-assign]
 
     def post(self, source: str, to: str, message: Message) -> None:
-        """Watches that nobody signs two things under one key."""
+        """Assert that the sender signed nothing conflicting, then queue the message."""
         if message.TYPE in GUARDED and message.sender == source:
             key = (message.TYPE, message.sender, *message.slot())
             digest = statement(message)
@@ -88,7 +88,7 @@ def play(after: int) -> Cutting:
     return bench
 
 
-def test_rule_23_every_cut_of_a_transfer_recovers_and_contradicts_nothing() -> None:
+def test_rule_23_replica_crashed_at_any_point_of_a_transfer_recovers_consistently() -> None:
     plenty = 1_000_000
     whole = play(plenty)
     total = plenty - whole.left
@@ -106,8 +106,7 @@ def test_rule_23_every_cut_of_a_transfer_recovers_and_contradicts_nothing() -> N
 
 
 @pytest.mark.parametrize("lost", ["record", "log"])
-def test_rule_23_the_installed_state_is_there_as_a_whole_or_not_at_all(lost: str) -> None:
-    """The last write of either file is torn off."""
+def test_rule_23_state_install_is_atomic_when_either_file_loses_its_last_write(lost: str) -> None:
     bench = TransferBench()
     bench.blocks(1, 3)
     bench.without(VICTIM)

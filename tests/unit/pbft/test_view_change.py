@@ -78,7 +78,7 @@ def valid(bench: Bench, message: ViewChange) -> bool:
     )
 
 
-def test_rule_12_no_part_in_a_lower_view_after_view_change(bench: Bench) -> None:
+def test_rule_12_replica_ignores_proposals_of_a_view_that_it_has_left(bench: Bench) -> None:
     host = bench["r2"]
     host.replica.core.begin(0)
     host.replica.core.views.start(1, "test")
@@ -124,7 +124,7 @@ def test_rule_12_a_certified_batch_is_executed_while_changing_views(bench: Bench
     assert len(host.blocks) == 1
 
 
-def test_rule_13_p_holds_the_certificate_across_failed_views(bench: Bench) -> None:
+def test_rule_13_prepared_batch_survives_two_failed_view_changes(bench: Bench) -> None:
     """Prepared in view 0, then two primaries fail: view 3 still starts with it."""
     bench = Bench(7)
     bench.rule = lambda _from, _to, m: not isinstance(m, Commit)
@@ -144,7 +144,7 @@ def test_rule_13_p_holds_the_certificate_across_failed_views(bench: Bench) -> No
     assert len({tuple(h.history) for h in bench.hosts.values() if h.up}) == 1
 
 
-def test_rule_13_a_view_that_prepared_nothing_anew_does_not_lose_the_certificate() -> None:
+def test_rule_13_certificate_survives_an_entered_view_that_prepares_nothing() -> None:
     """Prepared in view 0; view 1 is entered, and its votes are lost: view 2 starts with it."""
     bench = Bench(7)
     bench.rule = lambda _from, _to, m: not isinstance(m, Commit)
@@ -176,12 +176,14 @@ def test_rule_13_a_certificate_needs_distinct_backups(bench: Bench) -> None:
         assert not prepared_certificate_is_valid(bad, bench.committee, core.authentic)
 
 
-def test_rule_13_a_true_view_change_is_valid(bench: Bench) -> None:
+def test_rule_13_view_change_with_a_correct_certificate_is_valid(bench: Bench) -> None:
     batch = Batch(0, (bench.request(1),))
     assert valid(bench, view_change(bench, "r2", 1, (certificate(bench, batch),)))
 
 
-def test_rule_13_what_a_view_change_may_not_hold(bench: Bench) -> None:
+def test_rule_13_view_change_with_a_bad_certificate_view_or_checkpoint_is_invalid(
+    bench: Bench,
+) -> None:
     batch = Batch(0, (bench.request(1),))
     good = certificate(bench, batch)
     other = certificate(bench, Batch(0, (bench.request(2),)))
@@ -205,7 +207,9 @@ def test_rule_13_what_a_view_change_may_not_hold(bench: Bench) -> None:
     assert not valid(bench, signed(unproven, bench.signers["r2"])), "h without proof"
 
 
-def test_rule_14_the_highest_view_wins_and_gaps_are_null(bench: Bench) -> None:
+def test_rule_14_new_view_selects_the_highest_certificate_and_fills_gaps_with_null(
+    bench: Bench,
+) -> None:
     old = Batch(0, (bench.request(1),))
     new = Batch(0, (bench.request(2),))
     voters = [
@@ -217,7 +221,9 @@ def test_rule_14_the_highest_view_wins_and_gaps_are_null(bench: Bench) -> None:
     assert select(reversed(voters)).proposals == select(voters).proposals
 
 
-def test_rule_14_min_s_is_the_highest_checkpoint_in_v(bench: Bench) -> None:
+def test_rule_14_new_view_starts_from_the_highest_checkpoint_of_its_view_changes(
+    bench: Bench,
+) -> None:
     batch = Batch(0, (bench.request(1),))
     voters = [
         msgspec.structs.replace(vc, stable=stable)
@@ -260,7 +266,7 @@ def voters_of(bench: Bench) -> list[ViewChange]:
 
 
 def offer(bench: Bench, message: NewView, voters: list[ViewChange]) -> bool:
-    """Whether r2, which holds V, takes the NEW-VIEW at its word."""
+    """Whether r2 accepts the NEW-VIEW after receiving its VIEW-CHANGEs."""
     host = bench["r2"]
     host.replica.core.begin(0)
     host.replica.core.views.start(1, "test")
@@ -271,12 +277,12 @@ def offer(bench: Bench, message: NewView, voters: list[ViewChange]) -> bool:
     return host.replica.active or (entry is not None and entry.selection is not None)
 
 
-def test_rule_15_a_true_new_view_is_taken(bench: Bench) -> None:
+def test_rule_15_valid_new_view_is_accepted(bench: Bench) -> None:
     voters = voters_of(bench)
     assert offer(bench, new_view(bench, voters), voters)
 
 
-def test_rule_15_a_new_view_whose_o_does_not_follow_from_v_is_reported(bench: Bench) -> None:
+def test_rule_15_new_view_with_wrong_reproposals_is_rejected_and_reported(bench: Bench) -> None:
     voters = voters_of(bench)
     for offers in ((), ((1, NULL_DIGEST),), ((1, b"x" * 32),), ((2, NULL_DIGEST),)):
         fresh = Bench(4)
@@ -285,20 +291,20 @@ def test_rule_15_a_new_view_whose_o_does_not_follow_from_v_is_reported(bench: Be
         assert fresh["r2"].replica.view == 2  # it was the pending view: on to the next
 
 
-def test_rule_15_v_must_be_a_quorum_of_distinct_members(bench: Bench) -> None:
+def test_rule_15_new_view_without_a_quorum_of_distinct_members_is_rejected(bench: Bench) -> None:
     voters = voters_of(bench)
     for bad in (voters[:2], [voters[0], voters[0], voters[1]]):
         fresh = Bench(4)
         assert not offer(fresh, new_view(fresh, bad), voters)
 
 
-def test_rule_15_only_the_views_primary_starts_it(bench: Bench) -> None:
+def test_rule_15_new_view_from_a_non_primary_is_rejected(bench: Bench) -> None:
     voters = voters_of(bench)
     message = msgspec.structs.replace(new_view(bench, voters), sender="r3", signature=b"")
     assert not offer(bench, signed(message, bench.signers["r3"]), voters)
 
 
-def test_rule_15_no_way_back_below_an_own_view_change(bench: Bench) -> None:
+def test_rule_15_new_view_below_the_pending_view_is_ignored(bench: Bench) -> None:
     voters = [view_change(bench, name, 1) for name in ("r1", "r2", "r3")]
     host = bench["r0"]
     host.replica.core.begin(0)
@@ -339,7 +345,9 @@ def test_rule_16_a_lost_view_change_is_sent_again(bench: Bench) -> None:
     assert {len(h.blocks) for h in bench.hosts.values() if h.up} == {1}
 
 
-def test_rule_17_one_lost_commit_strands_nobody(bench: Bench) -> None:
+def test_rule_17_replica_that_missed_the_commits_catches_up_without_a_view_change(
+    bench: Bench,
+) -> None:
     bench.rule = lambda _from, to, m: not (isinstance(m, Commit) and to == "r3")
     bench.submit(1)
     bench.run_for(10)
@@ -351,7 +359,7 @@ def test_rule_17_one_lost_commit_strands_nobody(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("kind", [PrePrepare, Prepare])
-def test_rule_17_what_nobody_decided_is_sent_again_in_its_view(
+def test_rule_17_lost_proposals_and_prepares_are_resent_without_a_view_change(
     bench: Bench, kind: type[Message]
 ) -> None:
     bench = Bench(4, request_timeout_us=60 * SECOND)
@@ -364,7 +372,9 @@ def test_rule_17_what_nobody_decided_is_sent_again_in_its_view(
     assert {host.replica.view for host in bench.hosts.values()} == {0}
 
 
-def test_rule_17_only_what_two_successive_status_lack_is_sent_again(bench: Bench) -> None:
+def test_rule_17_vote_is_resent_only_if_two_successive_status_messages_lack_it(
+    bench: Bench,
+) -> None:
     bench = Bench(4, request_timeout_us=60 * SECOND)
     bench.rule = lambda _from, _to, m: not isinstance(m, Prepare)
     bench.submit(1)
@@ -387,7 +397,7 @@ def test_rule_17_only_what_two_successive_status_lack_is_sent_again(bench: Bench
     assert resent(status(b"\x00")) == ["prepare"]
 
 
-def test_rule_17_a_busy_healthy_network_sends_no_status(bench: Bench) -> None:
+def test_rule_17_busy_healthy_network_sends_few_status_messages(bench: Bench) -> None:
     for number in range(1, 100):
         bench.submit(number)
         bench.run_for(100_000)
@@ -407,7 +417,7 @@ def test_rule_18_a_starved_client_deposes_the_primary(bench: Bench) -> None:
     assert "c1" in executed
 
 
-def test_rule_18_the_deadline_of_a_client_runs_though_anothers_is_met(bench: Bench) -> None:
+def test_rule_18_serving_one_client_does_not_extend_anothers_deadline(bench: Bench) -> None:
     """c0 came first and is served again and again; c1 waits in vain."""
     bench.rule = lambda _from, to, m: not (to == "r0" and getattr(m, "sender", "") == "c1")
     for number in range(1, 60):
@@ -419,7 +429,9 @@ def test_rule_18_the_deadline_of_a_client_runs_though_anothers_is_met(bench: Ben
     assert {h.replica.view for h in bench.hosts.values()} == {1}
 
 
-def test_rule_18_when_the_oldest_is_executed_the_next_has_a_deadline(bench: Bench) -> None:
+def test_rule_18_clients_next_request_gets_a_deadline_when_its_oldest_executes(
+    bench: Bench,
+) -> None:
     bench = Bench(4, block_max_txs=1)
     bench.rule = lambda _from, _to, m: not (isinstance(m, PrePrepare) and m.sequence > 1)
     for number in (1, 2):
@@ -433,7 +445,7 @@ def test_rule_18_when_the_oldest_is_executed_the_next_has_a_deadline(bench: Benc
     assert {len(host.blocks) for host in bench.hosts.values()} == {2}
 
 
-def test_rule_18_no_room_no_timer(bench: Bench) -> None:
+def test_rule_18_request_refused_by_a_full_pool_starts_no_timer(bench: Bench) -> None:
     host = bench["r2"]
     host.replica.core.pool._total_limit = 0  # type: ignore[attr-defined]
     host.receive(bench.request(1))
@@ -449,13 +461,13 @@ def test_rule_19_a_weak_quorum_is_joined_at_once_in_the_smallest_view(bench: Ben
     assert not host.replica.active
 
 
-def test_rule_19_one_replica_moves_nobody(bench: Bench) -> None:
+def test_rule_19_view_changes_from_a_single_peer_are_not_joined(bench: Bench) -> None:
     for view in range(1, 20):
         bench["r3"].receive(view_change(bench, "r1", view))
     assert bench["r3"].replica.view == 0
 
 
-def test_rule_20_the_timer_waits_for_a_quorum_and_doubles(bench: Bench) -> None:
+def test_rule_20_new_view_timer_starts_at_a_quorum_and_doubles_on_expiry(bench: Bench) -> None:
     host = bench["r3"]
     host.receive(bench.request(1))
     bench.rule = lambda _from, _to, _m: False
@@ -497,8 +509,8 @@ def test_rule_33_two_view_changes_of_one_key_are_reported(bench: Bench) -> None:
     assert [(r.kind, r.culprit) for r in bench["r3"].reports] == [("conflicting-view-change", "r1")]
 
 
-def test_rule_17_status_masks_hold_any_committee() -> None:
-    """MessagePack's integers end at 64 bits: a mask of 70 validators must travel all the same."""
+def test_rule_17_status_masks_work_for_more_than_64_validators() -> None:
+    """MessagePack's integers end at 64 bits."""
     bench = Bench(70)
     bench.rule = lambda _from, to, m: not (isinstance(m, Commit) and to == "r69")
     bench.submit(1)

@@ -1,4 +1,4 @@
-"""What a replica says it waits for, in each situation in which it can stand still."""
+"""The ``waits_for`` diagnosis of a PBFT replica in each kind of stall."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ def losing(*kinds: type[Message], of: str = "", to: str = "") -> Callable[..., b
 
 
 def waits(bench: Bench, *names: str) -> set[str]:
-    """The words of these replicas, by default of all that run."""
+    """The distinct diagnoses of the named replicas (default: all running ones)."""
     running = [name for name, host in bench.hosts.items() if host.up]
     return {bench[name].replica.waits_for() for name in names or running}
 
 
-def test_whoever_is_served_waits_for_nothing(bench: Bench) -> None:
+def test_idle_replica_waits_for_nothing(bench: Bench) -> None:
     assert waits(bench) == {IDLE}
     bench.submit(1, to="all")
     bench.run_for(10)
@@ -60,7 +60,7 @@ def test_whoever_is_served_waits_for_nothing(bench: Bench) -> None:
 # -- blocks --------------------------------------------------------------------------------
 
 
-def test_votes_for_a_proposal(bench: Bench) -> None:
+def test_diagnosis_names_the_members_whose_votes_are_missing(bench: Bench) -> None:
     bench.crash("r3")
     bench.rule = losing(Prepare, of="r2")
     bench.submit(1)
@@ -73,19 +73,19 @@ def test_votes_for_a_proposal(bench: Bench) -> None:
     }
 
 
-def test_votes_for_another_batch(bench: Bench) -> None:
+def test_diagnosis_names_members_that_voted_for_another_batch(bench: Bench) -> None:
     bench.rule = losing(Prepare)
     bench.submit(1)
     bench.run_for(10)
     other = signed(Prepare(CHAIN, 0, "r2", 0, 1, b"x" * 32), bench.signers["r2"])
     bench["r1"].receive(other)
-    (told,) = waits(bench, "r1")
-    assert told == (
+    (text,) = waits(bench, "r1")
+    assert text == (
         "slot 1 in view 0: 1 more PREPARE, has none of r3; r2 voted for another batch (rule 4)"
     )
 
 
-def test_a_proposal_that_others_know(bench: Bench) -> None:
+def test_diagnosis_names_a_missing_proposal_that_peers_voted_for(bench: Bench) -> None:
     bench.crash("r2")
     bench.rule = losing(PrePrepare, to="r3")
     bench.submit(1)
@@ -95,7 +95,7 @@ def test_a_proposal_that_others_know(bench: Bench) -> None:
     }
 
 
-def test_a_gap_below_later_proposals(bench: Bench) -> None:
+def test_diagnosis_names_a_missing_proposal_below_later_ones(bench: Bench) -> None:
     bench.rule = lambda _from, to, m: to != "r3" or (isinstance(m, PrePrepare) and m.sequence == 2)
     for number in (1, 2):
         bench.submit(number)
@@ -105,7 +105,7 @@ def test_a_gap_below_later_proposals(bench: Bench) -> None:
     }
 
 
-def test_a_proposal_ahead_of_the_clock(bench: Bench) -> None:
+def test_diagnosis_names_a_proposal_ahead_of_the_clock(bench: Bench) -> None:
     batch = Batch(5 * SECOND, (bench.request(1),))
     proposal = PrePrepare(CHAIN, 0, "r0", 0, 1, batch.digest, batch=batch)
     bench["r1"].receive(signed(proposal, bench.signers["r0"]))
@@ -114,7 +114,7 @@ def test_a_proposal_ahead_of_the_clock(bench: Bench) -> None:
     }
 
 
-def test_a_full_window(bench: Bench) -> None:
+def test_diagnosis_of_a_full_window_names_the_missing_checkpoint_votes(bench: Bench) -> None:
     bench.crash("r3")
     bench.rule = losing(Checkpoint, of="r1")
     for number in range(1, 6):
@@ -128,7 +128,7 @@ def test_a_full_window(bench: Bench) -> None:
     }
 
 
-def test_batches_that_others_executed(bench: Bench) -> None:
+def test_diagnosis_names_a_missing_batch_that_peers_executed(bench: Bench) -> None:
     bench.rule = lambda _from, to, _m: to != "r3"
     bench.submit(1)
     bench.run_for(3 * SECOND)
@@ -142,7 +142,7 @@ def test_batches_that_others_executed(bench: Bench) -> None:
 # -- requests ------------------------------------------------------------------------------
 
 
-def test_a_request_that_nobody_proposes(bench: Bench) -> None:
+def test_diagnosis_names_an_unproposed_request_and_the_primary(bench: Bench) -> None:
     bench.crash("r0")
     bench.submit(7, to="r1")
     bench.run_for(10)
@@ -150,7 +150,9 @@ def test_a_request_that_nobody_proposes(bench: Bench) -> None:
     assert waits(bench, "r2") == {IDLE}
 
 
-def test_a_request_without_a_timer(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_diagnosis_flags_a_pending_request_without_a_timer(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(Timeouts, "request_waiting", lambda self, request: None)
     bench.crash("r0")
     bench.submit(7, to="r1")
@@ -163,7 +165,7 @@ def test_a_request_without_a_timer(bench: Bench, monkeypatch: pytest.MonkeyPatch
     }
 
 
-def test_a_request_that_counts_as_proposed(bench: Bench) -> None:
+def test_diagnosis_flags_a_selected_request_that_is_in_no_slot(bench: Bench) -> None:
     bench.crash("r0")
     request = bench.submit(7, to="r1")
     bench["r1"].pool.mark_selected((request,))
@@ -175,7 +177,7 @@ def test_a_request_that_counts_as_proposed(bench: Bench) -> None:
 # -- views ---------------------------------------------------------------------------------
 
 
-def test_view_changes_that_are_missing(bench: Bench) -> None:
+def test_diagnosis_names_the_members_whose_view_changes_are_missing(bench: Bench) -> None:
     bench.crash("r0")
     bench.crash("r1")
     bench.submit(1, to="all")
@@ -183,7 +185,7 @@ def test_view_changes_that_are_missing(bench: Bench) -> None:
     assert waits(bench) == {"view 1: 1 more VIEW-CHANGE, has none of r0, r1 (rule 20)"}
 
 
-def test_a_new_view_from_a_primary_that_is_down() -> None:
+def test_diagnosis_names_the_primary_whose_new_view_is_missing() -> None:
     bench = Bench(7)
     bench.crash("r0")
     bench.crash("r1")
@@ -192,7 +194,7 @@ def test_a_new_view_from_a_primary_that_is_down() -> None:
     assert waits(bench) == {"the NEW-VIEW of view 1 from its primary r1 (rule 14)"}
 
 
-def test_a_new_view_that_the_others_entered(bench: Bench) -> None:
+def test_diagnosis_names_a_missing_new_view_that_peers_entered(bench: Bench) -> None:
     bench.crash("r0")
     bench.submit(1, to="all")
     bench.rule = losing(NewView, to="r3")
@@ -200,7 +202,7 @@ def test_a_new_view_that_the_others_entered(bench: Bench) -> None:
     assert waits(bench, "r3") == {"the NEW-VIEW of view 1, in which r1, r2 are (rule 16)"}
 
 
-def test_view_changes_that_a_new_view_counts(bench: Bench) -> None:
+def test_diagnosis_names_missing_view_changes_that_a_new_view_references(bench: Bench) -> None:
     bench.crash("r0")
     bench.submit(1, to="all")
     bench.rule = losing(ViewChange, to="r3")
@@ -210,7 +212,7 @@ def test_view_changes_that_a_new_view_counts(bench: Bench) -> None:
     }
 
 
-def test_a_batch_that_a_new_view_proposes_again(bench: Bench) -> None:
+def test_diagnosis_names_a_missing_batch_that_a_new_view_reproposes(bench: Bench) -> None:
     def rule(_from: str, to: str, message: Message) -> bool:
         lost = isinstance(message, Commit | BatchReply | CertifiedBatch)
         return not (lost or (to == "r3" and isinstance(message, PrePrepare)))
@@ -225,7 +227,9 @@ def test_a_batch_that_a_new_view_proposes_again(bench: Bench) -> None:
     }
 
 
-def test_others_whom_it_should_have_joined(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_diagnosis_flags_a_view_change_that_should_have_been_joined(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(ViewChanger, "_join", lambda self: None)
     monkeypatch.setattr(Requests, "forward", lambda self, request: None)
     bench.crash("r0")
@@ -238,17 +242,19 @@ def test_others_whom_it_should_have_joined(bench: Bench, monkeypatch: pytest.Mon
     assert waits(bench, "r3") == {"a VIEW-CHANGE to follow r1, r2 to view 1 (rule 19)"}
 
 
-def test_view_changes_that_nobody_gets(bench: Bench) -> None:
+def test_diagnosis_notes_peers_that_left_the_view_when_their_messages_are_lost(
+    bench: Bench,
+) -> None:
     bench.crash("r0")
     bench.submit(1, to="all")
     bench.rule = losing(ViewChange)
     bench.run_for(10 * SECOND)
-    told = "view 1: 2 more VIEW-CHANGEs, has none of any other "
+    text = "view 1: 2 more VIEW-CHANGEs, has none of any other "
     why = "(2 of them left for it too: not sent again, or refused) (rule 20)"
-    assert waits(bench) == {told + why}
+    assert waits(bench) == {text + why}
 
 
-def test_view_changes_that_nobody_accepts(bench: Bench) -> None:
+def test_diagnosis_explains_why_view_changes_are_invalid(bench: Bench) -> None:
     """f+1 CHECKPOINTs count as a proof here, and are refused when others show them."""
     with stable_at_weak():
         for number in (1, 2, 3):
@@ -257,9 +263,9 @@ def test_view_changes_that_nobody_accepts(bench: Bench) -> None:
         bench.crash("r0")
         bench.submit(4, to="all")
         bench.run_for(10 * SECOND)
-        told = waits(bench)
+        text = waits(bench)
     why = "refused, as even its own has a C that doesn't prove its checkpoint"
-    assert told == {
+    assert text == {
         (
             "view 1: 2 more VIEW-CHANGEs, has none of any other "
             f"(2 of them left for it too: {why}) (rule 20)"
@@ -267,7 +273,7 @@ def test_view_changes_that_nobody_accepts(bench: Bench) -> None:
     }
 
 
-def test_a_view_and_a_block_at_once(bench: Bench) -> None:
+def test_diagnosis_reports_a_missing_view_and_a_missing_block_together(bench: Bench) -> None:
     bench.rule = lambda source, to, _m: "r3" not in (source, to)
     bench.submit(1)
     bench.submit(2, to="r3")
@@ -279,7 +285,7 @@ def test_a_view_and_a_block_at_once(bench: Bench) -> None:
     assert block.startswith("the certified batch 1, which r0, r1, r2 executed")
 
 
-# -- committees, states, and the end of everything -----------------------------------------
+# -- epochs, state transfer and halts --------------------------------------------------
 
 
 @pytest.fixture
@@ -290,7 +296,7 @@ def rekeyed(bench: Bench) -> Bench:
     return bench
 
 
-def test_the_last_slots_of_an_epoch(rekeyed: Bench) -> None:
+def test_diagnosis_names_a_missing_null_batch_at_the_end_of_an_epoch(rekeyed: Bench) -> None:
     rekeyed.rule = lambda _from, _to, m: not (isinstance(m, PrePrepare) and m.sequence > 1)
     rekeyed.submit(1)
     rekeyed.run_for(10)
@@ -299,7 +305,7 @@ def test_the_last_slots_of_an_epoch(rekeyed: Bench) -> None:
     }
 
 
-def test_the_last_checkpoint_of_an_epoch(rekeyed: Bench) -> None:
+def test_diagnosis_names_the_missing_last_checkpoint_of_an_epoch(rekeyed: Bench) -> None:
     rekeyed.crash("r3")
     rekeyed.rule = losing(Checkpoint, of="r1")
     rekeyed.submit(1)
@@ -312,13 +318,13 @@ def test_the_last_checkpoint_of_an_epoch(rekeyed: Bench) -> None:
     }
 
 
-def test_whoever_has_left_office(rekeyed: Bench) -> None:
+def test_replica_outside_the_validator_set_waits_for_nothing(rekeyed: Bench) -> None:
     rekeyed.submit(1)
     rekeyed.run_for(SECOND)
-    assert waits(rekeyed, "r3") == {"nothing: not in office in epoch 1"}
+    assert waits(rekeyed, "r3") == {"nothing: not in the validator set of epoch 1"}
 
 
-def test_a_piece_of_a_state_and_for_how_long() -> None:
+def test_diagnosis_names_a_missing_state_piece_and_the_time_waited() -> None:
     bench = TransferBench()
     bench.without("r3")
     bench.blocks(1, 20)
@@ -329,12 +335,12 @@ def test_a_piece_of_a_state_and_for_how_long() -> None:
     }
 
 
-def test_a_transfer_without_a_target(bench: Bench) -> None:
+def test_diagnosis_flags_a_state_transfer_without_a_target(bench: Bench) -> None:
     bench["r3"].replica.core.transferring = True
     assert waits(bench, "r3") == {"the end of a transfer that fetches nothing (rule 22)"}
 
 
-def test_whoever_stopped_says_why(bench: Bench) -> None:
+def test_diagnosis_of_a_halted_replica_gives_the_reason(bench: Bench) -> None:
     core = bench["r1"].replica.core
     core.begin(0)
     core.diverged(2)
@@ -343,8 +349,7 @@ def test_whoever_stopped_says_why(bench: Bench) -> None:
     }
 
 
-def test_asking_changes_nothing(bench: Bench) -> None:
-    """Law 4: one bench is asked after every message, the other never."""
+def test_calling_waits_for_does_not_change_the_run(bench: Bench) -> None:
     other = Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
     bench.rule = lambda _from, _to, _m: bool(waits(bench))
     for each in (bench, other):

@@ -1,7 +1,4 @@
-"""The workbench with whole validators in it: ledger, snapshots and the store file are real.
-
-So a test sees what of a fetched state comes into force, and what a crash leaves of it.
-"""
+"""A test bench of complete validators, with real ledgers, snapshots and block files."""
 
 from __future__ import annotations
 
@@ -55,11 +52,11 @@ class ValidatorHost(Host):
 
     @property
     def installed(self) -> list[StateInstalled]:
-        """States that it took over, from others or (``replayed``) from its disk."""
+        """The states that the validator installed, from peers or (``replayed``) from its disk."""
         return self.__dict__.setdefault("_installed", [])
 
     def wipe(self, area: str) -> None:
-        """One of its files is gone."""
+        """Erase the file ``area``."""
         (self.log if area == "log" else self.file).clear()
 
     def handle(self, event: Any) -> list[Effect]:
@@ -83,18 +80,17 @@ class ValidatorHost(Host):
 
     @property
     def height(self) -> int:
-        """Of its chain."""
         return self.validator.chain.height
 
     @property
     def roots(self) -> tuple[bytes, bytes, bytes]:
-        """Tip, state and replies."""
+        """The tip hash, state root and reply root."""
         ledger = self.validator.ledger
         return self.validator.chain.tip_hash, ledger.state_root, ledger.reply_root
 
 
 class TransferBench(Bench):
-    """n validators whose clients open accounts: every request leaves something in the state."""
+    """n validators whose clients mint cash, so that every request changes the state."""
 
     host_type = ValidatorHost
     rewrite_after = REWRITE_AFTER
@@ -106,7 +102,7 @@ class TransferBench(Bench):
         super().__init__(n, **fields)
 
     def prepare(self) -> None:
-        """Between keys and hosts: the genesis that they share."""
+        """Build the genesis that all validators share."""
         self.genesis = Genesis(
             chain="test",
             validators=tuple(
@@ -127,7 +123,7 @@ class TransferBench(Bench):
         return host
 
     def request(self, number: int, client: str = "c0") -> Request:
-        """Mints a little more each time."""
+        """A signed request that mints ``number`` minor units."""
         amount = {"asset": "PKR", "amount": number}
         body = body_of("CASH_MINT", {"account": "c0/cash", "amount": amount})
         signer = self.signers[client]
@@ -147,9 +143,9 @@ class TransferBench(Bench):
         self.rule = lambda source, to, _m: source not in names and to not in names
 
     def heal(self) -> None:
-        """Everybody reaches everybody."""
+        """Deliver all messages again."""
         self.rule = lambda _from, _to, _m: True
 
     def sent_by(self, source: str) -> list[Message]:
-        """What lies in the queue of one sender."""
+        """The queued messages sent by ``source``."""
         return [message for origin, _, message in self.queue if origin == source]

@@ -53,7 +53,9 @@ VECTORS = [
 
 
 @pytest.mark.parametrize(("secret", "public", "message", "signature"), VECTORS)
-def test_rfc_8032_vectors(secret: str, public: str, message: str, signature: str) -> None:
+def test_ed25519_matches_the_rfc_8032_vectors(
+    secret: str, public: str, message: str, signature: str
+) -> None:
     scheme = Ed25519Scheme()
     signer = scheme.signer(bytes.fromhex(secret))
     assert signer.public_key.hex() == public
@@ -77,13 +79,13 @@ def scheme(request: pytest.FixtureRequest) -> Scheme:
     return made
 
 
-def test_schemes_are_named_as_in_the_table(scheme: Scheme) -> None:
+def test_scheme_name_matches_its_registry_key(scheme: Scheme) -> None:
     assert isinstance(scheme, SCHEMES[scheme.name])
 
 
 @pytest.mark.parametrize("name", sorted(SCHEMES))
 @given(one=SEEDS, other=SEEDS, payload=st.binary(max_size=80), changed=st.binary(max_size=80))
-def test_only_the_key_that_signed_verifies_and_only_what_it_signed(
+def test_signature_verifies_only_for_its_key_and_payload(
     name: str, one: bytes, other: bytes, payload: bytes, changed: bytes
 ) -> None:
     scheme = SCHEMES[name]()
@@ -99,7 +101,7 @@ def test_only_the_key_that_signed_verifies_and_only_what_it_signed(
 
 @pytest.mark.parametrize("name", sorted(SCHEMES))
 @given(key=st.binary(max_size=40), payload=st.binary(max_size=9), signature=st.binary(max_size=70))
-def test_junk_never_verifies_and_never_raises(
+def test_junk_signatures_never_verify_and_never_raise(
     name: str, key: bytes, payload: bytes, signature: bytes
 ) -> None:
     scheme = SCHEMES[name]()
@@ -109,8 +111,7 @@ def test_junk_never_verifies_and_never_raises(
     assert verifier.verify(own.public_key, payload, signature) == (signature == own.sign(payload))
 
 
-def test_a_fast_signature_needs_the_secret_that_the_api_does_not_give() -> None:
-    """Neither public key nor signatures let anybody sign: no public attribute holds the secret."""
+def test_fast_signature_cannot_be_forged_from_public_data() -> None:
     scheme = FastScheme()
     victim, attacker = scheme.signer(b"v" * 32), scheme.signer(b"a" * 32)
     public = [name for name in dir(victim) if not name.startswith("_")]
@@ -127,12 +128,12 @@ def test_a_fast_signature_needs_the_secret_that_the_api_does_not_give() -> None:
     assert not any(verifier.verify(victim.public_key, b"pay", guess) for guess in guesses)
 
 
-def test_another_universe_of_fast_keys_is_unknown() -> None:
+def test_fast_key_of_another_scheme_instance_does_not_verify() -> None:
     stranger = FastScheme().signer(b"s" * 32)
     assert not FastScheme().verifier().verify(stranger.public_key, b"x", stranger.sign(b"x"))
 
 
-def test_a_verifier_forgets_instead_of_growing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_verifier_cache_stays_within_its_entry_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("consensus.crypto.MEMO_LIMIT", 8)
     scheme = FastScheme()
     signer, verifier = scheme.signer(bytes(32)), scheme.verifier()
@@ -143,7 +144,7 @@ def test_a_verifier_forgets_instead_of_growing(monkeypatch: pytest.MonkeyPatch) 
     assert MEMO_LIMIT >= 1 << 10
 
 
-def test_a_remembered_verdict_is_the_same(scheme: Scheme) -> None:
+def test_cached_verification_gives_the_same_result_as_the_first(scheme: Scheme) -> None:
     signer, verifier = scheme.signer(bytes(32)), scheme.verifier()
     good = signer.sign(b"x")
     for _ in range(2):

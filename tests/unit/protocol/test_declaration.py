@@ -1,4 +1,4 @@
-"""What a protocol declares is what disks, wire, clients and faults go by."""
+"""Storage, wire format, clients and faults all follow a protocol's declaration."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Backwards(OneLeader):
     )
 
 
-def test_blocks_with_its_certificates_outlive_a_restart() -> None:
+def test_blocks_with_custom_certificates_survive_a_restart() -> None:
     c = cluster(n=4, protocol=OneLeader)
     for word in ("a", "b"):
         c.submit(word)
@@ -47,7 +47,7 @@ def test_blocks_with_its_certificates_outlive_a_restart() -> None:
         CertifiedBatch(*HEAD, 7, NULL_BATCH, PROOF),
     ],
 )
-def test_its_messages_come_back_from_the_wire(message: Message) -> None:
+def test_custom_decoder_round_trips_declared_messages_and_rejects_others(message: Message) -> None:
     assert read(encode(message), OneLeader.DECLARATION.decoder) == message
     with pytest.raises(msgspec.DecodeError):
         read(encode(Commit(*HEAD, 0, 7, b"digest")), OneLeader.DECLARATION.decoder)
@@ -62,7 +62,7 @@ class Assent2(Assent, frozen=True, dict=True, tag="assent"):
     """Another message under the same tag."""
 
 
-def test_clients_and_faults_find_the_leader_that_it_names() -> None:
+def test_cluster_and_clients_use_the_declared_leader_and_contacts() -> None:
     c = cluster(n=4, protocol=Backwards)
     c.run_for("1ms")
     assert c.primary == "r3"
@@ -71,13 +71,13 @@ def test_clients_and_faults_find_the_leader_that_it_names() -> None:
     assert c.sent["request"] == 2
 
 
-def test_a_digest_names_its_first_proposer_if_there_is_one() -> None:
+def test_batch_digest_covers_the_proposer_if_it_is_set() -> None:
     digests = {Batch(5, (), name).digest for name in ("", "r0", "r1")}
     assert len(digests) == 3
     assert b"proposer" not in encode(Batch(5, ()))
 
 
-def test_faults_name_its_messages_and_milestones() -> None:
+def test_faults_accept_only_the_protocols_own_messages_and_milestones() -> None:
     c = cluster(n=4, protocol=OneLeader)
     lost = c.drop("settled", to="r3")
     c.fault("crash", node="r2", when={"event": "assented", "node": "r2", "sequence": 2})
@@ -94,19 +94,19 @@ def test_faults_name_its_messages_and_milestones() -> None:
         c.fault("crash", node="r2", when={"event": "assent"})
 
 
-def test_liars_use_its_messages_or_are_refused() -> None:
+def test_byzantine_behaviours_use_declared_messages_or_are_refused() -> None:
     c = cluster(n=4, protocol=OneLeader)
     c.byzantine("r0", "equivocate")
     c.submit("a", "b")
     c.run_for("1s")
-    told = {r.digest for r in c.records if isinstance(r, Signed) and r.type == "offer"}
-    assert len(told) == 2, "two groups, two offers"
+    digests = {r.digest for r in c.records if isinstance(r, Signed) and r.type == "offer"}
+    assert len(digests) == 2, "two groups, two offers"
     c.check("agreement")
     with pytest.raises(WrongUse, match="bogus-new-view needs new-view, which this protocol lacks"):
         c.byzantine("r1", "bogus-new-view")
 
 
-def test_what_is_written_for_pbft_is_said_in_words_of_the_protocol() -> None:
+def test_say_translates_pbft_terms_and_drops_rule_numbers() -> None:
     text = "2 Views have a primary (PBFT rule 7), overviews (of view 1) don't"
     assert Declaration().say(text) == text
     own = Declaration(words={"view": "round", "primary": "proposer"})

@@ -51,7 +51,7 @@ def test_a_prepare_never_verifies_as_a_commit(scheme: Ed25519Scheme | FastScheme
 
 
 def statement(message: Message) -> tuple[object, ...]:
-    """What a signature is about: everything but the signature itself."""
+    """The signed content of ``message``."""
     return (type(message), message.chain, message.epoch, message.sender, message.body())
 
 
@@ -93,7 +93,7 @@ def test_changing_any_signed_field_changes_the_signed_bytes(
 
 
 @given(MESSAGES)
-def test_what_is_encoded_is_decoded(message: Message) -> None:
+def test_every_message_round_trips_through_the_wire_encoding(message: Message) -> None:
     data = encode(message)
     back = decode(data)
     assert back == message
@@ -111,7 +111,7 @@ def test_random_bytes_raise_nothing_but_decode_errors(data: bytes) -> None:
 
 
 @given(MESSAGES, st.integers(1, 255), st.integers(0, 3))
-def test_a_damaged_message_is_another_one_or_a_decode_error(
+def test_damaged_bytes_decode_to_a_message_or_raise_a_decode_error(
     message: Message, flip: int, cut: int
 ) -> None:
     whole = encode(message)
@@ -156,8 +156,8 @@ def test_a_requests_digest_covers_its_payload_and_all_signatures(
     assert (one.digest == other.digest) == (one == other)
 
 
-def test_who_cosigns_is_part_of_what_is_signed() -> None:
-    """So nobody on the way can strip, add or swap a co-signature and burn the client's number."""
+def test_request_signature_covers_the_list_of_cosigners() -> None:
+    """Otherwise a relay could alter the co-signatures and use up the client's number."""
     bare = Request(b"c", 0, "a", 1, b"op", b"key", b"sig")
     full = msgspec.structs.replace(bare, cosignatures=(CoSignature("b", b"k", b"s"),))
     unsigned = msgspec.structs.replace(bare, cosignatures=(CoSignature("b", b"k", b""),))
@@ -182,7 +182,7 @@ def test_the_null_digest_is_the_tagged_constant() -> None:
 
 
 @given(PRE_PREPARES)
-def test_a_pre_prepares_header_says_the_same_without_the_batch(message: PrePrepare) -> None:
+def test_pre_prepare_header_drops_the_batch_and_keeps_the_signature(message: PrePrepare) -> None:
     assert message.header.batch is None
     assert message.header.signing_bytes == message.signing_bytes
     assert message.header.signature == message.signature

@@ -13,13 +13,13 @@ from consensus.records import LogRecord
 
 
 class Started(msgspec.Struct, frozen=True, tag="started"):
-    """It started for the ``times``-th time."""
+    """A log record of the replica's start number ``times``."""
 
     times: int
 
 
 class Counting(TwoPhase):
-    """Notes every start."""
+    """A protocol that logs each of its starts."""
 
     LOG_RECORD = Started
 
@@ -32,12 +32,12 @@ class Counting(TwoPhase):
 
 
 class Undeclared(Counting):
-    """Doesn't say that its records are others."""
+    """A protocol that writes custom records but declares PBFT's."""
 
     LOG_RECORD = LogRecord
 
 
-def test_own_records_come_back() -> None:
+def test_declared_custom_log_records_are_restored_at_boot() -> None:
     assert log_record_of("pbft") is LogRecord
     c = cluster(n=4, protocol=Counting)
     c.run_for("1s")
@@ -49,7 +49,7 @@ def test_own_records_come_back() -> None:
     assert node.replica.starts == (Started(1), Started(2), Started(3))  # type: ignore[attr-defined]
 
 
-def test_undeclared_records_are_of_no_known_kind() -> None:
+def test_undeclared_log_records_stop_the_validator_at_boot() -> None:
     c = cluster(n=4, protocol=Undeclared)
     c.run_for("1s")
     c.restart("r1")

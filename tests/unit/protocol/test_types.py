@@ -12,14 +12,14 @@ SIZES = range(1, 201)
 
 
 def test_rule_01_any_two_quorums_share_more_than_f() -> None:
-    """|A and B| >= 2Q - n, and at least one more than the hostile: an honest one."""
+    """Two quorums overlap in at least 2Q - n members."""
     for n in SIZES:
         f, quorum = max_faulty(n), quorum_size(n)
         assert 2 * quorum - n >= f + 1
         assert 2 * (quorum - 1) - n < f + 1, "and no smaller quorum does"
 
 
-def test_the_honest_alone_make_a_quorum() -> None:
+def test_honest_validators_alone_form_a_quorum() -> None:
     for n in SIZES:
         f, quorum, weak = max_faulty(n), quorum_size(n), weak_quorum_size(n)
         assert 3 * f + 1 <= n < 3 * (f + 1) + 1
@@ -45,18 +45,18 @@ def test_small_committees_run_with_no_fault_budget(n: int, f: int, quorum: int) 
 @given(st.integers(1, 12), st.data())
 def test_drawn_quorums_intersect_in_an_honest_validator(n: int, data: st.DataObject) -> None:
     members = list(range(n))
-    one, other, hostile = (
+    one, other, byzantine = (
         set(data.draw(st.permutations(members))[:size])
         for size in (quorum_size(n), quorum_size(n), max_faulty(n))
     )
-    assert (one & other) - hostile
+    assert (one & other) - byzantine
 
 
 def committee(n: int) -> Committee:
     return Committee(3, [Member(f"v{index}", bytes([index])) for index in range(n)])
 
 
-def test_a_committee_knows_its_members() -> None:
+def test_committee_gives_quorums_primaries_positions_and_keys() -> None:
     four = committee(4)
     assert (four.n, four.f, four.quorum, four.weak_quorum, four.epoch) == (4, 1, 3, 2, 3)
     assert [four.primary(view) for view in range(6)] == ["v0", "v1", "v2", "v3", "v0", "v1"]
@@ -73,7 +73,7 @@ def test_a_committee_knows_its_members() -> None:
         four.public_key("stranger")
 
 
-def test_a_committee_of_nobody_or_of_namesakes_is_refused() -> None:
+def test_empty_committee_or_duplicate_member_ids_are_refused() -> None:
     with pytest.raises(ValueError, match="at least one"):
         Committee(0, [])
     with pytest.raises(ValueError, match="distinct"):

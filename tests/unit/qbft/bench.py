@@ -1,4 +1,4 @@
-"""The workbench of PBFT's tests with QBFT replicas, and messages as anybody could sign them."""
+"""The PBFT test bench with QBFT replicas, and builders of signed QBFT messages."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ TYPES = ("proposal", "prepare", "commit", "round-change")
 
 
 class Once(Host):
-    """Replicas share requests, so it knows what it executed, as a ledger does."""
+    """A host whose pool refuses already executed requests, as a ledger would."""
 
     def is_open(self, request: Request) -> bool:
         executed = (r.digest for block in self.blocks for r in block.batch.requests)
@@ -26,7 +26,7 @@ class Once(Host):
 
 
 class Bench(bench.Bench):
-    """n replicas, and a client that tells all of them."""
+    """n QBFT replicas, with clients that send to all of them."""
 
     host_type = Once
     maker = Replica
@@ -46,7 +46,7 @@ class Bench(bench.Bench):
         return Batch(time_us, tuple(self.request(number) for number in numbers), by)
 
     def proposal(self, batch: Batch, view: int = 0, height: int = 1, **fields: Any) -> Proposal:
-        """Signed by whoever leads that round after no block, unless ``sender`` says who."""
+        """A proposal signed by ``sender`` (default: that round's proposer at height 1)."""
         sender = fields.pop("sender", f"r{view % self.committee.n}")
         message = Proposal(CHAIN, 0, sender, view, height, batch.digest, batch=batch, **fields)
         return signed(message, self.signers[sender])
@@ -81,7 +81,7 @@ class Bench(bench.Bench):
 
 
 def said(host: Host, message: Message, kind: type[Message] | None = None) -> list[Any]:
-    """What ``host`` broadcasts in answer to ``message``, of one type if wanted."""
+    """The messages, optionally of one type, that ``host`` broadcasts in response to ``message``."""
     answers = [e.message for e in host.receive(message) if isinstance(e, bench.Broadcast)]
     return [answer for answer in answers if kind is None or isinstance(answer, kind)]
 

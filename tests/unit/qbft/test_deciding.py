@@ -25,7 +25,7 @@ def test_rule_01_the_quorum_is_two_thirds_rounded_up() -> None:
 
 
 @pytest.mark.parametrize(("n", "per_decision"), [(4, 27), (7, 90), (10, 189)])
-def test_counts_per_decision(n: int, per_decision: int) -> None:
+def test_decision_takes_the_expected_number_of_messages(n: int, per_decision: int) -> None:
     bench = Bench(n)
     bench.decide(1, 2, 3)
     assert {len(host.blocks) for host in bench.hosts.values()} == {3}
@@ -48,7 +48,7 @@ def test_rule_02_members_propose_in_turn() -> None:
     assert proposer_of(committee, 1, "removed") == "b"
 
 
-def test_rule_02_the_next_proposer_follows_the_first_one_of_the_block(bench: Bench) -> None:
+def test_rule_02_next_proposer_follows_the_blocks_original_proposer(bench: Bench) -> None:
     """r0's block is decided in round 1, when r1 proposes it again: r1 is next all the same."""
     bench.rule = lambda _from, _to, message: not (message.TYPE == "commit" and message.view == 0)
     bench.submit(1)
@@ -59,14 +59,15 @@ def test_rule_02_the_next_proposer_follows_the_first_one_of_the_block(bench: Ben
     assert {host.replica.core.leader for host in bench.hosts.values()} == {"r1"}
 
 
-def test_rule_02_a_new_block_names_its_proposer(bench: Bench) -> None:
+def test_rule_02_new_block_is_accepted_only_if_it_names_its_proposer(bench: Bench) -> None:
     assert not said(bench["r2"], bench.proposal(bench.block(1, by="r3")))
     assert not said(bench["r2"], bench.proposal(Batch(0, (bench.request(1),))))
     assert said(bench["r2"], bench.proposal(bench.block(1)), Prepare)
 
 
-def test_rule_03_a_request_that_one_validator_knows_is_shared(bench: Bench) -> None:
-    """It isn't that one's turn, and nobody else would propose it."""
+def test_rule_03_request_sent_to_one_non_proposer_is_decided_without_a_round_change(
+    bench: Bench,
+) -> None:
     bench.submit(1, to="r2")
     bench.settle()
     assert not bench.sent["request"]
@@ -75,8 +76,8 @@ def test_rule_03_a_request_that_one_validator_knows_is_shared(bench: Bench) -> N
     assert not bench.sent["round-change"]
 
 
-def test_rule_03_nobody_goes_through_rounds_alone_for_a_request() -> None:
-    """r6 alone has it, and two proposers are gone: in round 1 everybody learns of it."""
+def test_rule_03_request_known_to_one_validator_is_decided_despite_crashed_proposers() -> None:
+    """Only r6 has the request, and broadcasts it in round 1."""
     bench = Bench(7)
     bench.crash("r0")
     bench.crash("r1")
@@ -85,7 +86,7 @@ def test_rule_03_nobody_goes_through_rounds_alone_for_a_request() -> None:
     assert {len(bench[name].blocks) for name in bench.hosts if bench[name].up} == {1}
 
 
-def test_rule_03_a_block_interval_lies_between_proposals(bench: Bench) -> None:
+def test_rule_03_next_proposal_waits_for_the_block_interval(bench: Bench) -> None:
     bench.submit(1)
     bench.settle()
     bench.submit(2)
@@ -103,7 +104,9 @@ def test_rule_04_only_the_proposer_of_the_round_proposes(bench: Bench) -> None:
     assert host.replica.core.agreement.current.proposal is None
 
 
-def test_rule_04_the_first_proposal_of_a_round_stays(bench: Bench) -> None:
+def test_rule_04_replica_keeps_the_first_proposal_and_reports_a_conflicting_one(
+    bench: Bench,
+) -> None:
     host = bench["r2"]
     first, second = bench.proposal(bench.block(1)), bench.proposal(bench.block(2))
     assert said(host, first, Prepare)
@@ -112,14 +115,14 @@ def test_rule_04_the_first_proposal_of_a_round_stays(bench: Bench) -> None:
     assert [report.kind for report in host.reports] == ["conflicting-proposal"]
 
 
-def test_rule_04_a_batch_that_isnt_the_one_named_is_refused(bench: Bench) -> None:
+def test_rule_04_proposal_whose_batch_does_not_match_its_digest_is_refused(bench: Bench) -> None:
     proposal = bench.proposal(bench.block(1))
     for batch in (None, bench.block(2)):
         assert not said(bench["r2"], msgspec.structs.replace(proposal, batch=batch))
     assert said(bench["r2"], proposal, Prepare)
 
 
-def test_rule_04_requests_carry_their_clients_signatures(bench: Bench) -> None:
+def test_rule_04_proposal_with_a_forged_request_is_refused(bench: Bench) -> None:
     forged = msgspec.structs.replace(bench.request(1), signature=b"x" * 64)
     assert not said(bench["r2"], bench.proposal(Batch(0, (forged,), "r0")))
 
@@ -133,7 +136,7 @@ def test_rule_04_a_block_from_the_future_is_held_until_its_time(bench: Bench) ->
     assert bench.sent["prepare"]
 
 
-def test_rule_05_the_proposer_prepares_too(bench: Bench) -> None:
+def test_rule_05_proposer_also_sends_a_prepare(bench: Bench) -> None:
     bench.submit(1)
     bench.settle()
     assert bench.sent["prepare"] == 4 * 3
@@ -186,8 +189,10 @@ def test_rule_07_votes_that_arrive_before_their_height_count_there(bench: Bench)
 
 
 @pytest.mark.parametrize("kind", [Prepare, Commit])
-def test_rule_15_votes_are_compared_after_the_decision(bench: Bench, kind: type) -> None:
-    """r2's are not needed for a quorum, and arrive when the next height has begun."""
+def test_rule_15_conflicting_votes_for_the_last_decided_height_are_reported(
+    bench: Bench, kind: type
+) -> None:
+    """r2's votes are not needed for a quorum, and arrive after the next height has begun."""
     bench.rule = lambda source, _to, _message: source != "r2"
     bench.decide(1)
     host, block = bench["r3"], bench["r0"].blocks[0].batch
@@ -200,7 +205,9 @@ def test_rule_15_votes_are_compared_after_the_decision(bench: Bench, kind: type)
 
 
 @pytest.mark.parametrize("kind", [Prepare, Commit, Proposal])
-def test_rule_15_messages_are_compared_before_their_height(bench: Bench, kind: type) -> None:
+def test_rule_15_conflicting_messages_for_a_future_height_are_reported(
+    bench: Bench, kind: type
+) -> None:
     host = bench["r3"]
     for number in (1, 2):
         assert not host.reports

@@ -1,4 +1,4 @@
-"""Rules 12 and 13: what a replica signed, it never contradicts, whenever it crashes."""
+"""Rules 12 and 13: a replica never contradicts its own signatures, whenever it crashes."""
 
 from __future__ import annotations
 
@@ -21,8 +21,10 @@ class CuttingQbft(Cutting):
 
 
 @pytest.mark.parametrize(("victim", "n", "step"), [("r0", 4, 1), ("r1", 4, 1), ("r2", 7, 23)])
-def test_rule_12_every_cut_recovers_and_contradicts_nothing(victim: str, n: int, step: int) -> None:
-    """With seven replicas every so many."""
+def test_rule_12_replica_crashed_after_any_effect_recovers_without_conflicting_votes(
+    victim: str, n: int, step: int
+) -> None:
+    """With seven replicas, crash points are sampled."""
     total = effects_of(victim, n, CuttingQbft)
     assert total > 70
     torn = rounds = 0
@@ -38,7 +40,7 @@ def test_rule_12_every_cut_recovers_and_contradicts_nothing(victim: str, n: int,
     assert torn or step > 1  # cuts came in the middle of a record, too
 
 
-def test_rule_12_each_promise_is_on_the_disk_before_it_is_sent() -> None:
+def test_rule_12_each_vote_and_round_change_is_logged_before_it_is_sent() -> None:
     bench = Bench(4)
     backed = {Prepare: AcceptedRecord, Commit: PreparedRecord, RoundChange: RoundChangeRecord}
     seen = set()
@@ -66,8 +68,8 @@ def test_rule_12_each_promise_is_on_the_disk_before_it_is_sent() -> None:
     assert seen == set(backed)
 
 
-def test_rule_12_what_is_prepared_comes_along_after_a_crash() -> None:
-    """All sealed a block whose seals nobody got, and crashed: round 1 proposes it again."""
+def test_rule_12_prepared_block_is_decided_after_all_replicas_crash() -> None:
+    """All COMMITs are lost before the crash; a later round re-proposes the block."""
     bench = Bench(4)
     bench.rule = lambda _from, _to, message: message.TYPE != "commit"
     bench.submit(1)
@@ -84,7 +86,7 @@ def test_rule_12_what_is_prepared_comes_along_after_a_crash() -> None:
     assert {host.history[0] for host in hosts(bench)} == digests
 
 
-def test_rule_12_a_log_that_is_ahead_of_the_blocks_waits_for_them() -> None:
+def test_rule_12_prepared_state_is_restored_once_lost_blocks_are_refetched() -> None:
     """r3 loses its blocks, and still knows what it prepared at the height after them."""
     bench = Bench(4)
     bench.decide(1, 2)
@@ -105,7 +107,7 @@ def test_rule_12_a_log_that_is_ahead_of_the_blocks_waits_for_them() -> None:
     assert core.agreement.current.prepared == prepared
 
 
-def test_rule_13_nothing_is_signed_for_what_was_left() -> None:
+def test_rule_13_sign_guard_refuses_conflicts_and_past_rounds_and_heights() -> None:
     guard = SignGuard()
     bench = Bench(4)
     first, other = bench.block(1), bench.block(2)
@@ -119,7 +121,7 @@ def test_rule_13_nothing_is_signed_for_what_was_left() -> None:
 
 
 @pytest.mark.parametrize("left", [1, 5])
-def test_rule_13_nothing_is_signed_at_heights_whose_votes_the_log_forgot(left: int) -> None:
+def test_rule_13_replica_that_lost_blocks_does_not_propose_at_compacted_heights(left: int) -> None:
     """The checkpoint at 5 becomes stable when 7 is decided. Then r1 loses all blocks but the first
     ones, and it would be its turn to propose the next."""
     bench = Bench(4, checkpoint_interval=5, window=10)

@@ -22,22 +22,22 @@ OWN: dict[str, Callable[[Core], int]] = {
     "prepares.votes": tables.n,
     "commits.votes": lambda core: 2 * tables.n(core),
 }
-"""Tables of QBFT's own; the others are PBFT's, too."""
+"""Limits of the QBFT-specific tables; the shared ones are in ``tables.LIMITS``."""
 
 
 def held(core: Core) -> dict[str, int]:
-    """Every table of a replica, found in its parts themselves, and how much it holds."""
+    """The size of every table of a replica, found by introspection."""
     current = core.agreement.current
-    rooms: dict[str, Any] = {
+    components: dict[str, Any] = {
         name: part
         for name, part in vars(core).items()
         if type(part).__module__.startswith(("consensus.common", "consensus.qbft"))
     }
-    rooms |= {"core": core, "current": current, "prepares": current.prepares}
-    rooms["early"] = core.agreement.early.kept
+    components |= {"core": core, "current": current, "prepares": current.prepares}
+    components["early"] = core.agreement.early.kept
     found = {
-        f"{room}.{name.lstrip('_')}": tables.entries(value)
-        for room, part in rooms.items()
+        f"{component}.{name.lstrip('_')}": tables.entries(value)
+        for component, part in components.items()
         for name, value in vars(part).items()
         if isinstance(value, tables.CONTAINERS)
     }
@@ -55,7 +55,7 @@ def over(core: Core) -> list[str]:
     ]
 
 
-def test_rule_14_every_table_has_a_limit() -> None:
+def test_rule_14_every_replica_table_has_a_size_limit() -> None:
     bench = Bench(4)
     bench.decide(1, 2)
     assert over(bench["r1"].replica.core) == []

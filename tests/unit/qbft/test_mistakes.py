@@ -1,4 +1,4 @@
-"""Mistakes that were really made with this family of protocols, each as it would show."""
+"""Regression tests for bugs that other implementations of this protocol family had."""
 
 from __future__ import annotations
 
@@ -9,10 +9,9 @@ from consensus.qbft.rounds import ROUND
 from tests.unit.qbft.bench import SECOND, Bench, said
 
 
-def test_a_lock_is_released() -> None:
-    """IBFT 1: two halves were locked on two blocks, for ever. Here r0 and r1 prepare a block in
-    round 0 that r2 and r3 never see prepared, and then nobody hears r0 and r1 for three rounds, in
-    which the others can't decide. Once all hear all, one block is decided."""
+def test_halves_that_prepared_in_different_rounds_still_decide_one_block() -> None:
+    """IBFT 1 deadlocked with two halves locked on different blocks. Here only r0 and r1 prepare in
+    round 0, only r2 and r3 in round 2, and all COMMITs up to round 3 are lost."""
     bench = Bench(4)
     halves = ({"r0", "r1"}, {"r2", "r3"})
 
@@ -31,7 +30,7 @@ def test_a_lock_is_released() -> None:
 
 
 def test_seals_of_several_rounds_are_not_counted_together() -> None:
-    """A fork at n = 4 with one hostile validator."""
+    """Counting them together allows a fork at n = 4 with one Byzantine validator."""
     bench = Bench(4)
     host, block = bench["r3"], bench.block(1)
     host.receive(bench.proposal(block))
@@ -54,7 +53,7 @@ def test_seals_of_several_rounds_are_not_counted_together() -> None:
     assert host.blocks[0].certificate.view == 1
 
 
-def test_the_timer_starts_anew_on_each_height() -> None:
+def test_round_timer_restarts_at_each_height() -> None:
     """Else the time of several quick heights adds up until a round is left for no reason."""
     bench = Bench(4)
     for number in range(1, 30):
@@ -83,7 +82,7 @@ def test_messages_of_future_heights_are_bounded() -> None:
     assert done == set(range(1, 8))
 
 
-def test_a_first_prepared_round_change_is_not_the_highest() -> None:
+def test_proposer_picks_the_highest_prepared_round_change_not_the_first() -> None:
     """A decision of round 1 must survive, though an older block was prepared in round 0."""
     bench = Bench(4)
     old, decided = bench.block(1, by="r0"), bench.block(2, by="r1")

@@ -14,8 +14,9 @@ LOST = [(kind, name) for kind in TYPES[:3] for name in ("r1", "r3")]
 
 
 @pytest.mark.parametrize(("kind", "name"), LOST)
-def test_rule_16_a_lost_message_leaves_nobody_behind(kind: str, name: str) -> None:
-    """``name`` gets no message of one type in round 0, and nobody else has anything to do."""
+def test_rule_16_replica_that_lost_one_message_type_catches_up_without_a_round_change(
+    kind: str, name: str
+) -> None:
     bench = Bench(4)
     bench.rule = lambda _from, to, message: to != name or kind != message.TYPE
     bench.submit(1)
@@ -28,7 +29,7 @@ def test_rule_16_a_lost_message_leaves_nobody_behind(kind: str, name: str) -> No
 
 
 @pytest.mark.parametrize("kind", TYPES)
-def test_rule_16_what_everybody_lost_once_comes_again(kind: str) -> None:
+def test_rule_16_block_is_decided_although_each_first_message_of_a_type_is_lost(kind: str) -> None:
     """The first message of each sender to each receiver is lost."""
     bench = Bench(4)
     seen: set[tuple[str, str]] = set()
@@ -48,7 +49,7 @@ def test_rule_16_what_everybody_lost_once_comes_again(kind: str) -> None:
     assert seen
 
 
-def test_rule_07_a_certified_block_moves_a_replica_on() -> None:
+def test_rule_07_certified_blocks_advance_a_lagging_replicas_height_and_proposer() -> None:
     bench = Bench(4)
     bench.rule = lambda _from, to, _message: to != "r3"
     bench.decide(1, 2)

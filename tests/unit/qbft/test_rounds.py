@@ -28,8 +28,8 @@ def bare(*changes: RoundChange) -> tuple[RoundChange, ...]:
     return tuple(change.header for change in changes)
 
 
-def test_rule_08_a_round_change_shows_what_is_prepared(bench: Bench) -> None:
-    """Nobody hears a COMMIT of round 0, in which all have prepared."""
+def test_rule_08_round_change_carries_the_prepared_block_and_its_prepares(bench: Bench) -> None:
+    """All replicas prepare in round 0, and all COMMITs are lost."""
     bench.rule = lambda _from, _to, message: message.TYPE != "commit"
     bench.submit(1)
     bench.run_for(int(2.2 * SECOND))
@@ -39,8 +39,9 @@ def test_rule_08_a_round_change_shows_what_is_prepared(bench: Bench) -> None:
     assert len(change.prepares) == 3
 
 
-def test_rule_08_what_it_says_is_prepared_is_proven(bench: Bench) -> None:
-    """It counts only with its block, and with a quorum of PREPAREs of that round and digest."""
+def test_rule_08_round_change_without_valid_proof_of_its_prepared_block_is_ignored(
+    bench: Bench,
+) -> None:
     block, other = bench.block(1), bench.block(2)
     votes = prepared(bench, block)
     wrong = [
@@ -62,7 +63,7 @@ def test_rule_08_what_it_says_is_prepared_is_proven(bench: Bench) -> None:
     assert set(host.replica.core.agreement.current.changes) == {"r0"}
 
 
-def test_rule_09_nothing_prepared_any_block_of_the_proposer(bench: Bench) -> None:
+def test_rule_09_proposer_may_offer_its_own_new_block_if_none_is_prepared(bench: Bench) -> None:
     changes = bare(*(bench.change(sender, 1) for sender in QUORUM))
     host = bench["r3"]
     assert not said(host, bench.proposal(bench.block(1, by="r0"), 1, changes=changes))
@@ -70,7 +71,9 @@ def test_rule_09_nothing_prepared_any_block_of_the_proposer(bench: Bench) -> Non
     assert host.replica.view == 1
 
 
-def test_rule_09_without_a_quorum_of_round_changes_nothing_is_justified(bench: Bench) -> None:
+def test_rule_09_later_round_proposal_without_a_quorum_of_round_changes_is_refused(
+    bench: Bench,
+) -> None:
     block = bench.block(1, by="r1")
     changes = bare(*(bench.change(sender, 1) for sender in QUORUM))
     of_round_2 = bare(*(bench.change(sender, 2) for sender in QUORUM))
@@ -80,7 +83,9 @@ def test_rule_09_without_a_quorum_of_round_changes_nothing_is_justified(bench: B
     assert bench["r3"].replica.view == 0
 
 
-def test_rule_09_the_highest_prepared_block_and_no_other(bench: Bench) -> None:
+def test_rule_09_only_the_highest_prepared_block_with_its_prepares_is_accepted(
+    bench: Bench,
+) -> None:
     low, high = bench.block(1, by="r0"), bench.block(2, by="r1")
     changes = bare(
         bench.change("r0", 2, low, 0, prepared(bench, low)),
@@ -100,18 +105,18 @@ def test_rule_09_the_highest_prepared_block_and_no_other(bench: Bench) -> None:
     assert said(host, bench.proposal(high, 2, changes=changes, prepares=votes), Prepare)
 
 
-@pytest.mark.parametrize("liars", [("r2",), ("r1", "r2")])
-def test_rule_15_votes_that_a_round_change_shows_are_compared(
-    bench: Bench, liars: tuple[str, ...]
+@pytest.mark.parametrize("byzantine", [("r2",), ("r1", "r2")])
+def test_rule_15_round_change_with_conflicting_prepares_convicts_their_signers(
+    bench: Bench, byzantine: tuple[str, ...]
 ) -> None:
-    """They told r3 something else than the others. With two of them, both blocks are prepared."""
+    """The equivocators sent r3 other PREPAREs. With two of them, both blocks are prepared."""
     host, block, other = bench["r3"], bench.block(1), bench.block(2)
     host.receive(bench.proposal(other))
-    for vote in bench.prepares(other, liars):
+    for vote in bench.prepares(other, byzantine):
         host.receive(vote)
     shown = bench.prepares(block, ("r0", "r1", "r2"))
     host.receive(bench.change("r0", 1, block, 0, shown))
-    assert [report.culprit for report in host.reports] == list(liars)
+    assert [report.culprit for report in host.reports] == list(byzantine)
     assert {report.kind for report in host.reports} == {"conflicting-prepare"}
 
 
@@ -126,7 +131,7 @@ def test_rule_09_the_proposer_takes_the_highest_prepared_block(bench: Bench) -> 
     assert said(bench["r3"], proposal, Prepare)
 
 
-def test_rule_10_the_timer_runs_only_while_something_waits(bench: Bench) -> None:
+def test_rule_10_round_timer_runs_only_while_work_is_pending(bench: Bench) -> None:
     assert all(ROUND not in host.timers for host in bench.hosts.values())
     bench.submit(1)
     assert all(ROUND in host.timers for host in bench.hosts.values())
@@ -136,8 +141,8 @@ def test_rule_10_the_timer_runs_only_while_something_waits(bench: Bench) -> None
     assert not bench.sent["round-change"]
 
 
-def test_rule_10_each_round_has_twice_the_time(bench: Bench) -> None:
-    """Nobody hears anybody, so every timer runs out."""
+def test_rule_10_time_out_doubles_with_each_round(bench: Bench) -> None:
+    """All messages are lost, so every timer expires."""
     bench.rule = lambda _from, _to, _message: False
     bench.submit(1)
     bench.run_for(64 * SECOND)
@@ -147,8 +152,8 @@ def test_rule_10_each_round_has_twice_the_time(bench: Bench) -> None:
     assert core.rounds.timeout_us == 64 * SECOND
 
 
-def test_rule_10_a_slow_network_gets_more_time_from_the_first_round_on(bench: Bench) -> None:
-    """At most twice as much as at the height before, and no more than that takes."""
+def test_rule_10_first_round_time_out_adapts_to_measured_block_times(bench: Bench) -> None:
+    """The time-out at most doubles per height."""
     rounds = bench["r1"].replica.core.rounds
     given = []
     for took_us in (SECOND, SECOND, SECOND, SECOND, SECOND // 10):
@@ -157,7 +162,7 @@ def test_rule_10_a_slow_network_gets_more_time_from_the_first_round_on(bench: Be
     assert given == [4_000_000, 4_100_000, 4_100_000, 4_100_000, 2_000_000]
 
 
-def test_rule_10_validators_that_measured_differently_meet_in_a_round(bench: Bench) -> None:
+def test_rule_10_validators_with_different_measured_block_times_still_decide(bench: Bench) -> None:
     """r3 is a round ahead of r0 and r1, whose last blocks took twice as long. If they doubled that,
     they would enter each round when r3 leaves it."""
     bench.crash("r2")
@@ -173,8 +178,10 @@ def test_rule_10_validators_that_measured_differently_meet_in_a_round(bench: Ben
     assert {len(bench[name].blocks) for name in ("r0", "r1", "r3")} == {1}
 
 
-def test_rule_10_who_left_too_early_is_more_patient_at_the_next_height(bench: Bench) -> None:
-    """r3 hears nobody for 7 seconds, and is in round 2 when it gets the block of round 0."""
+def test_rule_10_replica_that_left_a_round_too_early_waits_longer_at_the_next_height(
+    bench: Bench,
+) -> None:
+    """r3 receives nothing for 7 seconds, and is in round 2 when it gets the block of round 0."""
     bench.rule = lambda _from, to, _message: to != "r3"
     bench.submit(1)
     bench.run_for(7 * SECOND)
@@ -193,7 +200,9 @@ def test_rule_10_who_left_too_early_is_more_patient_at_the_next_height(bench: Be
     assert host.replica.core.rounds.timeout_us == 2_100_000
 
 
-def test_rule_10_the_time_before_a_restart_is_not_the_networks(bench: Bench) -> None:
+def test_rule_10_block_accepted_before_a_restart_does_not_lengthen_the_time_out(
+    bench: Bench,
+) -> None:
     bench.rule = lambda _from, _to, message: message.TYPE != "commit"
     bench.submit(1)
     bench.run_for(SECOND)
@@ -207,14 +216,14 @@ def test_rule_10_the_time_before_a_restart_is_not_the_networks(bench: Bench) -> 
     assert host.replica.core.rounds.timeout_us == 2_100_000
 
 
-def test_rule_11_one_more_than_f_others_are_followed_to_the_lowest_round(bench: Bench) -> None:
+def test_rule_11_replica_joins_the_lowest_round_requested_by_f_plus_one_peers(bench: Bench) -> None:
     host = bench["r3"]
     assert not said(host, bench.change("r0", 5), RoundChange)
     (own,) = said(host, bench.change("r1", 3), RoundChange)
     assert own.view == host.replica.view == 3
 
 
-def test_rule_11_one_alone_moves_nobody(bench: Bench) -> None:
+def test_rule_11_round_changes_from_a_single_peer_are_not_joined(bench: Bench) -> None:
     for view in range(1, 10):
         assert not said(bench["r3"], bench.change("r0", view), RoundChange)
     assert bench["r3"].replica.view == 0
@@ -230,8 +239,8 @@ def test_a_dead_proposer_costs_one_round(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("n", [4, 7])
-def test_what_one_validator_decided_is_decided_by_all(n: int) -> None:
-    """Nobody but the last one hears a seal of round 0, and then nobody hears from it."""
+def test_block_decided_by_one_validator_is_decided_by_all_in_a_later_round(n: int) -> None:
+    """Only the last validator receives the seals of round 0, and all its messages are lost."""
     bench = Bench(n)
     lone = f"r{n - 1}"
 
@@ -251,8 +260,7 @@ def test_what_one_validator_decided_is_decided_by_all(n: int) -> None:
     assert {host.history[0] for host in bench.hosts.values()} == {bench[lone].history[0]}
 
 
-def test_votes_of_a_round_that_was_left_count_no_more(bench: Bench) -> None:
-    """Except for seals: a quorum of them of one round is proof, however late it is complete."""
+def test_late_seals_of_the_prepared_round_still_decide_after_leaving_it(bench: Bench) -> None:
     host, block = bench["r3"], bench.block(1)
     host.receive(bench.proposal(block))
     host.receive(bench.vote(Commit, "r0", block))

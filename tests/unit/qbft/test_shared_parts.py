@@ -67,7 +67,7 @@ def test_rule_17_the_next_committee_takes_over_after_the_boundary() -> None:
     assert {len(found[name].blocks) for name in ("r0", "r1", "r2")} == {7}
 
 
-def test_rule_17_the_turn_goes_on_behind_a_proposer_who_left() -> None:
+def test_rule_17_replicas_agree_on_the_next_proposer_after_members_are_removed() -> None:
     found = ordered()
     assert found["r0"].blocks[5].batch.proposer == "r1"
     assert {found[name].replica.core.leader for name in ("r0", "r1", "r2", "r3")} == {"r2"}
@@ -92,7 +92,7 @@ def test_rule_17_a_joiner_follows_and_votes() -> None:
     assert {r.number for b in joiner.blocks for r in b.batch.requests} == {1, 2, 3, 4}
 
 
-def test_rule_17_a_state_that_is_taken_over_says_who_is_next() -> None:
+def test_rule_17_state_transfer_restores_the_next_proposer() -> None:
     found = TransferQbft(4)
     found.without("r3")
     for number in range(1, 31):
@@ -110,7 +110,7 @@ def test_rule_17_a_state_that_is_taken_over_says_who_is_next() -> None:
     assert host.roots == found["r0"].roots
 
 
-def test_rule_17_a_validator_that_restarts_from_a_snapshot_knows_who_is_next() -> None:
+def test_rule_17_restart_from_a_snapshot_restores_the_next_proposer() -> None:
     found = TransferQbft(4, checkpoint_interval=2)
     found.rewrite_after = 0
     found.blocks(1, 12)

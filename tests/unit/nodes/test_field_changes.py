@@ -1,4 +1,4 @@
-"""Liars that change one thing: the value that they were told to, and nothing else."""
+"""Byzantine behaviours that alter exactly one field of a message."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def proof(sequence: int = 4) -> tuple[Checkpoint, ...]:
     return tuple(by(v, Checkpoint(b"chain", 0, v, sequence, b"s" * 32)) for v in IDS[:3])
 
 
-def wish(sender: str, view: int = 1) -> ViewChange:
+def view_change(sender: str, view: int = 1) -> ViewChange:
     """A VIEW-CHANGE for ``view`` that shows slot 5 prepared in view 0."""
     proposal = by("v0", PrePrepare(b"chain", 0, "v0", 0, 5, BATCH.digest))
     votes = tuple(by(v, Prepare(b"chain", 0, v, 0, 5, BATCH.digest)) for v in ("v1", "v2"))
@@ -87,39 +87,39 @@ def different(before: Any, after: Any) -> list[str]:
 @pytest.mark.parametrize(
     ("value", "epoch"), [("next", 1), ("previous", -1), ("far", 4), ("another", 9)]
 )
-def test_the_value_is_the_only_thing_wrong(value: str, epoch: int) -> None:
+def test_field_change_alters_only_that_field_and_signs_again(value: str, epoch: int) -> None:
     heard = msgspec.structs.replace(commit("v2"), epoch=9)
-    lie: Any = changed(commit(), f"commit.epoch={value}", attacker(), heard, None)
-    assert (lie.epoch, different(commit(), lie)) == (epoch, ["epoch"])
-    assert verifies(lie)
+    forgery: Any = changed(commit(), f"commit.epoch={value}", attacker(), heard, None)
+    assert (forgery.epoch, different(commit(), forgery)) == (epoch, ["epoch"])
+    assert verifies(forgery)
 
 
-def test_a_change_that_changes_nothing_is_none() -> None:
+def test_inapplicable_field_change_returns_none() -> None:
     assert changed(commit(), "commit.epoch=empty", attacker(), None, None) is None
     assert changed(commit(), "commit.digest=another", attacker(), None, None) is None
     first = by("v1", ViewChange(b"chain", 0, "v1", 1, 0, (), ()))
-    lie = changed(first, "view-change.checkpoints.sequence=next", attacker(), None, None)
-    assert lie is None, "it has none"
+    forgery = changed(first, "view-change.checkpoints.sequence=next", attacker(), None, None)
+    assert forgery is None, "it has none"
 
 
-def test_inside_a_list_its_own_item_is_changed_and_both_are_signed_again() -> None:
-    before = wish("v1")
-    lie: Any = changed(before, "view-change.checkpoints.sequence=next", attacker(), None, None)
-    assert different(before, lie) == ["checkpoints"]
-    assert [c.sequence for c in lie.checkpoints] == [4, 5, 4]
-    assert verifies(lie)
-    assert verifies(lie.checkpoints[1])
-    assert lie.checkpoints[0] is before.checkpoints[0]
+def test_nested_change_alters_the_attackers_own_item_and_signs_both_levels() -> None:
+    before = view_change("v1")
+    forgery: Any = changed(before, "view-change.checkpoints.sequence=next", attacker(), None, None)
+    assert different(before, forgery) == ["checkpoints"]
+    assert [c.sequence for c in forgery.checkpoints] == [4, 5, 4]
+    assert verifies(forgery)
+    assert verifies(forgery.checkpoints[1])
+    assert forgery.checkpoints[0] is before.checkpoints[0]
 
 
-def test_what_others_signed_keeps_their_signature() -> None:
-    before = wish("v1")
+def test_nested_change_to_a_peers_message_keeps_its_old_signature() -> None:
+    before = view_change("v1")
     name = "view-change.prepared.pre_prepare.view=next"
-    lie: Any = changed(before, name, attacker(), None, None)
-    inside = lie.prepared[0].pre_prepare
+    forgery: Any = changed(before, name, attacker(), None, None)
+    inside = forgery.prepared[0].pre_prepare
     assert inside.view == 1
     assert inside.signature == before.prepared[0].pre_prepare.signature
-    assert verifies(lie)
+    assert verifies(forgery)
 
 
 @pytest.mark.parametrize(
@@ -131,14 +131,14 @@ def test_what_others_signed_keeps_their_signature() -> None:
         ("batch.time_us=next", [0, 1, 2], 6),
     ],
 )
-def test_a_digest_names_the_batch_that_comes_with_it(
+def test_changing_a_batch_updates_the_proposals_digest(
     change: str, numbers: list[int], time_us: int
 ) -> None:
     before = by("v1", PrePrepare(b"chain", 0, "v1", 1, 7, BATCH.digest)).with_batch(BATCH)
-    lie: Any = changed(before, f"pre-prepare.{change}", attacker(), None, None)
-    assert ([r.number for r in lie.batch.requests], lie.batch.time_us) == (numbers, time_us)
-    assert lie.digest == lie.batch.digest
-    assert verifies(lie)
+    forgery: Any = changed(before, f"pre-prepare.{change}", attacker(), None, None)
+    assert ([r.number for r in forgery.batch.requests], forgery.batch.time_us) == (numbers, time_us)
+    assert forgery.digest == forgery.batch.digest
+    assert verifies(forgery)
 
 
 class Ballot(msgspec.Struct, frozen=True):
@@ -159,18 +159,20 @@ class Tender(Message, frozen=True, dict=True, tag="tender"):
         return self.turn, tuple(b.weight for b in self.ballots)
 
 
-def test_a_new_message_is_covered_by_its_declaration() -> None:
+def test_field_changes_are_derived_for_a_custom_message_type() -> None:
     known = changes_of(Tender)
     fields = {name.partition("=")[0].removeprefix("tender.") for name in known}
     assert fields >= {"chain", "epoch", "sender", "turn", "ballots", "ballots.weight", "signature"}
     before = by("v1", Tender(b"chain", 0, "v1", 3, (Ballot(1), Ballot(2))))
-    lies = [changed(before, name, attacker(), None, None) for name in known]
-    told = [lie for lie in lies if lie is not None]
-    assert len(told) > 15
-    assert all(len(different(before, lie)) == (lie.signature != b"") for lie in told[:-2])
+    forgeries = [changed(before, name, attacker(), None, None) for name in known]
+    output = [forgery for forgery in forgeries if forgery is not None]
+    assert len(output) > 15
+    assert all(
+        len(different(before, forgery)) == (forgery.signature != b"") for forgery in output[:-2]
+    )
 
 
-def test_every_type_of_pbft_has_its_changes() -> None:
+def test_field_changes_cover_nested_fields_of_pbft_messages() -> None:
     known = changes_in(declaration_of("pbft"))
     for name in (
         "new-view.view=far",
@@ -185,66 +187,68 @@ def test_every_type_of_pbft_has_its_changes() -> None:
 # wrong-field
 
 
-def told(behaviour: Any, *messages: Message) -> list[Message]:
+def output(behaviour: Any, *messages: Message) -> list[Message]:
     effects: list[Effect] = [Broadcast(("v0", "v2", "v3"), message) for message in messages]
     done = behaviour.outbound(0, effects)
     return [e.message for e in done if isinstance(e, Send | Broadcast)]
 
 
-def test_the_lie_comes_first_and_the_truth_after_it() -> None:
-    liar = WrongField(attacker(changes=("commit.view=next", "prepare.view=next")))
-    lie, truth = told(liar, commit())
+def test_wrong_field_sends_the_altered_copy_before_the_original() -> None:
+    adversary = WrongField(attacker(changes=("commit.view=next", "prepare.view=next")))
+    forgery, truth = output(adversary, commit())
     assert truth == commit()
-    assert different(truth, lie) == ["view"]
-    assert told(liar, commit("v2")) == [commit("v2")], "others' messages are let be"
+    assert different(truth, forgery) == ["view"]
+    assert output(adversary, commit("v2")) == [commit("v2")], "others' messages are let be"
 
 
-def test_older_is_what_it_said_of_another_slot() -> None:
-    liar = WrongField(attacker(changes=("commit.digest=older",)))
-    assert told(liar, commit(sequence=7)) == [commit(sequence=7)]
+def test_older_value_comes_from_an_own_message_for_another_slot() -> None:
+    adversary = WrongField(attacker(changes=("commit.digest=older",)))
+    assert output(adversary, commit(sequence=7)) == [commit(sequence=7)]
     for _ in range(2):  # said again, it is still of the same slot
-        lie, _ = told(liar, commit(sequence=8))
-        assert (lie.sequence, lie.digest) == (8, commit(sequence=7).digest)  # type: ignore[attr-defined]
+        forgery, _ = output(adversary, commit(sequence=8))
+        assert (forgery.sequence, forgery.digest) == (8, commit(sequence=7).digest)  # type: ignore[attr-defined]
 
 
-def test_only_the_chosen_receive_lies() -> None:
-    liar = WrongField(attacker(changes=("commit.view=next",), receivers=("v3",)))
-    lie, truth = liar.outbound(0, [Broadcast(("v0", "v2", "v3"), commit())])
-    assert isinstance(lie, Broadcast)
-    assert lie.to == ("v3",)
+def test_wrong_field_sends_altered_copies_only_to_configured_receivers() -> None:
+    adversary = WrongField(attacker(changes=("commit.view=next",), receivers=("v3",)))
+    forgery, truth = adversary.outbound(0, [Broadcast(("v0", "v2", "v3"), commit())])
+    assert isinstance(forgery, Broadcast)
+    assert forgery.to == ("v3",)
     assert truth == Broadcast(("v0", "v2", "v3"), commit())
 
 
-def test_without_changes_it_draws_them() -> None:
-    liar = WrongField(attacker(chance_ppm=PPM))
-    lies = {lie for _ in range(40) for lie in told(liar, commit())} - {commit()}
-    assert len(lies) > 10
+def test_wrong_field_draws_random_changes_by_default() -> None:
+    adversary = WrongField(attacker(chance_ppm=PPM))
+    forgeries = {forgery for _ in range(40) for forgery in output(adversary, commit())} - {commit()}
+    assert len(forgeries) > 10
 
 
 # The others
 
 
-def test_a_replayer_brings_labels_up_to_date() -> None:
-    liar = StaleReplay(attacker(chance_ppm=PPM, changes=("view",)))
-    told(liar, msgspec.structs.replace(commit(sequence=9), view=6))
-    liar._kept = [commit()]
-    (mine,) = told(liar)
+def test_stale_replay_relabels_the_view_and_signs_only_its_own_messages() -> None:
+    adversary = StaleReplay(attacker(chance_ppm=PPM, changes=("view",)))
+    output(adversary, msgspec.structs.replace(commit(sequence=9), view=6))
+    adversary._kept = [commit()]
+    (mine,) = output(adversary)
     assert mine == by("v1", msgspec.structs.replace(commit(), view=6))
-    liar._kept = [commit("v2")]
-    (theirs,) = told(liar)
-    assert theirs == msgspec.structs.replace(commit("v2"), view=6), "it can't sign that anew"
+    adversary._kept = [commit("v2")]
+    (theirs,) = output(adversary)
+    assert theirs == msgspec.structs.replace(commit("v2"), view=6), "it can't re-sign that"
 
 
-def test_an_equivocator_may_open_a_view_in_two_ways() -> None:
-    """Both follow from their VIEW-CHANGEs; in the second its own shows nothing."""
-    liar = Equivocate(attacker(changes=("certificate",), groups=(("v0",), ("v2", "v3"))))
-    wishes = [wish(id_) for id_ in ("v1", "v2", "v3")]
-    for each in wishes[1:]:
-        liar.inbound(Receive(0, each))
+def test_equivocator_sends_different_new_views_to_two_groups() -> None:
+    """Both follow from their VIEW-CHANGEs; in the second, the attacker's shows nothing prepared."""
+    adversary = Equivocate(attacker(changes=("certificate",), groups=(("v0",), ("v2", "v3"))))
+    changes = [view_change(id_) for id_ in ("v1", "v2", "v3")]
+    for each in changes[1:]:
+        adversary.inbound(Receive(0, each))
     offered = by("v1", PrePrepare(b"chain", 0, "v1", 1, 5, BATCH.digest))
-    named = tuple((each.sender, each.digest_bytes) for each in wishes)
+    named = tuple((each.sender, each.digest_bytes) for each in changes)
     honest = by("v1", NewView(b"chain", 0, "v1", 1, named, (offered,)))
-    effects = liar.outbound(0, [Broadcast(IDS[2:], wishes[0]), Broadcast(("v0", "v2"), honest)])
+    effects = adversary.outbound(
+        0, [Broadcast(IDS[2:], changes[0]), Broadcast(("v0", "v2"), honest)]
+    )
     shown = {id_: [e.message for e in effects if getattr(e, "to", "") == id_] for id_ in IDS}
     assert shown["v0"] == [honest]
     other, modest = shown["v2"][1:3]
@@ -256,12 +260,12 @@ def test_an_equivocator_may_open_a_view_in_two_ways() -> None:
     assert verifies(other)
 
 
-def test_a_usurper_opens_the_view_of_another_and_a_far_one_of_its_own() -> None:
-    liar = UsurpView(attacker("v2"))
+def test_usurper_sends_new_views_for_a_peers_view_and_for_a_distant_own_view() -> None:
+    adversary = UsurpView(attacker("v2"))
     for id_ in ("v0", "v3"):
-        liar.inbound(Receive(0, wish(id_)))
-    assert liar.outbound(0, []) == []
-    _, *opened = told(liar, wish("v2"))
+        adversary.inbound(Receive(0, view_change(id_)))
+    assert adversary.outbound(0, []) == []
+    _, *opened = output(adversary, view_change("v2"))
     near, far = opened
     assert isinstance(near, NewView)
     assert isinstance(far, NewView)
@@ -270,4 +274,4 @@ def test_a_usurper_opens_the_view_of_another_and_a_far_one_of_its_own() -> None:
     assert COMMITTEE.primary(far.view) == "v2"
     for new_view in (near, far):
         assert [p.view for p in new_view.pre_prepares] == [new_view.view]
-    assert told(liar, wish("v2")) == [wish("v2")], "once for each view"
+    assert output(adversary, view_change("v2")) == [view_change("v2")], "once for each view"

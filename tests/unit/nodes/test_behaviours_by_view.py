@@ -1,4 +1,4 @@
-"""Liars that keep in step with views: twins divided by view, and single changed messages."""
+"""Byzantine behaviours that act per view: twins and mutate-round."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def vote(view: int, sender: str = "v0", kind: type[Any] = Prepare) -> Any:
 
 
 class Copy:
-    """Notes what it hears; says what it is told to."""
+    """A stub node that records received messages and returns fixed effects."""
 
     id = "v0"
 
@@ -73,7 +73,7 @@ def twins(*groups: tuple[str, ...], says: list[Effect] | None = None) -> tuple[T
     return pair, first, second
 
 
-def test_a_message_reaches_the_copy_that_its_view_says() -> None:
+def test_twins_route_a_message_by_the_groups_of_its_view() -> None:
     pair, first, second = twins(("v1",), ("v2", "v3"), ("v2",), ("v1", "v2"))
     for view, sender in ((0, "v1"), (0, "v2"), (1, "v1"), (1, "v2"), (1, "v3"), (9, "v1")):
         pair.handle(Receive(1, vote(view, sender)))
@@ -83,7 +83,7 @@ def test_a_message_reaches_the_copy_that_its_view_says() -> None:
     assert told[1] == [(0, "v2"), (1, "v1"), (1, "v2"), (9, "v1")]
 
 
-def test_what_names_no_view_goes_by_the_latest_that_was_named() -> None:
+def test_twins_route_a_message_without_a_view_by_the_highest_view_seen() -> None:
     pair, first, second = twins(("v1",), ("v2",), ("v2",), ("v1",))
     checkpoint = signed(Checkpoint(b"chain", 0, "v1", 4, b"d" * 32), KEYS["v1"])
     pair.handle(Receive(1, checkpoint))
@@ -94,7 +94,7 @@ def test_what_names_no_view_goes_by_the_latest_that_was_named() -> None:
     assert [type(m) for m in second.heard] == [Checkpoint]
 
 
-def test_a_copy_speaks_to_those_of_its_view_only() -> None:
+def test_twin_copy_sends_only_to_its_group_for_the_messages_view() -> None:
     says: list[Effect] = [
         Broadcast(OTHERS, vote(0)),
         Broadcast(OTHERS, vote(1)),
@@ -113,7 +113,7 @@ def test_a_copy_speaks_to_those_of_its_view_only() -> None:
 
 
 def seen(message: Message, to: str = "v1", **options: Any) -> list[Message]:
-    """What ``to`` gets in place of a broadcast."""
+    """The messages that ``to`` receives in place of a broadcast."""
     done = MutateRound(attacker(**options)).outbound(0, [Broadcast(OTHERS, message)])
     return [effect.message for effect in done if isinstance(effect, Send) and effect.to == to]
 
@@ -125,7 +125,7 @@ def proposal(count: int = 2) -> PrePrepare:
     return signed(plain, KEYS["v0"])
 
 
-def test_only_its_own_messages_of_the_round_are_changed_and_only_for_some() -> None:
+def test_mutate_round_alters_only_own_messages_matching_view_type_and_receiver() -> None:
     options = {"view": 1, "types": ("prepare",), "receivers": ("v1",), "field": "sequence"}
     (changed,) = seen(vote(1), **options)
     assert (changed.sequence, changed.digest) == (8, vote(1).digest)  # type: ignore[attr-defined]
@@ -139,7 +139,7 @@ def test_only_its_own_messages_of_the_round_are_changed_and_only_for_some() -> N
     assert seen(vote(1), to="v2", **options) == [vote(1)]
 
 
-def test_small_scope() -> None:
+def test_mutate_round_applies_the_expected_small_change_to_each_field() -> None:
     assert seen(vote(1), field="view", step=-1)[0].view == 0  # type: ignore[attr-defined]
     assert seen(vote(0), field="view", step=-1)[0].view == 0  # type: ignore[attr-defined]
     assert seen(vote(1), field="digest")[0].digest != vote(1).digest  # type: ignore[attr-defined]
@@ -156,7 +156,7 @@ def test_small_scope() -> None:
 
 
 @pytest.mark.parametrize("field", [field for field in MUTABLE if field != DROPPED])
-def test_a_message_without_the_field_stays_as_it_is(field: str) -> None:
+def test_mutate_round_leaves_a_message_without_the_field_unchanged(field: str) -> None:
     views = (("v0", b"d" * 32), ("v1", b"e" * 32))
     bare = signed(NewView(b"chain", 0, "v0", 1, views, ()), KEYS["v0"])
     changed = seen(bare, field=field)

@@ -1,7 +1,4 @@
-"""What one hostile peer, a replay or an unlucky loss must not be able to do.
-
-Each of these schedules broke an earlier version of the replica.
-"""
+"""Regression schedules with a Byzantine peer, a replay or an unlucky message loss."""
 
 from __future__ import annotations
 
@@ -30,8 +27,8 @@ def junk_new_view(bench: Bench, sender: str, view: int, n: int = 3) -> NewView:
     return signed(NewView(CHAIN, 0, sender, view, names, ()), bench.signers[sender])
 
 
-def test_rule_32_a_hostile_new_view_of_a_far_view_blocks_no_honest_one() -> None:
-    """r3, hostile, sends ONE message; then the primary r0 crashes... r3 otherwise behaves."""
+def test_rule_32_junk_new_view_for_a_distant_view_does_not_block_an_honest_one() -> None:
+    """r6 sends one such NEW-VIEW and is otherwise honest; then the primary crashes."""
     bench = Bench(7)
     far = junk_new_view(bench, "r6", 7 * 10**9 + 6, n=5)
     for name in bench.hosts:
@@ -44,8 +41,7 @@ def test_rule_32_a_hostile_new_view_of_a_far_view_blocks_no_honest_one() -> None
     assert all(len(bench[x].blocks) == 1 for x in ("r1", "r2", "r3", "r4", "r5"))
 
 
-def test_rule_15_a_malformed_new_view_of_another_view_wipes_nothing() -> None:
-    """rule 15: drop it, unless v' is one's own pending view."""
+def test_rule_15_malformed_new_view_of_another_view_does_not_discard_the_pending_one() -> None:
     bench = Bench(4)
     batch = Batch(0, (bench.request(1),))
     voters = [
@@ -60,7 +56,7 @@ def test_rule_15_a_malformed_new_view_of_another_view_wipes_nothing() -> None:
         host.receive(vote)
     host.receive(new_view(bench, voters))
     assert not host.replica.active  # waits for the batch
-    host.receive(junk_new_view(bench, "r3", 3, n=1))  # hostile r3
+    host.receive(junk_new_view(bench, "r3", 3, n=1))  # Byzantine r3
     host.receive(signed(BatchReply(CHAIN, 0, "r1", 1, batch), bench.signers["r1"]))
     assert host.replica.active
 
@@ -106,7 +102,7 @@ def test_rule_24_the_new_primarys_own_new_view_survives_compaction() -> None:
 
 
 def test_rule_24_the_restarted_new_primary_does_not_propose_twice() -> None:
-    """same, and a normal-case PRE-PREPARE in view 1 besides."""
+    """Entering view 1 compacts r1's log; r1 then proposes and crashes."""
     bench = Bench(4, checkpoint_interval=2, window=4)
     bench.rule = lambda _f, to, m: not (isinstance(m, Checkpoint) and to == "r1")
     for n in (1, 2):
@@ -141,8 +137,7 @@ def test_rule_24_the_restarted_new_primary_does_not_propose_twice() -> None:
     assert all(len(d) == 1 for d in said.values()), "two PRE-PREPAREs under one key"
 
 
-def test_rule_20_deadlines_fall_back_with_the_time_out() -> None:
-    """rule 20: fall back; rule 18: each client's deadline."""
+def test_rule_20_running_deadlines_shrink_when_the_back_off_is_reset() -> None:
     bench = Bench(4)
     host = bench["r2"]
     timeouts = host.replica.core.timeouts
@@ -157,8 +152,8 @@ def test_rule_20_deadlines_fall_back_with_the_time_out() -> None:
     assert host.replica.view == 1
 
 
-def test_rule_32_a_status_replayed_by_a_hostile_peer_starves_nobody() -> None:
-    """r0 hostile replays r3's first STATUS just ahead of each true one."""
+def test_rule_32_replayed_old_status_does_not_stop_its_sender_from_catching_up() -> None:
+    """r0 replays r3's first STATUS just ahead of each real one."""
     bench = Bench(4)
     old: list[Status] = []
     bench.rule = lambda _f, to, m: to != "r3"
@@ -192,14 +187,13 @@ def test_rule_32_a_status_replayed_by_a_hostile_peer_starves_nobody() -> None:
     assert len(bench["r3"].blocks) == 2
 
 
-def test_rule_33_no_honest_new_primary_is_accused() -> None:
-    """rule 33: O follows from V; the liars are the senders of the VIEW-CHANGEs."""
+def test_rule_33_honest_primary_is_not_reported_for_false_view_changes_of_others() -> None:
     bench = Bench(4)
     bench.submit(1)
     bench.settle()
     host = bench["r2"]
     assert len(host.blocks) == 1
-    # r0 and r3 (hostile, more than f) and r1, honest but it lost nothing: say r1 never prepared.
+    # r0 and r3 are Byzantine (more than f); r1 is honest and never prepared.
     voters = [view_change(bench, "r0", 1), view_change(bench, "r1", 1), view_change(bench, "r3", 1)]
     host.replica.core.begin(0)
     host.replica.core.views.start(1, "test")
@@ -211,7 +205,6 @@ def test_rule_33_no_honest_new_primary_is_accused() -> None:
 
 
 def test_rule_33_a_contradicting_certificate_stops_the_replica() -> None:
-    """rule 33, second half."""
     bench = Bench(4)
     bench.submit(1)
     bench.settle()
@@ -226,7 +219,7 @@ def test_rule_33_a_contradicting_certificate_stops_the_replica() -> None:
     assert host.replica.halted
 
 
-def test_rule_11_a_far_checkpoint_of_one_hostile_does_not_keep_the_proof_out() -> None:
+def test_rule_11_distant_checkpoint_of_one_byzantine_peer_does_not_block_catch_up() -> None:
     """r0 says n = 10^9 to r3 alone, and is otherwise honest."""
     bench = Bench(4, checkpoint_interval=2, window=4)
     bench.rule = lambda _f, to, m: to != "r3"
@@ -241,22 +234,21 @@ def test_rule_11_a_far_checkpoint_of_one_hostile_does_not_keep_the_proof_out() -
     assert bench["r3"].replica.stable == 14
 
 
-def test_rule_20_a_view_change_that_completes_v_counts_for_the_timer_too() -> None:
-    """rule 20: own + r0 + r2 = Q for view 1, but two went into the entry alone."""
+def test_rule_20_view_changes_referenced_by_a_new_view_also_start_the_timer() -> None:
+    """The own VIEW-CHANGE and two that arrive after the NEW-VIEW form the quorum."""
     bench = Bench(4)
     host = bench["r3"]
     bench.rule = lambda _f, _t, _m: False
     host.replica.core.begin(0)
     host.replica.core.views.start(1, "test")
     voters = [view_change(bench, "r0", 1), view_change(bench, "r1", 1), view_change(bench, "r2", 1)]
-    host.receive(new_view(bench, voters))  # hostile r1 never shows its own VIEW-CHANGE
+    host.receive(new_view(bench, voters))  # Byzantine r1 never shows its own VIEW-CHANGE
     host.receive(voters[0])
     host.receive(voters[2])
     assert ("new-view",) in host.timers
 
 
-def test_rule_15_an_entry_completed_by_a_certified_batch_is_entered_at_once() -> None:
-    """Nothing looked at the entry when the missing batch arrives as a decided one."""
+def test_rule_15_view_is_entered_when_its_missing_batch_arrives_as_a_certified_batch() -> None:
     bench = Bench(4)
     batch = Batch(0, (bench.request(1),))
     voters = [
@@ -282,7 +274,7 @@ def test_rule_15_an_entry_completed_by_a_certified_batch_is_entered_at_once() ->
 
 
 def test_rule_23_a_new_primary_that_lacks_the_checkpoint_is_not_active_after_a_restart() -> None:
-    """rule 15: fetch checkpoint before entering; O is empty, min-s 2, stable 0."""
+    """The NEW-VIEW has no proposals and starts at checkpoint 2; the primary is still at 0."""
     bench = Bench(4, checkpoint_interval=2, window=4)
     bench.rule = lambda _f, to, m: to != "r1"
     for n in (1, 2):
@@ -304,7 +296,7 @@ def test_rule_23_a_new_primary_that_lacks_the_checkpoint_is_not_active_after_a_r
 
 
 def test_rule_33_the_halted_replica_proposes_nothing_more() -> None:
-    """same event: own state differs from a quorum's, and it still sends a PRE-PREPARE."""
+    """Not even in the event in which it finds that its state differs from a quorum's."""
     bench = Bench(4, checkpoint_interval=1, window=4)
     host = bench["r0"]
     bench.rule = lambda _f, to, m: not (to == "r0" and isinstance(m, (Commit, Checkpoint)))
@@ -341,20 +333,20 @@ def test_rule_33_a_halted_replica_stays_halted_after_a_restart() -> None:
     assert not bench.queue, "votes on"
 
 
-def test_rule_32_a_header_without_its_batch_does_not_take_the_place_of_the_true_proposal() -> None:
-    """anybody can relay r1's signed header with no batch, or another."""
+def test_rule_32_proposal_stripped_of_its_batch_does_not_displace_the_complete_one() -> None:
+    """Any peer can relay r1's signed header without the batch."""
     bench = Bench(4)
     host = bench["r3"]
     batch = Batch(0, (bench.request(1),))
     true = signed(PrePrepare(CHAIN, 0, "r1", 1, 1, batch.digest, batch=batch), bench.signers["r1"])
-    host.receive(true.header)  # from hostile r2, before the NEW-VIEW
+    host.receive(true.header)  # from Byzantine r2, before the NEW-VIEW
     host.receive(true)
     kept = host.replica.core.normal.future.take(1, 20)
     assert kept
     assert kept[0].batch == batch
 
 
-def test_rule_32_one_liar_does_not_use_up_the_reports_of_all() -> None:
+def test_rule_32_many_reports_of_one_culprit_do_not_suppress_reports_of_another() -> None:
     bench = Bench(4)
     host = bench["r2"]
     for view in range(3, 3 + 4 * 1100, 4):
@@ -364,8 +356,8 @@ def test_rule_32_one_liar_does_not_use_up_the_reports_of_all() -> None:
     assert [r for r in host.reports if r.culprit == "r1"]
 
 
-def test_rule_08_held_proposals_of_a_view_left_by_a_new_view_are_dropped() -> None:
-    """r0 (hostile) fills r3's holds with far times; the next view is entered directly."""
+def test_rule_08_postponed_proposals_are_dropped_on_entering_a_new_view() -> None:
+    """r0 occupies the slot with a far-future proposal; r3 then enters the next view directly."""
     bench = Bench(4)
     host = bench["r3"]
     bench.rule = lambda _f, _t, _m: False
@@ -384,8 +376,7 @@ def test_rule_08_held_proposals_of_a_view_left_by_a_new_view_are_dropped() -> No
     assert host.reached("pre-prepare-accepted")
 
 
-def test_rule_20_the_new_view_timer_runs_after_a_direct_entry() -> None:
-    """rule 20: Q VIEW-CHANGEs for v' are shown by V; O holds a request that isn't executed."""
+def test_rule_20_timer_runs_after_entering_a_view_with_an_unexecuted_reproposal() -> None:
     bench = Bench(4)
     host = bench["r3"]
     bench.rule = lambda _f, _t, _m: False

@@ -1,4 +1,4 @@
-"""Rule 29: who answers a light observer falsely is caught, and another is asked instead."""
+"""Rule 29: a light observer detects false responses and asks another validator."""
 
 from __future__ import annotations
 
@@ -30,18 +30,18 @@ from tests.unit.nodes.observer_bench import ACCOUNT, NAMES, OTHER, World, change
 
 
 def first_header(answer: Headers) -> Message:
-    """Forked at its beginning: all hashes after it are true ones."""
-    told = changed(answer.headers[0], Header, receipts_root=b"x" * 32)
-    return replace(answer, headers=(told, *answer.headers[1:]))
+    """Alter only the first header."""
+    forged = changed(answer.headers[0], Header, receipts_root=b"x" * 32)
+    return replace(answer, headers=(forged, *answer.headers[1:]))
 
 
 def last_header(answer: Headers) -> Message:
-    told = changed(answer.headers[-1], Header, state_root=b"x" * 32)
-    return replace(answer, headers=(*answer.headers[:-1], told))
+    forged = changed(answer.headers[-1], Header, state_root=b"x" * 32)
+    return replace(answer, headers=(*answer.headers[:-1], forged))
 
 
 def forked_chain(answer: Headers) -> Message:
-    """A chain that holds together, but leads elsewhere."""
+    """A consistent hash chain that does not end at the certified header."""
     headers: list[bytes] = []
     parent = None
     for data in answer.headers:
@@ -66,28 +66,28 @@ def rubbish_header(answer: Headers) -> Message:
 
 def other_code(answer: ReceiptProof) -> Message:
     first = answer.receipts[0]
-    told = replace(first, receipt=changed(first.receipt, Receipt, code="E_FROZEN"))
-    return replace(answer, receipts=(told, *answer.receipts[1:]))
+    forged = replace(first, receipt=changed(first.receipt, Receipt, code="E_FROZEN"))
+    return replace(answer, receipts=(forged, *answer.receipts[1:]))
 
 
 def other_request(answer: ReceiptProof) -> Message:
-    """A true receipt, of an order that another block holds."""
+    """A genuine receipt paired with the request of another block."""
     first, second = answer.receipts[:2]
-    told = replace(first, request=second.request)
-    return replace(answer, receipts=(told, *answer.receipts[1:]))
+    forged = replace(first, request=second.request)
+    return replace(answer, receipts=(forged, *answer.receipts[1:]))
 
 
 def no_request(answer: ReceiptProof) -> Message:
-    told = replace(answer.receipts[0], request=None)
-    return replace(answer, receipts=(told, *answer.receipts[1:]))
+    forged = replace(answer.receipts[0], request=None)
+    return replace(answer, receipts=(forged, *answer.receipts[1:]))
 
 
 def other_block(answer: ReceiptProof) -> Message:
-    told = replace(answer.receipts[0], height=2)
-    return replace(answer, receipts=(told, *answer.receipts[1:]))
+    forged = replace(answer.receipts[0], height=2)
+    return replace(answer, receipts=(forged, *answer.receipts[1:]))
 
 
-def told_twice(answer: ReceiptProof) -> Message:
+def duplicate_receipt(answer: ReceiptProof) -> Message:
     return replace(answer, receipts=(answer.receipts[0], *answer.receipts))
 
 
@@ -107,7 +107,7 @@ def broken_path(answer: BalanceProof) -> Message:
     return replace(answer, levels=answer.levels[1:])
 
 
-LIES = [
+FORGERIES = [
     first_header,
     last_header,
     forked_chain,
@@ -118,7 +118,7 @@ LIES = [
     other_request,
     no_request,
     other_block,
-    told_twice,
+    duplicate_receipt,
     beyond_the_range,
     richer,
     not_there,
@@ -126,8 +126,10 @@ LIES = [
 ]
 
 
-@pytest.mark.parametrize("lie", LIES, ids=lambda lie: lie.__name__)
-def test_rule_29_a_liar_is_caught_and_another_is_asked(lie: Callable[[Any], Message]) -> None:
+@pytest.mark.parametrize("forge", FORGERIES, ids=lambda forge: forge.__name__)
+def test_rule_29_observer_blames_the_sender_of_a_false_proof_and_asks_another(
+    forge: Callable[[Any], Message],
+) -> None:
     world = World()
     world.grow()
     hints: dict[str, type[Message]] = {
@@ -135,12 +137,12 @@ def test_rule_29_a_liar_is_caught_and_another_is_asked(lie: Callable[[Any], Mess
         "ReceiptProof": ReceiptProof,
         "BalanceProof": BalanceProof,
     }
-    kind = hints[lie.__annotations__["answer"]]
-    world.lies["v1"] = only(kind, lie)  # the first that is asked
+    kind = hints[forge.__annotations__["answer"]]
+    world.forgeries["v1"] = only(kind, forge)  # the first that is asked
     world.poll()
     assert len(world.caught()) == 1
     assert world.caught()[0].startswith("v1 sent ")
-    assert world.observer.roster.liars == {"v1"}
+    assert world.observer.roster.byzantine == {"v1"}
     assert world.steps == [(5, 5, 0)]
     assert world.receipts == world.expected(ACCOUNT)
     world.grow()
@@ -149,38 +151,37 @@ def test_rule_29_a_liar_is_caught_and_another_is_asked(lie: Callable[[Any], Mess
     assert "v1" not in {name for name, _ in world.asked[before:]}
 
 
-def test_rule_29_another_accounts_true_balance_is_no_answer() -> None:
-    """The proof of another key, as it is and under the name that was asked for."""
+def test_rule_29_observer_rejects_the_balance_proof_of_another_account() -> None:
     world = World()
     world.grow()
 
     def of_another(answer: BalanceProof) -> Message | None:
         head = (world.chain, 0, "auditor")
         question = FetchBalance(*head, answer.sequence, OTHER, answer.asset)
-        told = world.answer("v1", question)
-        assert isinstance(told, BalanceProof)
-        return replace(told, account=ACCOUNT)
+        forged = world.answer("v1", question)
+        assert isinstance(forged, BalanceProof)
+        return replace(forged, account=ACCOUNT)
 
-    world.lies["v1"] = only(BalanceProof, of_another)  # type: ignore[arg-type]
+    world.forgeries["v1"] = only(BalanceProof, of_another)  # type: ignore[arg-type]
     world.poll()
     assert world.caught() == [f"v1 sent a balance of {ACCOUNT} that the state root doesn't hold"]
     assert world.balances[5, ACCOUNT, "PKR"] == world.desk.ledger.balance(ACCOUNT, "PKR")
 
 
-def test_rule_29_another_accounts_receipts_are_no_answer() -> None:
+def test_rule_29_observer_rejects_receipts_of_another_account() -> None:
     world = World(("dealer-2/main",))
     world.grow()
 
     def of_another(answer: ReceiptProof) -> Message:
         return replace(answer, receipts=evidence_of(world.blocks[0], ACCOUNT))
 
-    world.lies["v1"] = only(ReceiptProof, of_another)
+    world.forgeries["v1"] = only(ReceiptProof, of_another)
     world.poll()
     assert world.caught() == ["v1 sent a receipt that doesn't concern dealer-2/main"]
     assert world.receipts == []
 
 
-def test_rule_29_a_receipt_that_is_left_out_is_missed_by_the_balances() -> None:
+def test_rule_29_observer_detects_omitted_receipts_from_the_balances() -> None:
     world = World()
     world.grow()
     world.poll()
@@ -189,30 +190,30 @@ def test_rule_29_a_receipt_that_is_left_out_is_missed_by_the_balances() -> None:
     def half(answer: ReceiptProof) -> Message:
         return replace(answer, receipts=answer.receipts[::2])
 
-    world.lies = {name: only(ReceiptProof, half) for name in ("v2", "v3")}
+    world.forgeries = {name: only(ReceiptProof, half) for name in ("v2", "v3")}
     world.poll()
     what = f"not all receipts of {ACCOUNT}: what they moved isn't what it has now"
     assert world.caught() == [f"v2 sent {what}", f"v3 sent {what}"]
     assert world.receipts == world.expected(ACCOUNT)
 
 
-def test_rule_29_when_all_lie_it_believes_nothing_new_and_goes_on_asking() -> None:
+def test_rule_29_observer_accepts_no_false_proof_and_recovers_when_responses_are_honest() -> None:
     world = World()
     world.grow()
-    world.lies = {name: only(BalanceProof, richer) for name in NAMES}
+    world.forgeries = {name: only(BalanceProof, richer) for name in NAMES}
     world.poll(3)
     assert world.balances == {}
-    world.lies = {name: only(Headers, last_header) for name in NAMES}
+    world.forgeries = {name: only(Headers, last_header) for name in NAMES}
     world.grow()
     world.poll(3)
     assert world.observer.height == 5
-    world.lies.clear()
+    world.forgeries.clear()
     world.poll()
     assert world.observer.height == 10
     assert world.receipts == world.expected(ACCOUNT)
 
 
-def test_rule_29_a_lie_that_its_sender_did_not_sign_accuses_nobody_and_stops_nothing() -> None:
+def test_rule_29_observer_ignores_a_false_response_without_a_valid_signature() -> None:
     world = World()
     world.grow()
     observer = world.observer
@@ -226,16 +227,16 @@ def test_rule_29_a_lie_that_its_sender_did_not_sign_accuses_nobody_and_stops_not
         effects = observer.handle(Receive(1, forged))
         assert not [e for e in effects if isinstance(e, Send | Milestone)]
         assert observer.phase is Phase.COMMITTEES
-    # Nor does it listen to somebody whom it didn't ask.
+    # A validator that was not asked is ignored too.
     stranger = signed(replace(false, sender="v2"), world.keys["v2"])
     assert not observer.handle(Receive(1, stranger))
-    # What is right proves itself, whoever sent it.
+    # A valid proof needs no signature.
     observer.handle(Receive(2, true))
     assert observer.phase is Phase.HEADERS
-    assert observer.roster.liars == set()
+    assert observer.roster.byzantine == set()
 
 
-def test_rule_29_that_nothing_is_left_out_takes_a_signature() -> None:
+def test_rule_29_observer_ignores_an_unsigned_partial_list_of_receipts() -> None:
     """Else a forger could have it blame an honest validator for what wasn't in its answer."""
     world = World()
     world.grow()
@@ -251,7 +252,7 @@ def test_rule_29_that_nothing_is_left_out_takes_a_signature() -> None:
         if isinstance(answer, ReceiptProof):
             break
         effects = observer.handle(Receive(world.now_us, signed(answer, world.keys[send.to])))
-    # A forger tells a part of it, and leaves out the rest of that.
+    # The forgery claims that the first block has no receipts.
     forged = replace(answer, receipts=(), through=answer.first)
     for effect in observer.handle(Receive(world.now_us, forged)):
         if isinstance(effect, Send):
@@ -259,15 +260,15 @@ def test_rule_29_that_nothing_is_left_out_takes_a_signature() -> None:
             assert more is not None
             observer.handle(Receive(world.now_us, signed(more, world.keys[effect.to])))
     observer.handle(Receive(world.now_us, signed(answer, world.keys[send.to])))
-    assert (observer.height, observer.roster.liars) == (10, set())
+    assert (observer.height, observer.roster.byzantine) == (10, set())
 
 
-def test_rule_29_more_headers_than_were_asked_for_are_refused_though_they_are_true() -> None:
+def test_rule_29_observer_rejects_more_headers_than_it_requested() -> None:
     world = World()
     world.grow()
     world.poll()
     world.grow()
-    world.lies["v2"] = lambda answer: (
+    world.forgeries["v2"] = lambda answer: (
         replace(answer, headers=tuple(encode(block.header) for block in world.blocks))
         if isinstance(answer, Headers)
         else answer
