@@ -13,3 +13,5 @@ Reading order:
 
 This package uses no ledger, clock, network, file or random number.
 """
+
+from consensus import _compat  # noqa: F401

@@ -17,9 +17,9 @@ import msgspec
 
 from consensus.certificates import Authentic, signed_by_member, stable_proof_is_valid
 from consensus.common.guard import guard_key, statement
-from consensus.common_messages import uncovered_in
 from consensus.crypto import Verifier
 from consensus.messages import Checkpoint, Message, Statement, Vote
+from consensus.messages.common import uncovered_in
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, Digest, Sequence
 

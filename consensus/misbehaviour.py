@@ -6,7 +6,7 @@ from typing import Generic
 
 import msgspec
 
-from consensus.common_messages import M_co
+from consensus.messages.common import M_co
 from consensus.types import NodeId
 
 

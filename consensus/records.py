@@ -11,7 +11,6 @@ from typing import Generic
 import msgspec
 
 from consensus.checkpoint_state import CheckpointState
-from consensus.common_messages import C
 from consensus.messages import (
     Batch,
     CertifiedState,
@@ -21,6 +20,7 @@ from consensus.messages import (
     PrePrepare,
     ViewChange,
 )
+from consensus.messages.common import C
 from consensus.types import Sequence
 
 

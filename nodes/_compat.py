@@ -39,6 +39,7 @@ MOVED: Final = {
     "ledger.sukuk": "ledger.instruments.sukuk",
     "ledger.transfer": "ledger.settlement.payments",
     "ledger.validators": "ledger.governance.validators",
+    "observer_roster": "observer",
 }
 
 alias_modules("nodes", MOVED)

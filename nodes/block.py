@@ -10,10 +10,10 @@ from typing import Final, Generic
 
 import msgspec
 
-from consensus.common_messages import C
 from consensus.encoding import digest_of
 from consensus.lazy import lazy
 from consensus.messages import Batch
+from consensus.messages.common import C
 from consensus.types import Digest, Sequence
 from nodes.ledger.receipts import Receipt
 

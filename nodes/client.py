@@ -32,7 +32,7 @@ from nodes.ledger.replies import PASSED
 
 RETRANSMIT: Final[TimerKey] = ("retransmit",)
 """The one timer of a client: due when the first outstanding request is."""
-MOST_DOUBLINGS: Final = 1
+MAX_DOUBLINGS: Final = 1
 """Cap on doublings of the retransmission interval, which is part of the bound on the time to
 finality after a fault heals."""
 QUEUE_LIMIT: Final = 65_536
@@ -320,7 +320,7 @@ class Client:
         behind = unanswered = False
         for open_ in self._outstanding.values():
             if open_.due_us <= now_us:
-                interval_us = self._retransmit_us << min(open_.sent, MOST_DOUBLINGS)
+                interval_us = self._retransmit_us << min(open_.sent, MAX_DOUBLINGS)
                 open_.due_us = now_us + interval_us
                 open_.sent += 1
                 effects.append(Broadcast(self.committee.ids, open_.request))

@@ -17,10 +17,10 @@ import msgspec
 from chainsim.exit_codes import Refused
 from chainsim.results.run_folder import EVIDENCE
 from chainsim.results.summary import MisbehaviourLine
-from consensus.common_messages import M_co
 from consensus.crypto import Scheme
 from consensus.declaration import Declaration
 from consensus.evidence import Rules, Verdict, public_rules, verify
+from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, PROTOCOLS, declaration_of
 from consensus.types import Committee, Member

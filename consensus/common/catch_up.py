@@ -13,7 +13,6 @@ from typing import Final, Generic
 from consensus.certificates import in_mask, mask_to_bytes
 from consensus.common.answers import Answers
 from consensus.common.core import Core
-from consensus.common_messages import C
 from consensus.effects import Broadcast, SupplyBlocks, TimerKey
 from consensus.limits import MAX_MASK_BYTES, MAX_VIEW
 from consensus.messages import (
@@ -22,6 +21,7 @@ from consensus.messages import (
     SlotStatus,
     Status,
 )
+from consensus.messages.common import C
 from consensus.types import NodeId, Sequence
 
 STATUS: Final[TimerKey] = ("status",)

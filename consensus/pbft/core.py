@@ -7,13 +7,13 @@ protocols have in common (``consensus.common``), through it.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar, Final
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.common import core as common
+from consensus.common import guard
 from consensus.messages import Request
 from consensus.pbft.evidence import KINDS
-from consensus.pbft.guard import SignGuard
 from consensus.pbft.slot import Slot
 from consensus.records import AcceptedRecord, LogRecord, NewViewRecord, PreparedRecord
 from consensus.types import NodeId, Sequence, View
@@ -27,6 +27,17 @@ if TYPE_CHECKING:
     from consensus.pbft.view_change import ViewChanger
     from consensus.pbft.view_entrance import Entrance
     from consensus.protocol import Environment
+
+
+GUARDED: Final = frozenset(
+    {"pre-prepare", "prepare", "commit", "checkpoint", "view-change", "new-view"}
+)
+
+
+class SignGuard(guard.SignGuard):
+    """PBFT's sign guard: refuses conflicting votes, checkpoints and view changes (rule 24)."""
+
+    TYPES: ClassVar = GUARDED
 
 
 class Core(common.Core):

@@ -162,7 +162,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "clients wait ever longer before they send again",
         "liveness",
-        ((Client, "_retransmit", "min(open_.sent, MOST_DOUBLINGS)", "open_.sent"),),
+        ((Client, "_retransmit", "min(open_.sent, MAX_DOUBLINGS)", "open_.sent"),),
     ),
     (
         "a lost licence may leave three validators",

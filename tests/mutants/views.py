@@ -9,7 +9,7 @@ from consensus.common.requests import Requests
 from consensus.messages import NewView, PrePrepare, Request, ViewChange
 from consensus.pbft import new_view, view_change, view_entrance
 from consensus.pbft.catch_up import CatchUp
-from consensus.pbft.guard import SignGuard
+from consensus.pbft.core import SignGuard
 from consensus.pbft.new_view import Selection, select
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.timeouts import Timeouts

@@ -14,7 +14,7 @@ from consensus.common.ballot import Ballot
 from consensus.configurations import Configurations
 from consensus.encoding import canonical
 from consensus.messages import Commit, Prepare
-from consensus.pbft.guard import SignGuard
+from consensus.pbft.core import SignGuard
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.slot import Phase
 from consensus.types import max_faulty

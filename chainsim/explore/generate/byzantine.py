@@ -18,7 +18,7 @@ from chainsim.explore.generate.model import (
     possible,
 )
 from consensus.messages import FetchProof, Request
-from consensus.proof_messages import (
+from consensus.messages.proofs import (
     BalanceProof,
     FetchBalance,
     FetchHeaders,

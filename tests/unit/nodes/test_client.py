@@ -26,7 +26,7 @@ from consensus.messages import (
 from consensus.protocol import Parameters
 from consensus.types import Member
 from nodes.chain_spec import ChainSpec
-from nodes.client import LATER_REPLIES, MOST_DOUBLINGS, RETRANSMIT, Client
+from nodes.client import LATER_REPLIES, MAX_DOUBLINGS, RETRANSMIT, Client
 from nodes.client_log import Opened
 from nodes.effects import RequestFinal, RequestSigned
 from nodes.ledger.genesis import Genesis, Policies, Seat
@@ -166,14 +166,14 @@ def test_rule_21_retransmission_goes_to_all_and_backs_off() -> None:
     bench = Bench()
     (send,) = only(bench.submit(), Send)
     now_us, waits = 0, [RETRY_US]
-    for _ in range(MOST_DOUBLINGS + 2):
+    for _ in range(MAX_DOUBLINGS + 2):
         now_us += waits[-1]
         broadcast, timer = bench.client.handle(TimerFired(now_us, RETRANSMIT))
         assert broadcast == Broadcast(bench.names, send.message)  # byte for byte the same
         assert isinstance(timer, SetTimer)
         waits.append(timer.delay_us)
-    longest = RETRY_US << MOST_DOUBLINGS
-    assert waits == [*(RETRY_US << step for step in range(MOST_DOUBLINGS + 1)), longest, longest]
+    longest = RETRY_US << MAX_DOUBLINGS
+    assert waits == [*(RETRY_US << step for step in range(MAX_DOUBLINGS + 1)), longest, longest]
 
 
 def test_rule_21_client_retransmits_only_overdue_requests() -> None:

@@ -14,7 +14,7 @@ from consensus.common.guard import statement
 from consensus.effects import Effect, Persist
 from consensus.encoding import encode
 from consensus.messages import Message
-from consensus.pbft.guard import GUARDED
+from consensus.pbft.core import GUARDED
 from tests.unit.pbft.bench import Bench, Host
 
 SECOND = 1_000_000

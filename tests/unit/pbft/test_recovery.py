@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from consensus.messages import Batch, Checkpoint, Commit, Message, PrePrepare, ViewChange, signed
-from consensus.pbft.guard import SignGuard
+from consensus.pbft.core import SignGuard
 from tests.unit.pbft.bench import CHAIN, Bench
 
 SECOND = 1_000_000

@@ -29,7 +29,7 @@ from consensus.messages import (
     ViewChange,
     signed,
 )
-from consensus.pbft.guard import GUARDED
+from consensus.pbft.core import GUARDED
 from consensus.records import StableRecord
 from nodes import tree_pieces
 from nodes.block import Block

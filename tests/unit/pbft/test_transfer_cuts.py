@@ -12,7 +12,7 @@ import pytest
 from consensus.common.guard import statement
 from consensus.effects import Effect
 from consensus.messages import Message
-from consensus.pbft.guard import GUARDED
+from consensus.pbft.core import GUARDED
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 VICTIM = "r3"

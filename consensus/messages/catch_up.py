@@ -6,8 +6,8 @@ from typing import Any, ClassVar, Generic
 
 import msgspec
 
-from consensus.common_messages import Batch, C, CertifiedState, Message
 from consensus.encoding import digest_of
+from consensus.messages.common import Batch, C, CertifiedState, Message
 from consensus.types import Digest, NodeId, Sequence, View
 
 

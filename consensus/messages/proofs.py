@@ -6,8 +6,8 @@ from typing import Any, ClassVar
 
 import msgspec
 
-from consensus.common_messages import Message, Request
 from consensus.encoding import digest_of
+from consensus.messages.common import Message, Request
 from consensus.types import Digest, Sequence, View
 
 

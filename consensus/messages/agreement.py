@@ -6,7 +6,8 @@ from typing import Any, ClassVar
 
 import msgspec
 
-from consensus.common_messages import (
+from consensus.lazy import lazy
+from consensus.messages.common import (
     Certificate,
     Checkpoint,
     Message,
@@ -14,7 +15,6 @@ from consensus.common_messages import (
     Vote,
     uncovered_in,
 )
-from consensus.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 

@@ -13,7 +13,9 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, Union
 
 import msgspec
 
-from consensus.agreement_messages import (
+from consensus.crypto import Signer
+from consensus.limits import MAX_MESSAGE_BYTES
+from consensus.messages.agreement import (
     Commit,
     CommitCertificate,
     FetchViewChange,
@@ -23,7 +25,7 @@ from consensus.agreement_messages import (
     PrePrepare,
     ViewChange,
 )
-from consensus.catch_up_messages import (
+from consensus.messages.catch_up import (
     BatchReply,
     CertifiedBatch,
     FetchBatch,
@@ -34,7 +36,7 @@ from consensus.catch_up_messages import (
     StateProof,
     Status,
 )
-from consensus.common_messages import (
+from consensus.messages.common import (
     NULL_BATCH,
     NULL_DIGEST,
     Batch,
@@ -49,9 +51,7 @@ from consensus.common_messages import (
     Statement,
     Vote,
 )
-from consensus.crypto import Signer
-from consensus.limits import MAX_MESSAGE_BYTES
-from consensus.proof_messages import (
+from consensus.messages.proofs import (
     BalanceProof,
     FetchBalance,
     FetchHeaders,
@@ -133,7 +133,7 @@ MESSAGE_TYPES: Final[tuple[type[Message], ...]] = (
 """All built-in message types. Their index seeds random network draws: append, never insert."""
 
 SHARED: Final[tuple[type[Message], ...]] = tuple(
-    kind for kind in MESSAGE_TYPES if kind.__module__ != "consensus.agreement_messages"
+    kind for kind in MESSAGE_TYPES if kind.__module__ != "consensus.messages.agreement"
 )
 """The message types that every protocol uses."""
 
