@@ -25,7 +25,10 @@ from consensus.types import Committee, Digest, Sequence
 
 
 class Verdict(msgspec.Struct, frozen=True):
-    """Whether evidence proves misbehaviour (``holds``), with an explanation (``why``)."""
+    """Whether evidence proves misbehaviour (``holds``), with an explanation (``why``).
+
+    The explanation is stored in receipts and evidence files, so its text must not be reworded.
+    """
 
     holds: bool
     why: str

@@ -175,7 +175,7 @@ class Behaviour:
     """The PBFT rules that make this behaviour harmless."""
     AS_PRIMARY: ClassVar[bool] = False
     """Whether the behaviour acts only while its node is the leader."""
-    IDLE: ClassVar[str] = "it had no occasion"
+    IDLE: ClassVar[str] = "it had no opportunity to act"
     """The explanation reported when the behaviour had no effect in a run."""
     NEEDS: ClassVar[tuple[type[Message], ...]] = ()
     """The message types that a protocol must have for this behaviour to apply."""

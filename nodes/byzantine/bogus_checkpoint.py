@@ -27,7 +27,7 @@ class BogusCheckpoint(Rewriter):
     alone or with a proof of forged signatures."""
 
     STOPPED_BY = (10, 22)
-    IDLE = "no checkpoint came"
+    IDLE = "no checkpoint was reached"
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         attacker = self.attacker

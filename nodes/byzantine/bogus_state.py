@@ -22,7 +22,7 @@ class BogusState(Rewriter):
     a missing entry, a header with another time, or undecodable bytes."""
 
     STOPPED_BY = (22,)
-    IDLE = "nobody fetched a state from it, or chance spared them"
+    IDLE = "it served no state, or no response was drawn for forgery"
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if not isinstance(message, State) or not message.piece:

@@ -20,7 +20,7 @@ class Censor(Behaviour):
 
     STOPPED_BY = (18, 21)
     AS_PRIMARY = True
-    IDLE = "it led, and heard of no such transaction"
+    IDLE = "it led, and received no such transaction"
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Receive) and isinstance(event.message, Request):

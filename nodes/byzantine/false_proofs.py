@@ -24,7 +24,7 @@ class FalseProofs(Rewriter):
     """Falsifies and signs a response to a light observer, with probability ``chance``."""
 
     STOPPED_BY = (29,)
-    IDLE = "no light observer asked it, or chance spared them"
+    IDLE = "it served no light observer, or no response was drawn for forgery"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -25,7 +25,7 @@ class FalseReply(Behaviour):
     """
 
     STOPPED_BY = (31,)
-    IDLE = "it heard of no such request"
+    IDLE = "it received no such request"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -18,7 +18,7 @@ class ReorderTransactions(OwnProposals):
 
     STOPPED_BY = (30,)
     AS_PRIMARY = True
-    IDLE = "it led, and no batch of its own had another order"
+    IDLE = "it led, and reordering changed none of its batches"
 
     def proposed(self, batch: Batch) -> Batch:
         options = self.attacker.options

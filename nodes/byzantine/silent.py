@@ -10,7 +10,7 @@ class Silent(Behaviour):
     """Sends no message at all, or none of ``options.types``."""
 
     STOPPED_BY = (18,)
-    IDLE = "it had nothing of the kind to say"
+    IDLE = "it had no such message to send"
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         types = self.attacker.options.types

@@ -21,7 +21,7 @@ class StaleReplay(Behaviour):
     """
 
     STOPPED_BY = (2, 30)
-    IDLE = "chance chose no moment"
+    IDLE = "no replay was drawn"
     CHANGES = ("epoch", "view")
 
     def __init__(self, attacker: Attacker) -> None:

@@ -38,7 +38,7 @@ class Twins:
 
     STOPPED_BY: ClassVar[tuple[int, ...]] = (1, 24)
     AS_PRIMARY: ClassVar[bool] = False
-    IDLE: ClassVar[str] = "its second copy had nothing to say"
+    IDLE: ClassVar[str] = "its second copy sent nothing"
 
     def __init__(self, first: Node, second: Node, attacker: Attacker) -> None:
         self.inner = first

@@ -12,7 +12,7 @@ class Withhold(Rewriter):
     all)."""
 
     STOPPED_BY = (1, 17)
-    IDLE = "it had nothing of the kind to say"
+    IDLE = "it had no such message to send"
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         options = self.attacker.options

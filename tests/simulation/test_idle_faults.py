@@ -81,8 +81,8 @@ def test_a_primary_only_behaviour_on_a_backup_is_reported_as_idle(behaviour: str
     [
         ("wrong-allotment", "it led, and proposed no allotment"),
         ("bogus-new-view", "it led, and opened no view"),
-        ("bogus-state", "nobody fetched a state from it, or chance spared them"),
-        ("false-proofs", "no light observer asked it, or chance spared them"),
+        ("bogus-state", "it served no state, or no response was drawn for forgery"),
+        ("false-proofs", "it served no light observer, or no response was drawn for forgery"),
     ],
 )
 def test_a_behaviour_that_never_triggers_reports_the_reason(behaviour: str, why: str) -> None:
