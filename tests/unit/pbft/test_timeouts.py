@@ -147,7 +147,7 @@ def test_rule_18_request_that_became_unexecutable_causes_no_view_change(view: in
     assert "c1" in {r.sender for r in bench["r3"].blocks[-1].batch.requests}
 
 
-@pytest.mark.parametrize(("clients", "each", "told"), [(1, 9, 4), (2, 5, 4), (2, 1, 2)])
+@pytest.mark.parametrize(("clients", "each", "expected"), [(1, 9, 4), (2, 5, 4), (2, 1, 2)])
 def test_rule_32_backup_forwards_at_most_one_batch_of_requests_at_a_time(
     clients: int, each: int, expected: int
 ) -> None:
