@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
 from chainsim.checks import CHECKS, COVERAGE, CheckSuite
@@ -143,7 +141,7 @@ def test_every_check_result_has_its_registered_name_a_kind_and_a_detail() -> Non
 
 @pytest.mark.parametrize("name", list(CHECKS))
 def test_a_checks_name_filter_covers_each_record_type_it_subscribes_to(name: str) -> None:
-    check: Any = CHECKS[name]
+    check = CHECKS[name](Story().context())
     events = {word.strip(".,") for word in (Milestone.__doc__ or "").split()}
     types = {kind.TYPE for kind in MESSAGE_TYPES}
     asked = set(check.names)
