@@ -8,10 +8,10 @@ INSTALL := sh requirements/install.sh
 UV ?= uv
 ARGS ?=
 SEEDS ?= 10
-# Tests of one file share a process: what they cache is made once. WORKERS= is one after another.
+# Tests of one file share a process, and so their cached runs. WORKERS= runs the tests serially.
 WORKERS ?= -n auto --dist loadfile
 
-# The checkout's own packages and asserts are wanted, whatever the caller's shell says.
+# Use the checkout's packages, with asserts enabled, whatever the caller's environment sets.
 unexport PYTHONPATH
 unexport PYTHONHOME
 unexport PYTHONSAFEPATH
@@ -19,24 +19,27 @@ unexport PYTHONOPTIMIZE
 # Without cached bytecode, each process that a test or a sweep starts compiles the packages again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help run live report test check floors bench explore mutants scenarios fuzz acceptance golden-update pictures lock clean
+.PHONY: help run live report test test-slow lint check floors wheel bench explore mutants scenarios fuzz acceptance golden-update pictures lock clean
 
 help:
 	@echo 'make run            the flagship scenario: a real auction settled by PBFT, with faults'
-	@echo 'make live           the same, while it happens: the dashboard'
+	@echo 'make live           the flagship scenario on the live dashboard'
 	@echo 'make report         the last run (or ARGS=RUN) as one HTML file with pictures'
-	@echo 'make test           the test suite'
-	@echo 'make check          format, lint, types, import layers and tests: what CI runs'
-	@echo 'make floors         the oldest versions that setup.cfg allows: do they run a scenario?'
-	@echo 'make bench          how much CPU time a decision, a run or a transaction takes'
-	@echo 'make explore        a thousand seeds of drawn faults, all checks on'
-	@echo 'make mutants        planted bugs: does exploring find them?'
+	@echo 'make test           the test suite, without tests marked slow'
+	@echo 'make test-slow      only the tests marked slow'
+	@echo 'make lint           check formatting, lint rules, types and import layers'
+	@echo 'make check          make lint, then all tests, including the slow ones'
+	@echo 'make floors         run a scenario with the oldest dependencies that setup.cfg allows'
+	@echo 'make wheel          install a built wheel and run the flagship scenario in an empty folder'
+	@echo 'make bench          measure the CPU time of a decision, a run and a transaction'
+	@echo 'make explore        a thousand seeds of random faults, all checks on'
+	@echo 'make mutants        check that exploring finds the mutants (deliberate bugs)'
 	@echo 'make scenarios      every shipped scenario under 10 seeds (SEEDS=50), as a table; resumable'
-	@echo 'make fuzz           ten minutes of hostile bytes, guided by coverage (installs atheris)'
+	@echo 'make fuzz           ten minutes of coverage-guided fuzzing (installs atheris)'
 	@echo 'make acceptance     full figures, resumable: AREA=foundation, explore, pbft, qbft, ledger, harness, scenarios, speed, verdicts or real'
-	@echo 'make golden-update  write transcripts and page tables anew (then review the diff)'
-	@echo 'make pictures       the pages'"'"' pictures, from real runs in a real browser and terminal'
-	@echo 'make lock           resolve requirements/*.lock anew (needs uv)'
+	@echo 'make golden-update  regenerate transcripts and the tables in the docs (then review the diff)'
+	@echo 'make pictures       regenerate the pictures in the docs, with a real browser and terminal'
+	@echo 'make lock           regenerate requirements/*.lock (needs uv)'
 	@echo 'make clean          remove .venv and caches (runs/ stays)'
 	@echo ''
 	@echo 'Anything else:      .venv/bin/python -m chainsim --help'
@@ -55,19 +58,29 @@ report:
 
 test:
 	@$(INSTALL) test
-	@$(PY) -m pytest $(WORKERS) $(ARGS)
+	@$(PY) -m pytest $(WORKERS) -m "not slow" $(ARGS)
 
-check:
+test-slow:
+	@$(INSTALL) test
+	@$(PY) -m pytest $(WORKERS) -m slow $(ARGS)
+
+lint:
 	@$(INSTALL) dev
 	$(PY) -m ruff format --check .
 	$(PY) -m ruff check .
 	$(PY) -m mypy
 	$(PY) .venv/bin/lint-imports --no-logo
+
+check: lint
 	$(PY) -m pytest $(WORKERS) $(ARGS)
 
 floors:
 	@$(INSTALL) run
 	@sh requirements/floors.sh
+
+wheel:
+	@$(INSTALL) run
+	@sh requirements/wheel.sh
 
 mutants:
 	@$(INSTALL) run
@@ -105,7 +118,7 @@ golden-update:
 	@$(PY) -m pytest -q tests/golden tests/docs tests/unit/scenarios/test_wrong_files.py --golden-update $(ARGS)
 
 # Universal: one file for every platform and Python from 3.11 up, with hashes. Each smaller set is
-# held to the versions of the largest, so that they can be installed over one another.
+# pinned to the versions of the largest, so that they can be installed over one another.
 LOCK := $(UV) pip compile --universal --generate-hashes --python-version 3.11 --quiet \
 	--no-header --no-annotate --no-emit-index-url --no-emit-find-links setup.cfg
 

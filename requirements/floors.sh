@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 venv=.venv-floors
 python=${PYTHON:-.venv/bin/python}
 
-# "name >=1.2" as "name==1.2"; extras can be as new as they like.
+# "name >=1.2" becomes "name==1.2"; extras are not installed.
 floors=$("$python" -c '
 import configparser
 setup = configparser.ConfigParser()
@@ -21,9 +21,9 @@ rm -rf $venv
 # shellcheck disable=SC2086  # one argument a line
 $venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input $floors
 for command in "run quick" "explore quick --seeds 2"; do
-    # shellcheck disable=SC2086  # words
-    $venv/bin/python -m chainsim $command --out "$venv/runs" >"$venv/said" 2>&1 || {
-        cat "$venv/said" >&2
+    # shellcheck disable=SC2086  # split into arguments
+    $venv/bin/python -m chainsim $command --out "$venv/runs" >"$venv/output" 2>&1 || {
+        cat "$venv/output" >&2
         exit 1
     }
 done

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Makes .venv and installs one lock into it:  sh requirements/install.sh run|report|test|dev
 #
-# Each lock holds the one before it, so a larger set also serves a smaller one. A copy of the
+# Each lock contains the one before it, so a larger set also serves a smaller one. A copy of the
 # installed lock is the stamp: while it equals the lock, nothing is done and no network touched.
 # WHEELS=dir installs from that folder alone. PYTHON=path names the interpreter to use.
 # Plain POSIX sh: it must run on a bare Debian and on macOS.
@@ -13,7 +13,7 @@ lock=requirements/$set_wanted.lock
 
 say() { printf '%s\n' "$*" >&2; }
 
-# Versions are asked of the interpreter itself: a name on the PATH may be a dead shim.
+# Ask the interpreter for its version: a name on the PATH may be a broken shim.
 version_of() {
     "$1" -c 'import sys; v = sys.version_info; v >= (3, 11) and print(v[0] * 100 + v[1])' 2>/dev/null || :
 }
@@ -31,8 +31,8 @@ can_make_venv() { "$1" -c 'import ensurepip, venv' 2>/dev/null; }
 
 healthy() { [ -n "$(version_of $venv/bin/python)" ] && $venv/bin/python -c 'import pip' 2>/dev/null; }
 
-# Prints the best usable interpreter: of those that can make an environment one that is optimised,
-# and of these the newest. What a version manager puts first on the PATH may hide the system's own.
+# Prints the best usable interpreter: an optimised build if there is one, then the newest.
+# /usr/bin/python3 is listed because a version manager may shadow it on the PATH.
 find_python() {
     best='' best_rank=0 without='' without_version=0
     names='python3.14 python3.13 python3.12 python3.11 python3 python'
@@ -98,7 +98,7 @@ if [ -n "${WHEELS:-}" ]; then
 else
     set --
 fi
-# In a row of "make" calls an interrupted or failed install is simply done again: no stamp yet.
+# The stamp is written last, so the next call repeats an interrupted or failed install.
 $venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input \
     --require-hashes "$@" -r "$lock" >&2
 cp "$lock" "$venv/$set_wanted.lock"

@@ -1,8 +1,9 @@
-"""What all tests share: the golden fixture, Hypothesis' settings, order and garbage collection."""
+"""Shared test setup: golden files, Hypothesis, test order, temporary files, garbage collection."""
 
 from __future__ import annotations
 
 import gc
+import tempfile
 from collections.abc import Callable, Generator
 from pathlib import Path
 
@@ -25,7 +26,7 @@ LONG = (
 )
 """Folders with files that take ten seconds and more."""
 
-# No deadline: a slow machine isn't a bug. Derandomised: a red build is red for everybody.
+# No deadline: a slow machine isn't a bug. Derandomised: a failure repeats on every machine.
 settings.register_profile("chainsim", deadline=None, derandomize=True)
 settings.load_profile("chainsim")
 
@@ -34,7 +35,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--golden-update",
         action="store_true",
-        help="write golden files anew instead of comparing with them",
+        help="rewrite golden files instead of comparing with them",
     )
 
 
@@ -64,9 +65,22 @@ def pytest_runtest_protocol() -> Generator[None, object, object]:
         gc.enable()
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Generator[None]:
+    """Removes temporary files that outlive a command, such as an internal error's traceback."""
+    tmp_path_factory.getbasetemp()  # resolved first, so that failed tests keep their ``tmp_path``
+    with (
+        tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as root,
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        patch.setenv("TMPDIR", root)
+        patch.setattr(tempfile, "tempdir", root)
+        yield
+
+
 @pytest.fixture
 def collector() -> None:
-    """The garbage collector as any other program has it: on, with nothing frozen."""
+    """Restores normal garbage collection for one test: enabled, with nothing frozen."""
     gc.unfreeze()
     gc.enable()
 

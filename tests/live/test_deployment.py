@@ -28,6 +28,7 @@ def free_ports() -> int:
     raise AssertionError("no ports are free")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("bash") and shutil.which("curl")), reason="needs bash, curl")
 def test_the_walk_of_the_page(tmp_path: Path) -> None:
     walk, first = (
