@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from importlib import import_module
 from pathlib import Path
 from pkgutil import resolve_name
@@ -9,8 +10,10 @@ from pkgutil import resolve_name
 import pytest
 
 from tests.stored.contract import names
+from tests.stored.outputs import fields
 
 STORED = Path(__file__).parent
+OUTPUTS = json.loads((STORED / "f4a4dff/outputs.json").read_bytes())
 
 
 def test_released_commands_fields_and_signatures_still_exist(release: Path) -> None:
@@ -37,3 +40,8 @@ def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None
         module = import_module(f"{package}.{old}")
         assert module is import_module(f"{package}.{new}")
         assert module.__name__ == module.__spec__.name == f"{package}.{new}"
+
+
+@pytest.mark.parametrize("command", OUTPUTS)
+def test_json_and_csv_output_keeps_its_released_fields(chainsim, command: str) -> None:
+    assert sorted(set(OUTPUTS[command].split()) - set(fields(chainsim, command))) == []
