@@ -1,4 +1,4 @@
-"""Runs the event loop of a process, and bounds what waits in it."""
+"""Trio helpers: run the event loop, and limit the number and duration of pending tasks."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ T = TypeVar("T")
 
 
 def run(main: Callable[[], Awaitable[T]]) -> T:
-    """Like ``trio.run``, but the first error of a task comes out as it was, not in a group."""
+    """Like ``trio.run``, but raises the first task error itself instead of an exception group."""
     try:
         return trio.run(main)
     except BaseExceptionGroup as group:
@@ -23,12 +23,12 @@ def run(main: Callable[[], Awaitable[T]]) -> T:
 
 
 @contextmanager
-def limited(seconds: float, waiting: list[trio.CancelScope], most: int) -> Iterator[None]:
-    """Cancels the body after ``seconds``, or once it is the oldest of more than ``most`` that are
-    ``waiting``. So idle connections keep nobody out."""
+def limited(seconds: float, waiting: list[trio.CancelScope], limit: int) -> Iterator[None]:
+    """Cancels the body after ``seconds``, or when it is the oldest of more than ``limit`` scopes in
+    ``waiting``. This keeps idle connections from blocking new ones."""
     with trio.move_on_after(seconds) as scope:
         waiting.append(scope)
-        if len(waiting) > most:
+        if len(waiting) > limit:
             waiting.pop(0).cancel()
         try:
             yield

@@ -1,4 +1,4 @@
-"""What the process says to the shell."""
+"""Process exit codes, and the exceptions that map to them."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 
 
 class ExitCode(IntEnum):
-    """The contract of every command; scripts depend on the numbers."""
+    """Exit codes of all commands; scripts depend on the numbers."""
 
     OK = 0
     EXPECTATION = 1
@@ -22,18 +22,17 @@ class ExitCode(IntEnum):
     DIVERGED = 5
     """A replay differs from what was recorded."""
     INTERNAL = 70
-    """A bug in chainsim or in a protocol of the caller's own, no room for what is written, or no
-    workers left for a sweep."""
+    """A bug in chainsim or in a user's protocol, a full disk, or no workers left for a sweep."""
     INTERRUPTED = 130
     """Ctrl-C; what was done so far is kept."""
 
 
 class Refused(Exception):
-    """The caller's mistake, in one or more lines. A command prints it and exits with ``USAGE``."""
+    """A usage error. The command prints the message and exits with ``USAGE``."""
 
 
 class Interrupted(Exception):
-    """Ends a run or a sweep in good order; raised from the callback that is told its progress."""
+    """Raised by a progress callback to stop a run or a sweep cleanly."""
 
 
 _PRECEDENCE: Final = (
@@ -48,6 +47,6 @@ _PRECEDENCE: Final = (
 
 
 def decisive(codes: Iterable[ExitCode]) -> ExitCode:
-    """Of several that apply, the one to exit with."""
+    """Returns the exit code with the highest precedence, or ``OK`` if there is none."""
     found = set(codes)
     return next((code for code in _PRECEDENCE if code in found), ExitCode.OK)

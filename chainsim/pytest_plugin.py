@@ -1,12 +1,12 @@
-"""What the test kit adds to pytest.
+"""The pytest plugin of the test kit.
 
-- the fixture ``cluster``: ``chainsim.testing.cluster``, under the test's seed;
-- the marker ``seeds``: ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds, and
-  ``--chainsim-seeds N`` (or ``N:M``) for as many others as you like;
-- when a test fails, its clusters are left in ``runs/``, and the report says how to replay them;
-  when something ends it from without, be it SIGKILL, the same is said on standard error.
+- The fixture ``cluster`` is ``chainsim.testing.cluster`` with the test's seed.
+- ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
+  overrides the range.
+- A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
+  test process is killed, even by SIGKILL, that hint goes to standard error.
 
-pytest loads this module at its start, so that it imports nothing of chainsim before it must.
+pytest loads this module at start-up, so it imports chainsim lazily.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from chainsim.testing import Cluster
 
 MOST_SAVED: Final = 2
-"""Clusters of one failed test that are saved: those made last."""
+"""Number of a failed test's most recent clusters that are saved."""
 _RANGE: Final = re.compile(r"([0-9]+)(?::([0-9]+))?")
-_MADE = pytest.StashKey[list["Cluster"]]()
+_CLUSTERS = pytest.StashKey[list["Cluster"]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """``--chainsim-seeds``."""
+    """Adds the option ``--chainsim-seeds``."""
     parser.getgroup("chainsim").addoption(
         "--chainsim-seeds",
         metavar="N[:M]",
@@ -57,7 +57,7 @@ def _seeds_option(config: pytest.Config) -> range | None:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Makes one test of each seed."""
+    """Parametrizes each test that is marked ``seeds`` over its seeds."""
     marker = metafunc.definition.get_closest_marker("seeds")
     if marker is None:
         return
@@ -82,8 +82,8 @@ def cluster(request: pytest.FixtureRequest, chainsim_seed: int) -> Callable[...,
     """``chainsim.testing.cluster`` under the test's seed; failures can be replayed."""
     from chainsim import testing
 
-    _under_way(request.config, request.node.nodeid)
-    made: list[Cluster] = request.node.stash.setdefault(_MADE, [])
+    _set_current_test(request.config, request.node.nodeid)
+    made: list[Cluster] = request.node.stash.setdefault(_CLUSTERS, [])
 
     def make(n: int = 4, **options: Any) -> Cluster:
         options.setdefault("seed", chainsim_seed)
@@ -97,10 +97,10 @@ def cluster(request: pytest.FixtureRequest, chainsim_seed: int) -> Callable[...,
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Leaves the clusters of a failed test in ``runs/``: once, however many of its phases fail."""
+    """Saves a failed test's clusters in ``runs/``, once even if several phases fail."""
     report = yield
     if report.failed and call.excinfo is not None:
-        made: list[Cluster] = item.stash.get(_MADE, [])
+        made: list[Cluster] = item.stash.get(_CLUSTERS, [])
         clusters = made[-MOST_SAVED:]
         made.clear()
         culprit: Cluster | None = getattr(call.excinfo.value, "cluster", None)
@@ -116,14 +116,14 @@ def pytest_runtest_makereport(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    """Tells the black box which test is under way. One that ends the session stays so."""
-    _under_way(item.config, item.nodeid)
+    """Registers the running test with the crash recorder. It stays registered if pytest aborts."""
+    _set_current_test(item.config, item.nodeid)
     done = yield
-    _under_way(item.config, "")
+    _set_current_test(item.config, "")
     return done
 
 
-def _under_way(config: pytest.Config, test: str) -> None:
+def _set_current_test(config: pytest.Config, test: str) -> None:
     if "chainsim.testing" not in sys.modules:
         return
     from chainsim.testing import black_box

@@ -1,5 +1,5 @@
-"""The only module that reads the real clock: for how long a run took, and for the course of one
-whose nodes are real processes. No simulated run depends on it."""
+"""The only module that reads the real clock, to time runs and to drive real processes. No simulated
+result depends on it."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ import time
 
 
 def now_ns() -> int:
-    """A monotonic reading in nanoseconds; only differences mean anything."""
+    """Monotonic time in nanoseconds, for measuring intervals."""
     return time.perf_counter_ns()
 
 
 def common_ns() -> int:
-    """A monotonic reading in nanoseconds that all processes of this machine have in common."""
+    """Monotonic time in nanoseconds, comparable across the processes of this machine."""
     return time.monotonic_ns()
 
 
@@ -23,7 +23,7 @@ def calendar_us() -> int:
 
 
 def sleep(seconds: float) -> None:
-    """Blocks for so long."""
+    """Blocks the calling thread."""
     time.sleep(seconds)
 
 
@@ -33,7 +33,7 @@ def cpu_ns() -> int:
 
 
 def children_cpu_ns() -> int:
-    """CPU time of the processes that this one started and that are over, in nanoseconds."""
+    """Total CPU time of terminated child processes, in nanoseconds."""
     times = os.times()
     return int((times.children_user + times.children_system) * 1e9)
 

@@ -1,9 +1,8 @@
-"""A run's ledger as a double-entry journal that beancount's ``bean-check`` accepts.
+"""Exports a run's ledger as a double-entry journal that beancount's ``bean-check`` accepts.
 
-Every receipt that moved something is a transaction, dated with the business date. What was minted
-or burned stands against ``Equity:Issued``, what accounts held at genesis against
-``Equity:Opening``, so each transaction balances by itself, and at the end every account is
-asserted to hold what the ledger says. Currencies are in major units, everything else in minor.
+Each receipt with postings becomes a transaction on its business date. Minted and burned amounts
+balance against ``Equity:Issued``, genesis balances against ``Equity:Opening``. The journal ends by
+asserting every account's final balance. Currencies are in major units, other assets in minor units.
 """
 
 from __future__ import annotations
@@ -17,16 +16,16 @@ from chainsim.text.foreign import harmless
 
 ISSUED = "Equity:Issued"
 OPENING = "Equity:Opening"
-EXACTLY = "~ 0.001"
-"""A balance directive of its own accord lets a paisa pass."""
-_LONGEST_COMMODITY = 24
-_WORDS = ("TRUE", "FALSE", "NULL")
-"""What beancount doesn't take for a commodity."""
+TOLERANCE = "~ 0.001"
+"""Tolerance of balance assertions; beancount's default would accept an error of one paisa."""
+_MAX_COMMODITY_LENGTH = 24
+_KEYWORDS = ("TRUE", "FALSE", "NULL")
+"""Keywords that beancount rejects as commodity names."""
 _PARTITIONS = ("Free", "Reserved", "Frozen")
 
 
 def journal(chain: Chain, title: str, start: datetime.date, currencies: Iterable[str]) -> str:
-    """The whole file. ``start``: the calendar's first day; the journal opens the day before."""
+    """Returns the journal's text. Accounts open the day before ``start``, the first calendar day."""
     names = _Names(chain, frozenset(currencies))
     first = (start - datetime.timedelta(days=1)).isoformat()
     opening = chain.opening()
@@ -45,7 +44,7 @@ def journal(chain: Chain, title: str, start: datetime.date, currencies: Iterable
     lines.append("")
     for key in sorted(names.keys):
         number, commodity = names.amount(key[1], chain.balances.get(key, 0)).split(" ")
-        lines.append(f"{after} balance {names.account(key)}  {number} {EXACTLY} {commodity}")
+        lines.append(f"{after} balance {names.account(key)}  {number} {TOLERANCE} {commodity}")
     return "\n".join(lines) + "\n"
 
 
@@ -61,7 +60,7 @@ def _transaction(entry: Entry, day: str, names: _Names) -> Iterator[str]:
 
 
 class _Names:
-    """beancount's words for accounts and assets: its alphabet is smaller than ours."""
+    """Maps account and asset ids to names in beancount's restricted alphabet."""
 
     def __init__(self, chain: Chain, currencies: frozenset[str]) -> None:
         self._currencies = currencies
@@ -69,20 +68,20 @@ class _Names:
         for entry in chain.entries:
             self.keys.update((account, asset, part) for account, asset, part, _ in entry.postings)
         assets = sorted({asset for _, asset, _ in self.keys})
-        self._commodities = _unique(assets, _commodity, _LONGEST_COMMODITY)
+        self._commodities = _unique(assets, _commodity, _MAX_COMMODITY_LENGTH)
         self._accounts = _unique(sorted({account for account, _, _ in self.keys}), _account)
 
     def accounts(self) -> list[str]:
-        """All accounts, with the two that stand against them."""
+        """All account names, including the two equity accounts."""
         return [ISSUED, OPENING, *sorted({self.account(key) for key in self.keys})]
 
     def account(self, key: tuple[str, str, str]) -> str:
-        """``Assets:Exchange-a:Bonds:Free``."""
+        """The name of (account, asset, partition), such as ``Assets:Exchange-a:Bonds:Free``."""
         account, _, partition = key
         return f"Assets:{self._accounts[account]}:{partition.capitalize()}"
 
     def amount(self, asset: str, minor: int) -> str:
-        """With its commodity; two decimals for currencies."""
+        """Formats an amount with its commodity; currencies get two decimals."""
         if asset not in self._currencies:
             return f"{minor} {self._commodities[asset]}"
         sign = "-" if minor < 0 else ""
@@ -94,18 +93,18 @@ class _Names:
 
 
 def _commodity(asset: str) -> str:
-    """Capital letters, digits, ``'._-``; begins with a letter, ends with a letter or digit."""
+    """A valid commodity name: capitals, digits and ``'._-``, from a letter to a letter or digit."""
     name = re.sub(r"[^A-Z0-9'._-]", "-", asset.upper())
-    if not name[:1].isalpha() or name in _WORDS:
+    if not name[:1].isalpha() or name in _KEYWORDS:
         name = f"A{name}"
-    return name[:_LONGEST_COMMODITY].rstrip("'._-").ljust(2, "X")
+    return name[:_MAX_COMMODITY_LENGTH].rstrip("'._-").ljust(2, "X")
 
 
 def _account(account: str) -> str:
-    """Components of letters, digits and hyphens that begin with a capital letter or digit.
+    """A valid account name: each component has letters, digits and hyphens, and is capitalised.
 
-    None is called like a partition: ``a/free`` would lie below what ``a`` has free, and count
-    there.
+    A component named like a partition gets a suffix. Otherwise the account ``a/free`` would count
+    towards the free balance of ``a``.
     """
     parts = [re.sub(r"[^A-Za-z0-9-]", "-", part) for part in account.split("/")]
     parts = [part[:1].upper() + part[1:] if part[:1].isalnum() else f"X{part}" for part in parts]
@@ -115,7 +114,7 @@ def _account(account: str) -> str:
 def _unique(
     names: Iterable[str], convert: Callable[[str], str], longest: int | None = None
 ) -> dict[str, str]:
-    """A word for each name, different ones for different names."""
+    """Maps each name to ``convert(name)``, with a numeric suffix where results collide."""
     found: dict[str, str] = {}
     taken: set[str] = set()
     for name in names:

@@ -1,4 +1,4 @@
-"""Reads ``chain.sqlite`` of a run back, as far as exports need it."""
+"""Reads receipts and balances from a run's ``chain.sqlite``, for the exporters."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from chainsim.exit_codes import Refused
 
 
 class Unreadable(Refused):
-    """The file is missing or no chain; the message says so."""
+    """The chain database is missing or invalid."""
 
 
 class Entry(msgspec.Struct, frozen=True):
-    """One receipt with the transaction that it is of, in the order of the chain."""
+    """A receipt together with its transaction."""
 
     height: int
     position: int
@@ -29,21 +29,21 @@ class Entry(msgspec.Struct, frozen=True):
     day: str
     """The business date in force when it took effect, ISO 8601; empty before the first."""
     body: dict[str, Any]
-    """Of the transaction, as JSON has it; empty for the ledger's own acts."""
+    """The transaction's body as JSON values; empty for system receipts."""
     minted: tuple[tuple[str, int], ...]
     postings: tuple[tuple[str, str, str, int], ...]
     """(account, asset, partition, change)"""
 
 
 class Chain(msgspec.Struct, frozen=True):
-    """A chain's receipts and where they lead."""
+    """A chain's receipts in execution order, and the resulting balances."""
 
     entries: tuple[Entry, ...]
     balances: dict[tuple[str, str, str], int]
-    """At the end, by (account, asset, partition)."""
+    """Final balances by (account, asset, partition)."""
 
     def opening(self) -> dict[tuple[str, str, str], int]:
-        """Balances at genesis: those at the end less all that was posted."""
+        """Balances at genesis: the final balances minus all postings."""
         found = dict(self.balances)
         for entry in self.entries:
             for account, asset, partition, delta in entry.postings:
@@ -54,8 +54,8 @@ class Chain(msgspec.Struct, frozen=True):
 
 @contextmanager
 def opened(path: Path, *damage: type[Exception]) -> Iterator[sqlite3.Connection]:
-    """A connection that only reads. Raises ``Unreadable``, also for what is read through it;
-    ``damage`` are further errors that mean a damaged file."""
+    """Opens the database read-only. SQLite errors and the exception types in ``damage`` become
+    ``Unreadable``, also inside the ``with`` block."""
     if not path.is_file():
         raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
     uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
@@ -68,7 +68,7 @@ def opened(path: Path, *damage: type[Exception]) -> Iterator[sqlite3.Connection]
 
 
 def read_chain(path: Path) -> Chain:
-    """Raises ``Unreadable``."""
+    """Loads the receipts and balances of a chain database. Raises ``Unreadable``."""
     with opened(path, msgspec.MsgspecError, KeyError, TypeError) as connection:
         return Chain(tuple(_entries(connection)), _balances(connection))
 
@@ -85,7 +85,7 @@ def _entries(connection: sqlite3.Connection) -> Iterator[Entry]:
     ):
         postings.setdefault((height, position), []).append(tuple(posting))
     day = ""
-    # What the ledger does by itself comes before a block's transactions, though listed after.
+    # System receipts execute before a block's transactions, but are stored after them.
     rows = connection.execute(
         "SELECT r.height, r.position, r.sender, r.number, r.type, r.code, r.minted, t.body "
         "FROM receipts r LEFT JOIN transactions t USING (height, position) "
@@ -110,7 +110,7 @@ def _entries(connection: sqlite3.Connection) -> Iterator[Entry]:
 
 
 def _body(content: str | None) -> dict[str, Any]:
-    """A transaction's body; of an operation that is none, nothing."""
+    """Decodes a transaction's body; empty if the operation is malformed."""
     if content is None:
         return {}
     plain = msgspec.json.decode(content)

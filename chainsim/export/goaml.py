@@ -1,14 +1,13 @@
-"""Reports for the Financial Monitoring Unit, goAML-shaped XML: private, and off every ledger.
+"""Derives anti-money-laundering reports for the Financial Monitoring Unit from a chain.
 
-Two kinds, made from what a firm may know of its own clients and house. A currency transaction
-report (CTR) for each CASH_MINT or CASH_BURN marked ``physical`` of PKR 2 million and more. A
-suspicious transaction report (STR) where such transactions of one account, each below that, add up
-to it within one business day: structuring.
+A firm reports on its own and its clients' accounts. It files a currency transaction report (CTR)
+for each ``physical`` CASH_MINT or CASH_BURN of at least PKR 2 million. It files a suspicious
+transaction report (STR) when smaller ones on one account reach that sum within a business day
+(structuring).
 
-They are written for the reporting firm alone, under ``private/fmu/`` beside the run folder,
-readable by their owner only. Nothing of a run knows of them: neither their content nor that they
-exist is in a block, a trace, a summary, a report or ``chain.sqlite``. The rules are this
-simulator's, the form is goAML's (``goaml_xml``).
+Reports go to ``private/fmu/`` beside the run folder, readable only by their owner. No block, trace,
+summary, HTML report or ``chain.sqlite`` reveals that they exist. The rules are this simulator's;
+the format is goAML's (``goaml_xml``).
 """
 
 from __future__ import annotations
@@ -48,29 +47,29 @@ class Client(msgspec.Struct, frozen=True):
 
 
 class Report(msgspec.Struct, frozen=True):
-    """One report: who files it, of which kind, about which transactions of one account."""
+    """A CTR or STR about one account's cash transactions on one day."""
 
     client: Client
     code: str
     day: str
     entries: tuple[Entry, ...]
     balance: int
-    """Paisa in the account after the last of them."""
+    """The account's balance in paisa after the last reported transaction."""
 
     @property
     def firm(self) -> str:
-        """Who files it."""
+        """The firm that files the report."""
         return self.client.firm
 
     @property
     def name(self) -> str:
-        """Of its file."""
+        """The report's file name."""
         first = self.entries[0]
         return f"{self.code}-{self.day or 'before'}-{first.height}-{first.position}.xml"
 
 
 def reports(chain: Chain, genesis: Genesis) -> list[Report]:
-    """All that firms have to file about a chain, in its order."""
+    """Returns all reports that firms must file for a chain: CTRs first, then STRs."""
     clients = _Clients(genesis)
     balances = Counter(_cash(chain.opening().items()))
     small: dict[tuple[str, str], Report] = {}
@@ -106,7 +105,7 @@ def _is_cash(entry: Entry) -> bool:
 
 
 def paisa(entry: Entry) -> int:
-    """The cash that a transaction brought or took."""
+    """The amount of a cash deposit or withdrawal, in paisa."""
     return int(entry.body["amount"]["amount"])
 
 
@@ -120,7 +119,7 @@ def _cash(amounts: Iterable[tuple[tuple[str, str, str], int]]) -> dict[str, int]
 
 
 class _Clients:
-    """Who owns and who keeps which account, as of the entries that were read."""
+    """Tracks the owner and custodian of each account while the chain is read."""
 
     def __init__(self, genesis: Genesis) -> None:
         self._parties = {p.id: (p.role == "investor", p.country) for p in genesis.parties}
@@ -131,7 +130,7 @@ class _Clients:
         }
 
     def read(self, entry: Entry) -> None:
-        """A new party or account."""
+        """Records the party or account that an entry creates, if any."""
         body = entry.body
         if (entry.type, entry.code) == ("PARTY_REGISTER", "OK"):
             country = str(body.get("country", "PK"))
@@ -141,7 +140,7 @@ class _Clients:
             self._accounts[str(body["id"])] = (str(body["owner"]), entry.sender, opened)
 
     def of(self, account: str) -> Client:
-        """All that a report says of an account's standing."""
+        """The owner, custodian and opening date of an account."""
         owner, firm, opened = self._accounts[account]
         number = list(self._parties).index(firm) + 1
         return Client(account, owner, firm, number, opened, *self._parties[owner])
@@ -150,7 +149,7 @@ class _Clients:
 def write_reports(
     found: list[Report], folder: Path, as_xml: Callable[[Report], bytes]
 ) -> list[Path]:
-    """A folder for each firm, a file for each report, mode 0600. Raises ``OSError``."""
+    """Writes each report into its firm's folder, with mode 0600. Raises ``OSError``."""
     written = []
     for report in found:
         store = folder / quote(report.firm, safe="")  # a party may be called "a/../b"

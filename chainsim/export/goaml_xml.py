@@ -1,9 +1,7 @@
-"""A report as goAML's schema has it: version 4.0, each element in its place.
+"""Serialises a report in goAML's XML schema 4.0, which fixes the order of elements.
 
-goAML wants a sequence: what is there stands in this order, and what is mandatory is there. Two
-things are for the firm to fill in before it files. The ledger knows no names and addresses, so
-these are ``UNKNOWN``. The units that run goAML have codes of their own for kinds of funds and of
-transactions, so ``CASH`` stands for theirs.
+The firm must replace two placeholders before filing: ``UNKNOWN`` for names and addresses, which the
+ledger lacks, and ``CASH`` for the receiving authority's own funds and transaction codes.
 """
 
 from __future__ import annotations
@@ -19,13 +17,13 @@ from chainsim.text.foreign import harmless
 UNKNOWN: Final = "not on the ledger"
 CASH: Final = "CASH"
 ELECTRONIC: Final = "E"
-"""How the report is submitted."""
+"""goAML's submission code for electronic filing."""
 ACTIVE: Final = "A"
-"""Status of an account."""
+"""goAML's status code for an active account."""
 
 
 def as_xml(report: Report) -> bytes:
-    """The file's content."""
+    """Serialises a report as UTF-8 XML."""
     client = report.client
     root = Element("report")
     _add(root, "rentity_id", str(client.firm_number))
@@ -33,7 +31,7 @@ def as_xml(report: Report) -> bytes:
     _add(root, "submission_code", ELECTRONIC)
     _add(root, "report_code", report.code)
     _add(root, "entity_reference", report.name.removesuffix(".xml"))
-    _add(root, "submission_date", _moment(report.day or client.opened))
+    _add(root, "submission_date", _date_time(report.day or client.opened))
     _add(root, "currency_code_local", CURRENCY)
     _person(SubElement(root, "reporting_person"), UNKNOWN)
     location = SubElement(root, "location")
@@ -51,15 +49,15 @@ def as_xml(report: Report) -> bytes:
 
 
 def _transaction(root: Element, report: Report, entry: Entry) -> None:
-    """Cash goes from the person who brings it to the account, or the other way."""
+    """Adds a cash deposit (owner to account) or withdrawal (account to owner)."""
     element = SubElement(root, "transaction")
     _add(element, "transactionnumber", f"{entry.height}-{entry.position}")
-    _add(element, "date_transaction", _moment(entry.day or report.client.opened))
+    _add(element, "date_transaction", _date_time(entry.day or report.client.opened))
     _add(element, "transmode_code", CASH)
     _add(element, "amount_local", _rupees(paisa(entry)))
-    comes = entry.type == "CASH_MINT"
+    is_deposit = entry.type == "CASH_MINT"
     for way in ("from", "to"):
-        is_account = comes == (way == "to")
+        is_account = is_deposit == (way == "to")
         side = SubElement(element, f"t_{way}_my_client" if is_account else f"t_{way}")
         _add(side, f"{way}_funds_code", CASH)
         if is_account:
@@ -79,20 +77,20 @@ def _account(element: Element, report: Report) -> None:
     _add(element, "account", client.account)
     _add(element, "currency_code", CURRENCY)
     _add(element, "client_number", client.owner)
-    _add(element, "opened", _moment(client.opened))
+    _add(element, "opened", _date_time(client.opened))
     _add(element, "balance", _rupees(report.balance))
-    _add(element, "date_balance", _moment(report.day or client.opened))
+    _add(element, "date_balance", _date_time(report.day or client.opened))
     _add(element, "status_code", ACTIVE)
 
 
 def _person(element: Element, name: str) -> None:
-    """The ledger has one name for a person: its pseudonym."""
+    """Adds a person, with the ledger's pseudonym as the last name."""
     _add(element, "first_name", UNKNOWN)
     _add(element, "last_name", name)
 
 
-def _moment(day: str) -> str:
-    """Dates have a time in goAML."""
+def _date_time(day: str) -> str:
+    """Formats a date as the date-time that goAML requires."""
     return f"{day}T00:00:00"
 
 

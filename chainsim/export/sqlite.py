@@ -1,7 +1,6 @@
-"""The chain of a run as an SQLite file: open it with any SQLite tool.
+"""Writes a run's chain as an SQLite database.
 
-Digests are lower-case hex, amounts integer
-minor units, times microseconds of virtual time.
+Digests are lower-case hex, amounts integer minor units, times microseconds of virtual time.
 """
 
 from __future__ import annotations
@@ -48,7 +47,7 @@ CREATE INDEX receipts_by_code ON receipts (code);
 CREATE INDEX postings_by_account ON postings (account, asset);
 """
 
-_LARGEST: Final = 2**63 - 1
+_MAX_INTEGER: Final = 2**63 - 1
 
 
 def write_chain(
@@ -106,12 +105,12 @@ def _write_block(connection: sqlite3.Connection, block: Block) -> None:
 
 
 def _receipts(block: Block) -> tuple[Receipt, ...]:
-    """Those of the requests, then what the ledger did by itself: as in the receipts root."""
+    """Request receipts, then system receipts: the order of the receipts root."""
     return block.receipts + block.system_receipts
 
 
 def _postings(block: Block) -> Iterator[tuple[int, Posting]]:
-    """With the position of the receipt that made each."""
+    """Yields (receipt position, posting) for each posting of a block."""
     for position, receipt in enumerate(_receipts(block)):
         for posting in receipt.postings:
             yield position, posting
@@ -159,8 +158,8 @@ def _insert(connection: sqlite3.Connection, table: str, rows: Iterable[tuple[Any
 
 
 def _integer(value: int) -> int | str:
-    """SQLite holds 64 bits; a hostile client may send more (those columns have no type)."""
-    return value if -_LARGEST <= value <= _LARGEST else str(value)
+    """Converts integers beyond 64 bits, which a Byzantine client may send, to text."""
+    return value if -_MAX_INTEGER <= value <= _MAX_INTEGER else str(value)
 
 
 def _json(value: Any) -> str:
@@ -168,7 +167,7 @@ def _json(value: Any) -> str:
 
 
 def _readable(operation: bytes) -> str:
-    """The operation as JSON; as hex in quotes if it isn't MessagePack (a hostile client's)."""
+    """The operation as JSON, or as a quoted hex string if it isn't valid MessagePack."""
     try:
         return _json(msgspec.msgpack.decode(operation))
     except (msgspec.MsgspecError, UnicodeDecodeError, TypeError, ValueError, RecursionError):

@@ -1,7 +1,6 @@
-"""The tables of a run's ``chain.sqlite`` as one workbook for Excel and its like, a sheet for each.
+"""Exports a run's ``chain.sqlite`` as an Excel workbook with a sheet for each table.
 
-A CSV file leaves it to the spreadsheet what a cell is: an account called ``3-4`` becomes a day in
-April. In a workbook text is text.
+Unlike CSV, a workbook has typed cells, so an account called ``3-4`` isn't read as a date.
 """
 
 from __future__ import annotations
@@ -18,11 +17,11 @@ from chainsim.export.tables import tables
 from chainsim.text.foreign import harmless
 
 MOST_ROWS: Final = 1 << 20
-"""Of a sheet, its header included. What doesn't fit goes on in another one."""
-LONGEST_TEXT: Final = 32_767
+"""Rows per sheet, including the header. Longer tables continue on another sheet."""
+MAX_TEXT_LENGTH: Final = 32_767
 """Characters in a cell; longer text is cut and ends with three dots."""
 MOST_EXACT: Final = 10**15
-"""From here on a spreadsheet would round a number: it stands there as text."""
+"""Spreadsheets round numbers from this size on, so these are written as text."""
 
 _OPEN: Final = "http://schemas.openxmlformats.org"
 _MAIN: Final = f"{_OPEN}/spreadsheetml/2006/main"
@@ -42,13 +41,13 @@ def write_workbook(source: Path, path: Path) -> list[Path]:
                 for part, some in enumerate(_pages(rows), 1):
                     names.append(table if part == 1 else f"{table} {part}")
                     _write_sheet(book, len(names), chain([header], some))
-            for name, content in _frame(names):
+            for name, content in _index_parts(names):
                 book.writestr(zipfile.ZipInfo(name), content, zipfile.ZIP_DEFLATED)
     return [path]
 
 
 def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object, ...]]]:
-    """As many rows as a sheet takes below its header, again and again; at least one page."""
+    """Splits rows into sheet-sized pages; yields at least one page."""
     yield islice(rows, MOST_ROWS - 1)
     for first in rows:
         yield chain([first], islice(rows, MOST_ROWS - 2))
@@ -68,13 +67,13 @@ def _cell(value: object) -> str:
     if isinstance(value, int | float) and abs(value) < MOST_EXACT:
         return f"<c><v>{value}</v></c>"
     text = harmless(str(value))
-    if len(text) > LONGEST_TEXT:
-        text = text[: LONGEST_TEXT - 3] + "..."
+    if len(text) > MAX_TEXT_LENGTH:
+        text = text[: MAX_TEXT_LENGTH - 3] + "..."
     return f'<c t="inlineStr"><is><t xml:space="preserve">{escape(text)}</t></is></c>'
 
 
-def _frame(sheets: list[str]) -> Iterator[tuple[str, str]]:
-    """The parts that say where the sheets are."""
+def _index_parts(sheets: list[str]) -> Iterator[tuple[str, str]]:
+    """Yields (file name, XML) for the workbook's index files, which list the sheets."""
     numbered = list(enumerate(sheets, 1))
     types = "".join(
         f'<Override PartName="/xl/sheet{number}.xml" ContentType="{_TYPE}.worksheet+xml"/>'

@@ -1,4 +1,4 @@
-"""Measures this machine with the code that real nodes run.
+"""Measures this machine's CPU, disk and network costs with the code that real nodes run.
 
 A simulated CPU is charged only for signatures and transactions. So the price of a signature
 includes sending a message, and that of a verification receiving one. Each operation is timed after
@@ -53,11 +53,11 @@ workload = [{{ kind = "transfers", rate = "6/s", start = "0s", stop = "{seconds}
 """
 TRIAL_S: Final = 8
 MOST_PERCENT: Final = 2000
-"""By how much sharing the cores may scale the costs."""
+"""Upper bound of the factor, in percent, by which contention for cores scales CPU costs."""
 
 
 class Costs(msgspec.Struct, frozen=True, kw_only=True):
-    """In microseconds, as a scenario wants them."""
+    """Measured cost of each operation, in microseconds."""
 
     sign_us: int
     verify_us: int
@@ -65,23 +65,23 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     fsync_us: int
     one_way_us: int
     signature_us: int
-    """Of ``sign_us``, the cryptography."""
+    """The part of ``sign_us`` spent on cryptography."""
     check_us: int
-    """Of ``verify_us``, likewise."""
+    """The part of ``verify_us`` spent on cryptography."""
 
 
 def measure(disk: Path | None = None) -> Costs:
-    """Takes some seconds. Raises ``OSError`` if nothing can be written in ``disk``."""
+    """Measures all costs, in a few seconds. Raises ``OSError`` if ``disk`` isn't writable."""
     with tempfile.TemporaryDirectory(prefix="chainsim-", dir=disk) as folder:
         return event_loop.run(_Bench(Path(folder)).measure)
 
 
 def calibrated(scenario: Scenario, costs: Costs) -> Scenario:
-    """The scenario with the costs that ``run --real`` has here; its latencies stay.
+    """Returns the scenario with this machine's CPU and disk costs; latencies are unchanged.
 
-    All its processes share the cores, and want them at the same moments. So as many validators run
-    a fixed trial for real, and the costs of the CPU are scaled until a simulation of that trial
-    has the same median finality. Raises ``ProcessFailed``.
+    The processes of ``run --real`` compete for the cores. To include that, a trial with the same
+    number of validators runs as real processes, and CPU costs are scaled until its simulation has
+    the same median finality. Raises ``ProcessFailed``.
     """
     size, protocol = len(scenario.validators), scenario.consensus.protocol
     trial = load_text(TRIAL.format(size=size, protocol=protocol, seconds=TRIAL_S))
@@ -93,12 +93,12 @@ def calibrated(scenario: Scenario, costs: Costs) -> Scenario:
     low, high = 100, MOST_PERCENT
     while high * 100 > low * 105:
         middle = isqrt(low * high)
-        simulated_us = build(_with(trial, costs, middle)).run().measures.finality.p50
+        simulated_us = build(_with_costs(trial, costs, middle)).run().measures.finality.p50
         low, high = (middle, high) if 0 < (simulated_us or 0) < real_us else (low, middle)
-    return _with(scenario, costs, isqrt(low * high))
+    return _with_costs(scenario, costs, isqrt(low * high))
 
 
-def _with(scenario: Scenario, costs: Costs, percent: int) -> Scenario:
+def _with_costs(scenario: Scenario, costs: Costs, percent: int) -> Scenario:
     sign, verify, execute = (
         us * percent // 100 for us in (costs.sign_us, costs.verify_us, costs.execute_us)
     )
@@ -107,7 +107,7 @@ def _with(scenario: Scenario, costs: Costs, percent: int) -> Scenario:
 
 
 class _Bench:
-    """The transfers of ``quick`` go through each step."""
+    """Times signing, verifying, executing, syncing and sending the transfers of ``quick``."""
 
     def __init__(self, folder: Path) -> None:
         self._setup: Final = Setup(load("quick"), Recorder())
@@ -184,8 +184,8 @@ class _Bench:
 
 
 async def _timed(work: Callable[[int], Awaitable[None]], transfers: int = 1) -> int:
-    """The mean in microseconds, without the slowest twentieth; ``work`` takes so many
-    ``transfers`` at once."""
+    """Mean duration of ``work`` in microseconds, without the slowest 5 %. Each call consumes
+    ``transfers`` transfers."""
     times_ns, samples = [], SAMPLES // transfers
     for index in range(samples):
         await trio.sleep(PAUSE_S)

@@ -1,10 +1,10 @@
-"""TLS certificates that follow from the keys of nodes, so that nobody has to exchange any.
+"""TLS certificates derived from node keys, so that operators need not exchange any.
 
-Each process makes a TLS key of its own. Its certificate carries a claim: the node's name, and for
-each of the node's Ed25519 keys a signature over that name and the TLS key. TLS proves that the peer
-holds the TLS key, and the claim proves which node keys stand behind it. ``gate`` then decides
-whether those keys count. They change with the committee, which a fixed list of authorities can't
-follow; so the issuer of all certificates is a key that everybody knows, and proves nothing.
+Each process generates a TLS key. Its certificate carries a claim: the node's name and, for each of
+the node's Ed25519 keys, a signature over that name and the TLS key. TLS proves that the peer holds
+the TLS key, and the claim binds it to node keys; ``gate`` decides whether those are admitted. A
+fixed list of authorities can't follow committee changes, so all certificates are issued by a
+publicly known key, which proves nothing.
 """
 
 from __future__ import annotations
@@ -29,23 +29,23 @@ from consensus.limits import MAX_NAME
 from consensus.types import NodeId
 
 MOST_KEYS: Final = 64
-"""In one certificate."""
-ALWAYS: Final = (
+"""Limit on node keys per certificate."""
+VALIDITY: Final = (
     datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC),
     datetime.datetime(9999, 12, 31, 23, 59, 59, tzinfo=datetime.UTC),
 )
-"""Keys end with their seat in the committee, not with a date (RFC 5280, 4.1.2.5)."""
+"""Unlimited validity (RFC 5280, 4.1.2.5): keys expire by reconfiguration, not by date."""
 _CLAIM: Final = x509.ObjectIdentifier("2.999.1")
-"""Below the arc that anybody may use without registering."""
+"""OID of the claim extension, under the example arc, which needs no registration."""
 _ISSUER: Final = Ed25519PrivateKey.from_private_bytes(bytes(32))
 
 
 class Stranger(Exception):
-    """The other side is nobody to talk to; the message says why."""
+    """A peer failed authentication or admission; the message gives the reason."""
 
 
 class Peer(NamedTuple):
-    """What the other side calls itself, and the public keys that it has proven to hold."""
+    """A peer's claimed name, and the public keys that it has proven to hold."""
 
     id: NodeId
     keys: tuple[bytes, ...]
@@ -58,10 +58,10 @@ class _Claim(msgspec.Struct, array_like=True):
 
 
 class Identity:
-    """Proves a node's keys to others."""
+    """TLS contexts whose certificate proves a node's keys to its peers."""
 
     def __init__(self, id_: NodeId, signers: Sequence[Signer], scratch: Path | None = None) -> None:
-        """``scratch``: a folder for a moment's file, because ``ssl`` reads only files."""
+        """``scratch`` is a folder for a temporary key file, because ``ssl`` loads only files."""
         key = Ed25519PrivateKey.generate()
         payload = _claimed(id_, key.public_key())
         claim = _Claim(id_, [(s.public_key, s.sign(payload)) for s in signers[-MOST_KEYS:]])
@@ -70,13 +70,13 @@ class Identity:
             file.write(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + own)
             file.flush()
             self.answering: Final = _context(ssl.PROTOCOL_TLS_SERVER, file.name)
-            """For the side that accepts a connection."""
+            """Context for inbound connections."""
             self.calling: Final = _context(ssl.PROTOCOL_TLS_CLIENT, file.name)
-            """For the side that opens one."""
+            """Context for outbound connections."""
 
 
 def peer_of(der: bytes | None) -> Peer:
-    """Who showed this certificate in a handshake. Raises ``Stranger``."""
+    """Verifies the claim in a DER certificate and returns its peer. Raises ``Stranger``."""
     try:
         shown = x509.load_der_x509_certificate(der or b"")
         tls_key = shown.public_key()
@@ -105,8 +105,8 @@ def _issued(subject: str, key: Ed25519PublicKey, extension: x509.ExtensionType) 
         .issuer_name(x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "anybody")]))
         .public_key(key)
         .serial_number(1)
-        .not_valid_before(ALWAYS[0])
-        .not_valid_after(ALWAYS[1])
+        .not_valid_before(VALIDITY[0])
+        .not_valid_after(VALIDITY[1])
         .add_extension(extension, critical=False)
         .sign(_ISSUER, None)
         .public_bytes(Encoding.PEM)

@@ -1,4 +1,4 @@
-"""Drives one node for real: the loop of ``nodes.host``, with files, sockets and a real clock."""
+"""Runs one node with real files, sockets and clock, using the loop of ``nodes.host``."""
 
 from __future__ import annotations
 
@@ -39,39 +39,38 @@ from nodes.validator import Validator
 from scenarios.schema import client_id
 
 MOST_HELD_BYTES: Final = MAX_MESSAGE_BYTES
-"""Of messages of one peer that the node hasn't handled yet. Beyond that nothing more is read from
-it: then it waits, too, and nobody else does."""
+"""Limit on one peer's unhandled messages. Beyond it, reading from only that peer pauses."""
 MOST_UNSYNCED: Final = SENDER_LIMIT
-"""Events that are handled while one fsync runs. Then the node waits for its disk."""
+"""Limit on events handled during one fsync. Beyond it, the node waits for the disk."""
 SLICE_US: Final = 10_000
-"""For so long the node handles what waits, before sockets and disk get their turn."""
+"""Time for which the node handles events before it yields to socket and disk tasks."""
 BETWEEN_MARKS_S: Final = 0.5
-"""A disk that loses what it synced within that time is taken for one that lost power before."""
+"""Interval between superblock updates. Loss of data synced since the last one goes undetected."""
 
 
 class Amnesia(Exception):
-    """The node has forgotten what it signed, so its key may never sign again (rule 25)."""
+    """The node's vote log is lost, so its key must never sign again (rule 25)."""
 
 
 class Role(NamedTuple):
-    """One node, and what it knows of its network."""
+    """A node with its keys and its network configuration."""
 
     node: Validator | Client | Observer
     signers: tuple[Signer, ...]
-    """Prove who it is to its peers."""
+    """The keys that authenticate the node to its peers."""
     spec: ChainSpec
     peers: Mapping[NodeId, bytes]
-    """The public key with which each began."""
+    """Each peer's initial public key."""
 
     @property
     def calls(self) -> tuple[NodeId, ...]:
-        """Whom it connects to: all who keep the ledger. Of two of these the later one calls."""
-        keepers, id_ = self.spec.directory, self.node.id
-        return keepers[: keepers.index(id_)] if id_ in keepers else keepers
+        """The ledger nodes that this node dials. Of two ledger nodes, the later one dials."""
+        ledger_nodes, id_ = self.spec.directory, self.node.id
+        return ledger_nodes[: ledger_nodes.index(id_)] if id_ in ledger_nodes else ledger_nodes
 
 
 class Driver:
-    """One node of this process. Subclasses add faults, or what an operator needs."""
+    """Event loop of one real node. Subclasses add fault injection, or logs and metrics."""
 
     def __init__(
         self,
@@ -97,7 +96,7 @@ class Driver:
             raise Amnesia(self._found.forgotten)
         self.traffic: Final = Traffic()
         self.user: Final = User()
-        """Of a client."""
+        """Tracks submitted requests if the node is a client."""
         identity = Identity(self.id, role.signers, folder)
         gate = Gate(role.node, role.spec, role.peers, lambda: self.clock_us(now_us()))
         self.endpoint: Final = Endpoint(identity, gate, self.take, self.traffic.drop)
@@ -106,28 +105,28 @@ class Driver:
         self._ingress: Final = Ingress()
         self._senders: Final[dict[NodeId, int]] = {}
         self._held: Final[Counter[NodeId]] = Counter()
-        """Bytes of each peer that wait."""
+        """Bytes of unhandled messages, by peer."""
         self._outgoing: Final[list[tuple[NodeId, str, bytes]]] = []
         """Messages whose records aren't in the journal's file yet."""
         self._wakes = trio.Event()
-        """There is something to handle."""
-        self._room: Final = trio.lowlevel.ParkingLot()
-        """Who waits until something was handled."""
+        """Set when an event may be ready."""
+        self._queue_space: Final = trio.lowlevel.ParkingLot()
+        """Tasks that wait for space in the ingress queue."""
         self._writes = trio.Event()
-        """There is something to sync."""
+        """Set when a write needs an fsync."""
         self._syncs: tuple[int, Flush] | None = None
         """The fsync under way, with its mark."""
         self._unmarked: Flush | None = None
-        """The last fsync, if no mark says yet how far it went."""
+        """The last fsync, if the superblock doesn't record it yet."""
         self._synced: Final = trio.lowlevel.ParkingLot()
         self._unsynced = 0
 
     def clock_us(self, now_us: int) -> int:
-        """What the node's clock shows."""
+        """Converts monotonic time to the node's local clock."""
         return now_us
 
     def boot(self, at_us: int) -> None:
-        """Has the node read its disk; call it once, before ``run``."""
+        """Boots the node from its recovered files. Call it once, before ``run``."""
         found, self._found = self._found, Found({})
         self._record(NodeChanged(at_us, self.id, "up"))
         if found.repaired:
@@ -135,10 +134,10 @@ class Driver:
         self._act(self._handle(Boot(self.clock_us(self.now_us()), found.log, found.blocks)))
 
     async def run(self) -> None:
-        """Goes on for ever. Raises ``OSError`` of a disk."""
+        """Handles events until cancelled. Raises ``OSError`` if the disk fails."""
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._syncing)
-            nursery.start_soon(self._marking)
+            nursery.start_soon(self._sync_loop)
+            nursery.start_soon(self._mark_loop)
             while True:
                 await self.publish()
                 await self._idle()
@@ -157,16 +156,16 @@ class Driver:
     def _handle(self, event: Event) -> list[Effect]:
         return self.node.handle(event)
 
-    # What comes
+    # Incoming events
 
     async def take(self, sender: NodeId, payload: bytes) -> None:
-        """A message arrives. Waits if too much of that sender does. Raises ``WrongFrame``."""
+        """Decodes and queues a message, with backpressure per sender. Raises ``WrongFrame``."""
         try:
             message = read(payload, self._protocol.decoder)
         except msgspec.DecodeError as error:
             raise WrongFrame(f"no message: {error}") from None
         while self._held[sender] > MOST_HELD_BYTES:
-            await self._room.park()
+            await self._queue_space.park()
         self._received(sender, message, len(payload))
 
     def _received(self, sender: NodeId, message: Message, size: int) -> None:
@@ -184,13 +183,13 @@ class Driver:
         self.wake()
 
     async def submit(self, operation: bytes, cosigners: tuple[str, ...], ticket: int = 0) -> None:
-        """The user of a client wants a transaction."""
+        """Queues a transaction for this client to sign and send."""
         while not self._ingress.push(OWN, 0, (Submit, 0, (operation, cosigners, ticket))):
-            await self._room.park()
+            await self._queue_space.park()
         self.wake()
 
     def wake(self) -> None:
-        """Has the loop look at its queues and timers again."""
+        """Makes the event loop check its queues and timers again."""
         self._wakes.set()
 
     async def _idle(self) -> None:
@@ -208,19 +207,19 @@ class Driver:
         now_us = self.now_us()
         key = self._host.timers.expire(now_us)
         if key is not None:
-            self._rest(key)
+            self._emit_when_durable(key)
             return TimerFired(self.clock_us(now_us), key)
         if not self._ingress.waiting:
             return None
-        kind, size, what = self._ingress.pop()
-        self._room.unpark_all()
+        kind, size, item = self._ingress.pop()
+        self._queue_space.unpark_all()
         if kind is Submit:
-            return Submit(self.clock_us(now_us), *what)
-        sender, message = what
+            return Submit(self.clock_us(now_us), *item)
+        sender, message = item
         self._held[sender] -= size
         return Receive(self.clock_us(now_us), message)
 
-    # What follows
+    # Effects
 
     def _act(self, effects: list[Effect]) -> None:
         for effect in self._host.apply(self.now_us(), effects):
@@ -232,7 +231,7 @@ class Driver:
                 case RequestFinal() | SubmissionRefused():  # no crash undoes what the user is told
                     self._tell(effect)
                 case _:
-                    self._rest(effect)
+                    self._emit_when_durable(effect)
 
     def _send(self, effect: Send | Broadcast) -> None:
         message, party = effect.message, self._party
@@ -249,7 +248,7 @@ class Driver:
                 self._outgoing.append((to, message.TYPE, payload))
 
     async def publish(self) -> None:
-        """Writes the journal, then lets the messages go that it tells of."""
+        """Flushes the journal, then sends the messages that it records."""
         await self._store(self.journal.flush, slow=False)
         for outgoing in self._outgoing:
             self.endpoint.send(*outgoing)
@@ -262,7 +261,7 @@ class Driver:
         self._writes.set()
 
     async def _store(self, work: Callable[[], None], *, slow: bool = True) -> None:
-        """All writing goes through here; what is ``slow`` is done by a worker thread."""
+        """Runs a file operation, in a worker thread if ``slow``. Subclasses add retries here."""
         if slow:
             await trio.to_thread.run_sync(work)
         else:
@@ -271,8 +270,8 @@ class Driver:
     async def _sync(self, flush: Flush) -> None:
         await self._store(flush.sync)
 
-    async def _syncing(self) -> None:
-        """One fsync after the other, as long as there is anything to make durable."""
+    async def _sync_loop(self) -> None:
+        """Fsyncs pending writes, and releases the messages that waited for them."""
         while True:
             await self._writes.wait()
             self._writes = trio.Event()
@@ -290,11 +289,11 @@ class Driver:
 
     def _complete(self, mark: int, flush: Flush) -> None:
         self._record(Persisted(self.now_us(), self.id, self._files.complete(mark)))
-        for what in self._host.disclose():
-            self._tell(what)
+        for item in self._host.disclose():
+            self._tell(item)
 
-    async def _marking(self) -> None:
-        """Marks follow soon. No fsync waits for one: they cost the disk as much as it does."""
+    async def _mark_loop(self) -> None:
+        """Updates the superblock in the background, because an update costs as much as an fsync."""
         while True:
             while self._unmarked is None:
                 await self._synced.park()
@@ -303,8 +302,7 @@ class Driver:
             await trio.sleep(BETWEEN_MARKS_S)
 
     def stop(self) -> None:
-        """After ``run`` was cancelled: makes the rest durable, and records it. Raises
-        ``OSError``."""
+        """Syncs and records pending writes after ``run`` was cancelled. Raises ``OSError``."""
         if self._syncs is not None:
             self._syncs[1].sync()
             self._complete(*self._syncs)
@@ -313,12 +311,12 @@ class Driver:
             flush.sync()
             self._complete(mark, flush)
 
-    # The record
+    # Trace records
 
-    def _rest(self, what: Effect | TimerKey) -> None:
-        """Tells of something as soon as it can't be undone."""
-        if not self._host.withhold(what):
-            self._tell(what)
+    def _emit_when_durable(self, item: Effect | TimerKey) -> None:
+        """Records an effect or timer once earlier writes are durable, so no crash can undo it."""
+        if not self._host.withhold(item):
+            self._tell(item)
 
     def _announce(self, now_us: int, message: Message) -> None:
         self._record(self._messages.record(now_us, self.id, message))
@@ -326,10 +324,10 @@ class Driver:
         if shown is not None:
             self._record(shown)
 
-    def _tell(self, what: Effect | TimerKey) -> None:
-        if not isinstance(what, Answer):
-            self._record(RECORDS[type(what)](self.now_us(), self.id, what))
-        elif record := self.user.record(self.now_us(), self.id, what):
+    def _tell(self, item: Effect | TimerKey) -> None:
+        if not isinstance(item, Answer):
+            self._record(RECORDS[type(item)](self.now_us(), self.id, item))
+        elif record := self.user.record(self.now_us(), self.id, item):
             self._record(record)
 
     def _record(self, record: Record) -> None:
@@ -337,5 +335,5 @@ class Driver:
 
     @property
     def backlog(self) -> tuple[int, int]:
-        """(events that wait to be handled, writes that wait for an fsync)"""
+        """(unhandled events, writes that wait for an fsync)"""
         return self._ingress.waiting, self._files.appended - self._files.synced

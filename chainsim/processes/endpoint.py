@@ -1,8 +1,8 @@
-"""The lines of one node to others: frames over TLS 1.3, with certificates on both sides.
+"""A node's links to its peers: framed messages over mutually authenticated TLS 1.3.
 
-There is one connection between two nodes. If it breaks, the side that opened it does so again, and
-waits longer each time. What is sent meanwhile waits, up to a limit. A message may get lost with its
-connection: protocols send again what is missing.
+Two nodes share one connection. If it breaks, the side that opened it reconnects with exponential
+backoff, and outgoing messages queue up to a limit. Messages may be lost with a connection; the
+protocols retransmit.
 """
 
 from __future__ import annotations
@@ -31,45 +31,44 @@ LOOPBACK: Final = "127.0.0.1"
 HANDSHAKE_S: Final = 20
 """A peer that isn't admitted by then is disconnected."""
 HANDSHAKES: Final = 64
-"""Connections that aren't admitted yet, beyond one for each known peer. A further one displaces the
-oldest, so that idle connections keep nobody out."""
+"""Limit on pending inbound handshakes, plus one for each known peer. Beyond it the oldest is
+closed, so that idle connections can't block peers."""
 MOST_GREETING_BYTES: Final = 1 << 20
 STALLED_S: Final = 60
-"""A peer that takes or sends nothing for so long is disconnected."""
+"""A peer that reads or sends nothing for this long is disconnected."""
 IDLE_S: Final = 5
-"""A line without messages carries an empty frame so often, so that a dead machine is noticed."""
-FIRST_PAUSE_S: Final = 0.05
-"""Before a connection is tried again. It doubles …"""
-LONGEST_PAUSE_S: Final = 1.0
-"""… up to this."""
+"""Interval of the empty keep-alive frames that reveal a dead peer."""
+MIN_BACKOFF_S: Final = 0.05
+"""Initial delay before reconnecting; it doubles with each failure."""
+MAX_BACKOFF_S: Final = 1.0
 MOST_WAITING_BYTES: Final = 2 * MAX_MESSAGE_BYTES
-"""Of what waits for one peer. Beyond that the oldest consensus messages go first, which are sent
-again anyway; then requests and replies."""
+"""Size limit of one peer's send queue. On overflow the oldest consensus messages are dropped first,
+because they are retransmitted; then requests and replies."""
 STALE_S: Final = 1.0
-"""How long a message waits for a connection."""
+"""Time after which a message queued for a disconnected peer is dropped."""
 CHUNK: Final = 1 << 16
 
 Connect = Callable[[], Awaitable[trio.abc.Stream]]
 """Opens a stream to a peer. Raises ``OSError``."""
 Lost = Callable[[str, str], None]
-"""Called with (type, cause) of a message that goes no further."""
+"""Callback for a dropped message: (message type, cause)."""
 
-_ENDS: Final = (
+_CONNECTION_ERRORS: Final = (
     trio.BrokenResourceError,
     trio.ClosedResourceError,
     trio.TooSlowError,
     Stranger,
     WrongFrame,
 )
-"""What ends one connection, and nothing else."""
+"""Errors that close one connection without stopping the node."""
 _GREETINGS: Final = msgspec.msgpack.Decoder(Greeting)
 
 _Queue = deque[tuple[float, str, bytes]]
-"""(since when, type, frame)"""
+"""Entries are (time queued, message type, frame)."""
 
 
 class Line:
-    """What waits to be sent to one peer, over whichever connection there is."""
+    """Outgoing messages for one peer; the queue survives reconnections."""
 
     def __init__(self, lost: Lost) -> None:
         self._lost: Final = lost
@@ -79,7 +78,7 @@ class Line:
         self._more = trio.Event()
 
     def put(self, kind: str, payload: bytes) -> None:
-        """Adds a message, and drops others if there is no room."""
+        """Queues a message, dropping the oldest ones on overflow."""
         data = frame(payload)
         self._queues[kind in (Request.TYPE, Reply.TYPE)].append((trio.current_time(), kind, data))
         self.bytes += len(data)
@@ -88,7 +87,7 @@ class Line:
         self._more.set()
 
     def expire(self) -> None:
-        """Drops what has waited too long for a connection."""
+        """Drops messages that have been queued for longer than ``STALE_S``."""
         for queue in self._queues:
             while queue and queue[0][0] < trio.current_time() - STALE_S:
                 self._drop(queue, "down")
@@ -99,7 +98,7 @@ class Line:
         self._lost(kind, cause)
 
     async def take(self) -> bytearray:
-        """The next message, with those after it that fit into one write."""
+        """Waits for messages, and returns as many frames as fit into one write."""
         if not self.bytes:
             self._more = trio.Event()
             await self._more.wait()
@@ -111,7 +110,7 @@ class Line:
         return taken or bytearray(frame(b""))
 
     def wake(self) -> None:
-        """Has ``take`` return, with an empty frame if nothing waits."""
+        """Makes ``take`` return, with a keep-alive frame if the queue is empty."""
         self._more.set()
 
 
@@ -119,12 +118,12 @@ class _Connection(msgspec.Struct):
     peer: Peer
     stream: trio.abc.Stream
     unsent_s: int = 0
-    """Since the last write ended, in steps of ``IDLE_S``."""
+    """Seconds since the last completed write, in steps of ``IDLE_S``."""
     unheard_s: int = 0
 
 
 class Endpoint:
-    """Sends to admitted peers, and takes what they send."""
+    """Manages a node's connections, and exchanges messages with admitted peers."""
 
     def __init__(
         self,
@@ -133,19 +132,19 @@ class Endpoint:
         take: Callable[[NodeId, bytes], Awaitable[None]],
         lost: Lost,
     ) -> None:
-        """``take`` is given each message and who sent it; as long as it waits, nothing more is read
-        from there. It raises ``WrongFrame`` for what is no message."""
+        """``take(sender, payload)`` receives each message; reading from that peer pauses until it
+        returns. It raises ``WrongFrame`` for an invalid payload."""
         self._identity: Final = identity
         self._gate: Final = gate
         self._take: Final = take
         self._lost: Final = lost
-        self._lines: Final[dict[NodeId, Line]] = defaultdict(lambda: Line(lost))
+        self._send_queues: Final[dict[NodeId, Line]] = defaultdict(lambda: Line(lost))
         self._current: Final[dict[NodeId, trio.CancelScope]] = {}
-        """The connection in use."""
+        """The cancel scope of each peer's current connection."""
         self._handshakes: Final[list[trio.CancelScope]] = []
-        """Of connections that others opened, the oldest first."""
+        """Pending inbound handshakes, oldest first."""
         self.refused: Final[Counter[str]] = Counter()
-        """Connections that were closed from here, by cause."""
+        """Number of connections that this node closed, by cause."""
 
     @property
     def connected(self) -> Collection[NodeId]:
@@ -153,24 +152,24 @@ class Endpoint:
         return self._current.keys()
 
     def send(self, to: NodeId, kind: str, payload: bytes) -> None:
-        """Hands over a message; it never waits."""
+        """Queues a message for a peer, without blocking."""
         if to not in self._gate.keys:
             self._lost(kind, "unknown")
             return
-        line = self._lines[to]
+        queue = self._send_queues[to]
         if to not in self._current:
-            line.expire()
-        line.put(kind, payload)
+            queue.expire()
+        queue.put(kind, payload)
 
     # Connections
 
     async def answer(self, stream: trio.abc.Stream) -> None:
-        """Serves whoever connected, until that ends."""
+        """Serves an inbound connection until it closes."""
         await self._serve(stream, None)
 
     async def call(self, peer: NodeId, connect: Connect) -> None:
-        """Keeps up a connection to ``peer``, for ever."""
-        pause_s, reached = FIRST_PAUSE_S, True
+        """Connects to ``peer``, and reconnects until cancelled."""
+        pause_s, reached = MIN_BACKOFF_S, True
         while True:
             began_s = trio.current_time()
             try:
@@ -183,13 +182,13 @@ class Endpoint:
             else:
                 reached = True
                 await self._serve(stream, peer)
-            if trio.current_time() - began_s > LONGEST_PAUSE_S:
-                pause_s = FIRST_PAUSE_S
+            if trio.current_time() - began_s > MAX_BACKOFF_S:
+                pause_s = MIN_BACKOFF_S
             await trio.sleep(pause_s)
-            pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
+            pause_s = min(2 * pause_s, MAX_BACKOFF_S)
 
     async def _serve(self, stream: trio.abc.Stream, wanted: NodeId | None) -> None:
-        """Has both sides show their keys, then carries messages."""
+        """Authenticates the peer, then exchanges messages until the connection closes."""
         context = self._identity.answering if wanted is None else self._identity.calling
         secured: trio.SSLStream[Any] = trio.SSLStream(
             stream, context, server_side=wanted is None, https_compatible=True
@@ -198,8 +197,8 @@ class Endpoint:
         try:
             peer = await self._admit(secured, wanted)
             who = peer.id
-            await self._carry(peer, secured)
-        except _ENDS as error:
+            await self._exchange(peer, secured)
+        except _CONNECTION_ERRORS as error:
             if cause := _cause(error):
                 self.refused[cause] += 1
                 reason = "" if cause == "too-slow" else str(error.__cause__ or error)
@@ -219,7 +218,7 @@ class Endpoint:
         raise trio.TooSlowError
 
     async def _greet(self, peer: Peer, stream: trio.abc.Stream, *, calls: bool) -> None:
-        """Both learn the committees that the other knows, then say whether they admit it."""
+        """Exchanges proofs of newer committees, then each side's admission decision."""
         heard: Greeting | None = None
         for speaks in (calls, not calls) * 2:
             if speaks:
@@ -237,25 +236,25 @@ class Endpoint:
         if not self._gate.admits(peer):
             raise Stranger(f"this key of {peer.id} isn't in force")
 
-    async def _carry(self, peer: Peer, stream: trio.abc.Stream) -> None:
-        """Both ways, until the stream ends or the peer has a newer one."""
+    async def _exchange(self, peer: Peer, stream: trio.abc.Stream) -> None:
+        """Sends and receives until the stream closes or a newer connection replaces it."""
         connection = _Connection(peer, stream)
         ended: list[Exception] = []
 
         async def until_gone(way: Callable[[_Connection], Awaitable[None]]) -> None:
             try:
                 await way(connection)
-            except _ENDS as error:
+            except _CONNECTION_ERRORS as error:
                 ended.append(error)
             scope.cancel()
 
         if peer.id in self._current:
             self._current[peer.id].cancel()
-        self._lines[peer.id].expire()
+        self._send_queues[peer.id].expire()
         log.info("peer-connected", peer=peer.id)
         async with trio.open_nursery() as nursery:
             scope = self._current[peer.id] = nursery.cancel_scope
-            for way in (self._sending, self._receiving, self._watching):
+            for way in (self._send_loop, self._receive_loop, self._watchdog):
                 nursery.start_soon(until_gone, way)
         if self._current.get(peer.id) is scope:
             del self._current[peer.id]
@@ -263,15 +262,15 @@ class Endpoint:
         if ended:
             raise ended[0]
 
-    async def _sending(self, connection: _Connection) -> None:
-        line = self._lines[connection.peer.id]
+    async def _send_loop(self, connection: _Connection) -> None:
+        queue = self._send_queues[connection.peer.id]
         while True:
-            data = await line.take()
+            data = await queue.take()
             self._check(connection.peer)
             await connection.stream.send_all(data)
             connection.unsent_s = 0
 
-    async def _receiving(self, connection: _Connection) -> None:
+    async def _receive_loop(self, connection: _Connection) -> None:
         frames = Frames(MAX_MESSAGE_BYTES)
         while data := await connection.stream.receive_some(CHUNK):
             connection.unheard_s = 0
@@ -279,10 +278,10 @@ class Endpoint:
             for payload in filter(None, frames.feed(data)):
                 await self._take(connection.peer.id, payload)
 
-    async def _watching(self, connection: _Connection) -> None:
-        """Cheaper than a deadline for each read and write."""
+    async def _watchdog(self, connection: _Connection) -> None:
+        """Sends keep-alives and detects a stalled peer; cheaper than a deadline for each I/O."""
         while max(connection.unsent_s, connection.unheard_s) <= STALLED_S:
-            self._lines[connection.peer.id].wake()
+            self._send_queues[connection.peer.id].wake()
             await trio.sleep(IDLE_S)
             connection.unsent_s += IDLE_S
             connection.unheard_s += IDLE_S
@@ -290,7 +289,7 @@ class Endpoint:
 
 
 def _cause(error: Exception) -> str:
-    """Why a connection was closed from here; empty if it only broke."""
+    """The reason for which this node closed a connection; empty if the connection broke."""
     if isinstance(error, Stranger):
         return "stranger"
     if isinstance(error, WrongFrame):

@@ -1,9 +1,8 @@
-"""A node's disk as files of a folder, with the bytes of ``docs/internals/disk.md``.
+"""Stores a node's disk as real files, in the format of ``docs/internals/disk.md``.
 
-Writes are appended in memory. An fsync takes all of them: ``start`` hands over what a worker thread
-is to do (``Flush.sync``), and ``complete`` says that it is done. The marks follow afterwards
-(``Flush.mark``), as nobody has to wait for them: until then they say less than is durable, never
-more.
+Writes are buffered in memory. ``Files.flush`` hands all of them to a worker thread, which calls
+``Flush.sync``. The superblock's durability marks are written later (``Flush.mark``), because no
+message waits for them: they may understate how much is durable, but never overstate it.
 """
 
 from __future__ import annotations
@@ -29,9 +28,9 @@ class _File:
         self._owner: Final = owner
         self.area: Final = area
         self.mark = mark
-        """Where it ends once everything is written."""
+        """The file's end position, including buffered writes."""
         self.appended = bytearray()
-        """What is to be added at its end, or a whole file to take its place."""
+        """Buffered bytes to append, or a complete replacement file after a compaction."""
 
     def write(self, write: Write) -> None:
         generation, records, length = self.mark.generation, self.mark.records, self.mark.length
@@ -47,7 +46,7 @@ class _File:
 
 
 class Flush:
-    """What one fsync writes; for a worker thread."""
+    """The buffered writes that one fsync covers; safe to pass to a worker thread."""
 
     def __init__(self, folder: Path, files: list[_File], superblock: Superblock) -> None:
         self._folder: Final = folder
@@ -56,7 +55,7 @@ class Flush:
             for file in files
             if file.appended
         ]
-        """(file, bytes, where they begin); at 0 they are a whole file, to replace the old one."""
+        """(file, data, offset); at offset 0 the data replaces the file."""
         self.superblock: Final = superblock
         for file in files:
             file.appended = bytearray()
@@ -68,18 +67,18 @@ class Flush:
                 _write(self._folder / area, data, offset, 0)
 
     def sync(self) -> None:
-        """Makes everything durable. Raises ``OSError``; it may be called again then, because it
-        writes all bytes anew."""
+        """Writes and fsyncs the data. Raises ``OSError``; a retry is safe, because it rewrites all
+        bytes."""
         for area, data, offset in self._parts:  # the vote log first: blocks rest on it
             if offset:
                 _write(self._folder / area, data, offset, 0, sync=True)
             else:
                 replace_file(self._folder / area, data)
 
-    def mark(self, *, for_good: bool = False) -> None:
-        """Notes how far the files are durable. Raises ``OSError``."""
+    def mark(self, *, sync_folder: bool = False) -> None:
+        """Records in the superblock how far the files are durable. Raises ``OSError``."""
         data = durable.write_superblock(self.superblock)
-        replace_file(self._folder / durable.SUPERBLOCK, data, for_good=for_good)
+        replace_file(self._folder / durable.SUPERBLOCK, data, sync_folder=sync_folder)
 
 
 class Files(Disk):
@@ -95,22 +94,22 @@ class Files(Disk):
         self._files: dict[Area, _File] = {}
 
     def format(self) -> None:
-        """An operator prepares the disk, once, for a key that has never signed anything."""
+        """Creates empty files. Only safe for a key that has never signed anything."""
         self._folder.mkdir(parents=True, exist_ok=True)
         marks: dict[str, Mark] = {}
         for area in self._formats:
             data = wal.new_file(FileId(self._owner, area))
             replace_file(self._folder / area, data)
             marks[area] = Mark(wal.FIRST_GENERATION, 0, len(data))
-        Flush(self._folder, [], Superblock(self._owner, False, marks)).mark(for_good=True)
+        Flush(self._folder, [], Superblock(self._owner, False, marks)).mark(sync_folder=True)
 
     def image(self) -> dict[str, bytes]:
-        """The files, by name."""
+        """The contents of all files, by name."""
         return {path.name: path.read_bytes() for path in self._folder.glob("*") if path.is_file()}
 
     def open(self) -> Found:
-        """What a process finds that starts. Unusable ends are cut off, and what is left is synced.
-        If the vote log is ``forgotten``, nothing may be done with the key. Raises ``OSError``."""
+        """Recovers the files at boot: truncates damaged tails and syncs the rest. If the result is
+        ``forgotten``, the key must not sign again. Raises ``OSError``."""
         image = self.image()
         found = durable.find(image, self._owner, self._formats)
         if found.forgotten:
@@ -129,7 +128,7 @@ class Files(Disk):
             mark = Mark(generation, len(reading.records), len(data))
             self._files[area] = _File(self._owner, area, mark)
         _fsync(self._folder)
-        self.flush().mark(for_good=True)
+        self.flush().mark(sync_folder=True)
         return found
 
     def append(self, write: Write) -> None:
@@ -137,31 +136,30 @@ class Files(Disk):
         self._files[write.area].write(write)
 
     def flush(self) -> Flush:
-        """What the fsync is to write that starts now."""
+        """Takes the buffered writes for the next fsync."""
         files = list(self._files.values())
         marks: dict[str, Mark] = {file.area: file.mark for file in files}
         return Flush(self._folder, files, Superblock(self._owner, True, marks))
 
 
 def _generation(image: Mapping[str, bytes], owner: NodeId, area: Area) -> int:
-    """Of a file whose header can't be read: the one that its mark names."""
+    """A file's generation according to the superblock, for use when its header is unreadable."""
     superblock = durable.read_superblock(image[durable.SUPERBLOCK], owner)
     mark = superblock.marks.get(area) if superblock is not None else None
     return mark.generation if mark is not None else 0
 
 
-def replace_file(path: Path, data: bytes, *, for_good: bool = True) -> None:
-    """Writes a new file beside ``path``, syncs it, and puts it there: who boots finds the old one
-    or the new one, and after this ``for_good`` the new one."""
+def replace_file(path: Path, data: bytes, *, sync_folder: bool = True) -> None:
+    """Replaces ``path`` atomically. With ``sync_folder``, the rename is durable on return."""
     new = path.with_name(path.name + durable.NEW_SUFFIX)
     _write(new, data, 0, os.O_CREAT | os.O_TRUNC, sync=True)
     new.rename(path)
-    if for_good:
+    if sync_folder:
         _fsync(path.parent)
 
 
 def _write(path: Path, data: bytes, offset: int, flags: int, *, sync: bool = False) -> None:
-    """With few system calls: after each, a worker thread has to win the interpreter back."""
+    """Writes at ``offset`` with few system calls, because each one must reacquire the GIL."""
     descriptor = os.open(path, os.O_WRONLY | flags, 0o600)
     try:
         done = 0

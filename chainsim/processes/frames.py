@@ -1,4 +1,4 @@
-"""Messages on a stream: each is its length (4 bytes, big-endian), then so many bytes."""
+"""Message framing for streams: a 4-byte big-endian length, then the payload."""
 
 from __future__ import annotations
 
@@ -11,47 +11,46 @@ _LENGTH: Final = struct.Struct(">I")
 
 
 class WrongFrame(Exception):
-    """What came is no message: the stream is of no use any more."""
+    """A frame is oversized or undecodable, so the stream must be closed."""
 
 
 def frame(payload: bytes) -> bytes:
-    """``payload`` as it travels."""
+    """Prefixes ``payload`` with its length."""
     return _LENGTH.pack(len(payload)) + payload
 
 
 class Frames:
-    """Cuts what arrives into payloads."""
+    """Incremental parser that splits a byte stream into payloads."""
 
-    def __init__(self, most: int) -> None:
-        """``most``: the length of the longest payload that is taken."""
-        self._most: Final = most
+    def __init__(self, max_bytes: int) -> None:
+        self._max_bytes: Final = max_bytes
         self._data: Final = bytearray()
 
     def feed(self, data: bytes | bytearray) -> list[bytes]:
         """The payloads that ``data`` completes. Raises ``WrongFrame`` for one that is too long, as
         soon as its length is known."""
-        held = self._data
-        held += data
+        buffer = self._data
+        buffer += data
         found = []
         start = 0
-        while len(held) - start >= _LENGTH.size:
-            (length,) = _LENGTH.unpack_from(held, start)
-            if length > self._most:
-                raise WrongFrame(f"{length:,} bytes, and {self._most:,} are allowed")
+        while len(buffer) - start >= _LENGTH.size:
+            (length,) = _LENGTH.unpack_from(buffer, start)
+            if length > self._max_bytes:
+                raise WrongFrame(f"{length:,} bytes, and {self._max_bytes:,} are allowed")
             end = start + _LENGTH.size + length
-            if end > len(held):
+            if end > len(buffer):
                 break
-            found.append(bytes(held[start + _LENGTH.size : end]))
+            found.append(bytes(buffer[start + _LENGTH.size : end]))
             start = end
-        del held[:start]
+        del buffer[:start]
         return found
 
 
-async def receive_one(stream: trio.abc.ReceiveStream, most: int) -> bytes:
-    """The next payload, and no byte beyond it. Raises ``WrongFrame``, and what ``stream`` does."""
+async def receive_one(stream: trio.abc.ReceiveStream, max_bytes: int) -> bytes:
+    """Reads exactly one frame's payload. Raises ``WrongFrame`` and the stream's errors."""
     (length,) = _LENGTH.unpack(await _exactly(stream, _LENGTH.size))
-    if length > most:
-        raise WrongFrame(f"{length:,} bytes, and {most:,} are allowed")
+    if length > max_bytes:
+        raise WrongFrame(f"{length:,} bytes, and {max_bytes:,} are allowed")
     return await _exactly(stream, length)
 
 

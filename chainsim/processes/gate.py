@@ -1,10 +1,10 @@
-"""Decides who may talk to a node: whoever holds the key that is known for its name.
+"""Admission control: a peer may connect if it proves the key that is known for its name.
 
-A member's key is that of the newest committee. Others must be in the list of peers, with the key
-that is listed or that last had their seat; a validator also admits parties by their key in the
-ledger. Before either side decides, both show the ends of epochs that the other one lacks (rule
-29). Anybody gets that far and no further. So a member that was away while all keys changed still
-finds the committee in office.
+A member's key comes from the newest committee. Other nodes must be in the peer list, with the
+listed key or their last key as a member. Validators also admit parties by their key in the ledger.
+Before admission, both sides exchange the epoch proofs that the other lacks (rule 29), so a member
+that was offline while all keys changed still learns the current committee. A peer that isn't
+admitted gets nothing else.
 """
 
 from __future__ import annotations
@@ -26,24 +26,24 @@ from nodes.validator import Validator
 from scenarios.schema import client_id
 
 MOST_EPOCHS: Final = 16
-"""In one greeting. A node that is further behind learns the rest when it connects again."""
+"""Epoch proofs per greeting. A node that is further behind gets the rest on reconnecting."""
 
 
 class Greeting(msgspec.Struct, frozen=True):
-    """Each side sends two, in turns, before any message."""
+    """Handshake message after TLS. The two sides alternate, and send two each."""
 
     chain: bytes
     clock_us: int
     epoch: int
-    """The newest that the sender has had proven."""
+    """The newest epoch for which the sender has a proof."""
     ends: Annotated[tuple[CertifiedState, ...], msgspec.Meta(max_length=MOST_EPOCHS)]
-    """Of the epochs from the receiver's on."""
+    """Certified final states of the epochs from the receiver's epoch on."""
     admits: bool
     """Whether the sender knows the receiver's key."""
 
 
 class Gate:
-    """The keys that one node accepts."""
+    """Tracks the peer keys that one node accepts."""
 
     def __init__(
         self,
@@ -58,36 +58,36 @@ class Gate:
         self._clock_us: Final = clock_us
         self._proven: Final = Configurations(spec.genesis.committee, self._chain, spec.verifier)
         self._listed: Final = listed
-        self._keepers: Final = spec.directory
+        self._ledger_nodes: Final = spec.directory
         self.keys: Final = dict(listed)
-        """By name."""
+        """The accepted public key of each peer."""
         self._committee = spec.genesis.committee
-        """The newest one."""
-        self._seat(spec.genesis.committee)
+        """The newest known committee."""
+        self._adopt(spec.genesis.committee)
 
     def admits(self, peer: Peer) -> bool:
-        """Whether messages may go to and from it now."""
+        """Whether the peer holds the key that is currently valid for its name."""
         node = self._node
         if node.committee.epoch > self._committee.epoch:
             while self._learn(self._ends(self._proven.newest.epoch)):
                 pass  # for the last keys of those who have left since
-            self._seat(node.committee)
+            self._adopt(node.committee)
         if peer.id not in self._committee and peer.id not in self._listed:
             name = peer.id.partition(".")[0]
             party = node.ledger.get("party", name) if isinstance(node, Validator) else None
-            if party is None or peer.id != client_id(name, self._keepers):
+            if party is None or peer.id != client_id(name, self._ledger_nodes):
                 return False
             self.keys[peer.id] = party.public_key
         return peer.id != node.id and self.keys.get(peer.id) in peer.keys
 
     def greeting(self, peer: Peer, heard: Greeting | None) -> Greeting:
-        """What to tell a peer whose last greeting was ``heard``."""
+        """Builds the next greeting for a peer whose last greeting was ``heard``."""
         admits = self.admits(peer)
         ends = () if heard is None else self._ends(heard.epoch)
         return Greeting(self._chain, self._clock_us(), self._proven.newest.epoch, ends, admits)
 
     def hear(self, peer: Peer, greeting: Greeting) -> None:
-        """Learns the committees that it proves. Raises ``Stranger``."""
+        """Learns the committees that a peer's greeting proves. Raises ``Stranger``."""
         if greeting.chain != self._chain:
             raise Stranger(f"{peer.id} belongs to another network: its genesis differs")
         self._learn(greeting.ends)
@@ -102,7 +102,7 @@ class Gate:
         return tuple(each for each in states if each.state.epoch > epoch)[:MOST_EPOCHS]
 
     def _learn(self, ends: tuple[CertifiedState, ...]) -> bool:
-        """Whether any of them was news."""
+        """Verifies and adopts epoch proofs; returns whether the known epoch advanced."""
         proven = self._proven
         before = proven.newest
         for end in ends:
@@ -111,10 +111,10 @@ class Gate:
             if len(end.proof) > proven.newest.n or not proven.is_valid(end):
                 break
             proven.learn(end)
-            self._seat(proven.newest)
+            self._adopt(proven.newest)
         return proven.newest is not before
 
-    def _seat(self, committee: Committee) -> None:
+    def _adopt(self, committee: Committee) -> None:
         if committee.epoch >= self._committee.epoch:
             self._committee = committee
             self.keys.update((member.id, member.public_key) for member in committee.members)

@@ -1,7 +1,7 @@
-"""The trace of one process: a file of frames, which others read while it grows.
+"""The trace of one process: an append-only file of frames that can be read while it grows.
 
-The process hands its entries to the operating system before the messages leave that follow from
-them. So after a SIGKILL the journal has everything that another node may have heard of.
+Entries reach the operating system before the messages that they describe are sent. After a SIGKILL,
+the journal therefore covers everything that another node may have received.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Traffic(msgspec.Struct):
     causes: dict[str, int] = {}
 
     def drop(self, kind: str, cause: str, count: int = 1) -> None:
-        """A message goes no further."""
+        """Counts dropped messages of one type and cause."""
         add(self.dropped, kind, count)
         add(self.causes, cause, count)
 
@@ -58,7 +58,7 @@ class Traffic(msgspec.Struct):
         return total
 
     def counts(self) -> MessageCounts:
-        """For a summary. What was lost with a process or a connection counts as in flight."""
+        """Totals for the summary. Messages lost with a process or connection count as in flight."""
         open_ = sum(self.sent.values()) - sum(self.delivered.values()) - sum(self.dropped.values())
         return MessageCounts(
             self.sent, self.delivered, self.dropped, self.causes, max(0, -open_), max(0, open_)
@@ -66,67 +66,67 @@ class Traffic(msgspec.Struct):
 
 
 def add(counts: dict[str, int], name: str, more: int = 1) -> None:
-    """One more of ``name``."""
+    """Increments ``counts[name]``, starting from zero."""
     counts[name] = counts.get(name, 0) + more
 
 
 class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Where a validator or an observer stands."""
+    """The reported state of a validator or an observer."""
 
     status: NodeStatus
     members: tuple[Member, ...] = ()
-    """Of the committee in force there."""
+    """Members of the node's current committee."""
     changing: bool = False
     """Whether a change of the committee is ordered and not in force yet."""
     halted: str = ""
     events: int = 0
-    """That wait to be handled."""
+    """Number of unhandled events."""
     writes: int = 0
-    """That wait for an fsync."""
+    """Number of writes that wait for an fsync."""
 
 
 class Report(msgspec.Struct, frozen=True, tag="report"):
-    """Comes at intervals. No later record is of a time before ``at_us``."""
+    """Periodic status entry of a process. No later record has a time before ``at_us``."""
 
     at_us: int
-    """By the monotonic clock, like all records."""
+    """Monotonic time, as in all records."""
     clock_us: int
-    """The same moment by the wall clock."""
+    """Wall-clock time of the report."""
     cpu_us: int
-    """Used so far."""
+    """CPU time used so far."""
     nodes: dict[NodeId, Standing] = {}
     traffic: Traffic | None = None
-    """None: this and ``nodes`` are as in the report before."""
+    """None if traffic and ``nodes`` are omitted because no node's state changed."""
 
 
 class Reading(msgspec.Struct, frozen=True, tag="reading"):
-    """The ledgers of the process, and what its clients wait for: on request, and when it stops."""
+    """Ledger balances and pending client requests, written on request and at shutdown."""
 
     ledgers: dict[NodeId, LedgerStatus]
     clients: dict[NodeId, str]
 
 
 class Connected(msgspec.Struct, frozen=True, tag="connected"):
-    """Its nodes have reached all whom they call."""
+    """Journal entry: the process has established all its outbound connections."""
 
 
 class Synced(msgspec.Struct, frozen=True, tag="synced"):
-    """How far the files of a node are durable."""
+    """Journal entry: the durable length of each of a node's files."""
 
     node: NodeId
     marks: dict[str, Mark]
 
 
 class Struck(msgspec.Struct, frozen=True, tag="struck"):
-    """The process kills itself, because a fault waited for its disk to be there."""
+    """Journal entry: a disk fault has triggered, and the process is about to kill itself."""
 
     node: NodeId
     boundary: str
-    """full, written or synced"""
+    """The point at which the fault triggered: ``full``, ``written`` or ``synced``."""
 
 
 class Effects(msgspec.Struct, frozen=True, tag="effects"):
-    """What a fault has done in this process since the last such entry (``nodes.touched``)."""
+    """Journal entry: a fault's effects in this process since its last entry (``nodes.touched``)."""
 
     window: tuple[int, int]
     counts: dict[str, int]
@@ -140,7 +140,7 @@ Entry = Record | Note
 
 
 class _Packed(msgspec.Struct, tag="record"):
-    """A record, and apart the object in it whose type depends on the protocol."""
+    """A record whose protocol-dependent field is encoded separately, in ``shared``."""
 
     plain: msgspec.Raw
     shared: msgspec.Raw
@@ -158,12 +158,12 @@ class Journal:
         self._unwritten: Final = bytearray()
 
     def add(self, entry: Entry) -> None:
-        """Takes an entry; ``flush`` writes it."""
+        """Buffers an entry until ``flush``."""
         payload = _encode(_pack(entry) if isinstance(entry, Record) else entry)
         self._unwritten.extend(frame(_checksum(payload) + payload))
 
     def flush(self) -> None:
-        """Raises ``OSError``; the next call goes on where this one failed."""
+        """Writes buffered entries. Raises ``OSError``; the next call resumes the write."""
         while self._unwritten:
             del self._unwritten[: self._file.write(self._unwritten)]
 
@@ -173,7 +173,7 @@ class Journal:
 
 
 def _checksum(payload: bytes) -> bytes:
-    """So that a damaged copy isn't taken for what a validator did."""
+    """CRC-32 of an entry, so that file damage isn't blamed on a validator."""
     return zlib.crc32(payload).to_bytes(4)
 
 
@@ -192,7 +192,7 @@ class Reader:
         self._path: Final = path
         self._offset = 0
         self._is_torn = False
-        """Whether an entry was damaged, as only the last one may be."""
+        """Whether an entry had a wrong checksum, which is tolerated only at the end."""
         self._frames: Final = Frames(MOST_ENTRY_BYTES)
         self._entries: Final = msgspec.msgpack.Decoder(_Packed | Note)
         self._records: Final = msgspec.msgpack.Decoder(AnyRecord | CertificatesShown | _Proposed)

@@ -11,11 +11,11 @@ from functools import partial
 from typing import Final, TextIO
 
 BURST: Final = 10
-"""Warnings and errors of one event in ``QUIET_S``. Further ones are only counted, so that strangers
-can't fill a disk."""
+"""Limit on warnings or errors per event name in ``QUIET_S``. Further ones are only counted, so that
+unauthenticated peers can't fill the disk."""
 QUIET_S: Final = 10
-LONGEST_FIELD: Final = 400
-"""Characters; some fields quote what a peer sent."""
+MAX_FIELD_LENGTH: Final = 400
+"""Limit in characters, because some fields quote peer input."""
 
 _LOGGER: Final = logging.getLogger("chainsim.node")
 _LOGGER.addHandler(logging.NullHandler())
@@ -34,22 +34,22 @@ error: Final = partial(event, logging.ERROR)
 def write_to(stream: TextIO, node: str, level: str, *, as_json: bool) -> None:
     """From now on, events of ``level`` and above go to ``stream``."""
     handler = logging.StreamHandler(stream)
-    handler.setFormatter(_Lines(node, as_json=as_json))
-    handler.addFilter(_Bursts())
-    handler.addFilter(lambda _: _has_room(stream))
+    handler.setFormatter(_LineFormatter(node, as_json=as_json))
+    handler.addFilter(_RateLimit())
+    handler.addFilter(lambda _: _is_writable(stream))
     _LOGGER.handlers = [handler]
     _LOGGER.setLevel(level.upper())
 
 
-def _has_room(stream: TextIO) -> bool:
-    """A pipe that nobody reads costs lines, and doesn't stop the validator."""
+def _is_writable(stream: TextIO) -> bool:
+    """Whether a write would not block. A full pipe drops lines instead of stalling the node."""
     try:
         return bool(select.select((), (stream,), (), 0)[1])
     except (OSError, ValueError):  # not a file of the system
         return True
 
 
-class _Lines(logging.Formatter):
+class _LineFormatter(logging.Formatter):
     def __init__(self, node: str, *, as_json: bool) -> None:
         super().__init__()
         self._node: Final = node
@@ -60,7 +60,7 @@ class _Lines(logging.Formatter):
         time = moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
         level = record.levelname.lower()
         fields = {
-            name: value[:LONGEST_FIELD] if isinstance(value, str) else value
+            name: value[:MAX_FIELD_LENGTH] if isinstance(value, str) else value
             for name, value in vars(record)["fields"].items()
             if value != ""
         }
@@ -75,11 +75,11 @@ def _quoted(text: str) -> str:
     return text if re.fullmatch(r"[\w.:/-]+", text, re.ASCII) else json.dumps(text)
 
 
-class _Bursts(logging.Filter):
+class _RateLimit(logging.Filter):
     def __init__(self) -> None:
         super().__init__()
         self._seen: Final[dict[object, tuple[float, int]]] = {}
-        """By event: (since when, how many)."""
+        """(window start, count) by event name."""
 
     def filter(self, record: logging.LogRecord) -> bool:
         if record.levelno < logging.WARNING:

@@ -15,7 +15,7 @@ from nodes.validator import Validator
 
 
 def standings(drivers: Iterable[Driver]) -> dict[NodeId, Standing]:
-    """Of validators and observers."""
+    """The current state of each validator and observer among ``drivers``."""
     found = {}
     for driver in drivers:
         node = driver.node
@@ -29,7 +29,7 @@ def standings(drivers: Iterable[Driver]) -> dict[NodeId, Standing]:
 
 
 def reading(drivers: Collection[Driver]) -> Reading:
-    """The balances of validators, and what clients wait for."""
+    """Captures the balances of validators and the pending requests of clients."""
     return Reading(
         {d.id: ledger_status(d.node) for d in drivers if isinstance(d.node, Validator)},
         {d.id: d.node.waits_for() for d in drivers if isinstance(d.node, Client)},

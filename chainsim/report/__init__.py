@@ -1,17 +1,13 @@
-"""Pictures of a recorded run: an HTML page that opens offline, and a trace for Perfetto.
+"""Reports on recorded runs: an offline HTML page, slides, a Perfetto trace, and comparisons.
 
-How a report comes about:
+The HTML page is built in three steps:
 
-1. ``observed`` executes the run's scenario again with its messages traced, holds the records
-   against the recording (``chainsim.runs.replay``), and lets collectors listen: ``messages`` (what
-   the space-time diagram draws, thinned), ``timeline`` (views, heights, what happened),
-   ``workload`` (traffic, CPU, finality).
-2. ``spacetime`` (before its ``backdrop``), ``charts`` and ``load_charts`` make Bokeh figures of
-   what was collected, which look as ``style`` says. ``tables`` has what the page says in words and
-   numbers, which are those of ``summary.json``; ``ledger`` reads the chain.
-3. ``page`` puts them into one file, with everything that a browser needs inside it.
+- ``observed`` replays the run with message tracing, verifies it against the recording, and feeds
+  the collectors ``messages``, ``timeline`` and ``workload``.
+- ``spacetime``, ``charts`` and ``load_charts`` draw Bokeh figures. ``narrative`` and ``tables``
+  take text and numbers from ``summary.json``, and ``ledger`` reads the chain.
+- ``page`` combines them into one self-contained file.
 
-``perfetto`` writes what was collected as a trace instead; ``differences`` compares what several
-runs left, and executes nothing. Collectors consume trace records and nothing else (law 4). Bokeh
-and Jinja2 are the extra ``report``: what imports them is imported only to draw a page.
+Collectors only consume trace records. Bokeh, Jinja2 and Matplotlib come with the extra ``report``,
+so modules that need them are imported lazily.
 """

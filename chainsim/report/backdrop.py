@@ -14,7 +14,7 @@ COLUMNS: Final = ("text", "left", "right", "top", "bottom")
 
 
 def lanes_of(observed: Observed) -> dict[str, int]:
-    """Node -> its y: validators on top, with twice the room."""
+    """The y coordinate of each node's lane. Validators come first, with double spacing."""
     count = len(observed.validators)
     return {
         node: 2 * number if number < count else count + number
@@ -23,36 +23,36 @@ def lanes_of(observed: Observed) -> dict[str, int]:
 
 
 def lowest(lanes: dict[str, int]) -> int:
-    """The y below the last lane."""
+    """The y coordinate just below the last lane."""
     return max(lanes.values(), default=0) + 1
 
 
 def _draw(main: Any, name: str, boxes: list[Box], label: str = "", **look: Any) -> None:
-    """Boxes behind the messages; each shows ``label`` and its text under the pointer."""
+    """Draws boxes behind the messages, with ``label`` and each box's text as a tooltip."""
     source = style.table(COLUMNS, boxes)
     quads = main.quad(*COLUMNS[1:], source=source, level="underlay", name=name, **look)
     style.hover(main, [quads], [(label, "@text")])
 
 
 def primaries(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
-    """A band on the lane of whoever leads, from the first entry into the view to the next's."""
+    """Draws a band on each leader's lane, from the start of its view to the start of the next."""
     every = observed.timeline.leads
     ends = [*(seconds(lead.at_us) for lead in every[1:]), span_s]
     boxes = [
-        (observed.protocol.say(_led(lead)), seconds(lead.at_us), end, y - 0.45, y + 0.45)
+        (observed.protocol.say(_leader_label(lead)), seconds(lead.at_us), end, y - 0.45, y + 0.45)
         for lead, end in zip(every, ends, strict=True)
         if (y := lanes.get(lead.node)) is not None
     ]
     _draw(main, "primaries", boxes, fill_color="#ffd97a", fill_alpha=0.55, line_color=None)
 
 
-def _led(lead: Lead) -> str:
+def _leader_label(lead: Lead) -> str:
     epoch = f" of epoch {lead.epoch}" if lead.epoch else ""
     return f"primary of view {lead.view}{epoch}"
 
 
 def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
-    """Faults, hatched: over all lanes where the network is hit, else on those of the nodes."""
+    """Hatches each fault over the affected nodes' lanes, or over all lanes if it is global."""
     boxes: list[Box] = []
     for fault in observed.summary.effective_faults:
         until = span_s if fault.until_us is None else seconds(fault.until_us)
@@ -91,7 +91,7 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
 
 
 def outages(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
-    """Processes that are down or stand still, in grey."""
+    """Draws grey boxes for the periods in which a process is down or paused."""
     boxes = []
     for outage in observed.timeline.outages:
         if (y := lanes.get(outage.node)) is not None:

@@ -14,21 +14,21 @@ from chainsim.report import style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
 
-LINES: Final = 12
+MAX_CURVES: Final = 12
 """More validators than this are drawn as a band between the lowest and the highest."""
 
-POINTS: Final = 700
-"""Points of one line; more are thinned."""
+MAX_POINTS: Final = 700
+"""Limit on points per curve; longer curves are downsampled."""
 
-DOTS: Final = 4_000
-"""Requests drawn one by one at most: the slowest, and an even choice of the others."""
+MAX_DOTS: Final = 4_000
+"""Limit on requests in the scatter plot, which keeps the slowest and samples the rest."""
 
 
 def heights(observed: Observed) -> Any:
-    """The last block that each validator executed, and under it the view that each is in."""
+    """Plots each validator's executed height over time, above a chart of its views."""
     span_s = seconds(observed.summary.virtual_time_us)
     drawn = style.timed(240, "height", span_s, name="heights")
-    if len(observed.validators) <= LINES:
+    if len(observed.validators) <= MAX_CURVES:
         colours, dashes = cycle(style.SERIES), cycle(style.DASHES)
         for node, points in observed.timeline.heights.items():
             times, values = _steps(points, observed.summary.virtual_time_us)
@@ -42,15 +42,15 @@ def heights(observed: Observed) -> Any:
 
 
 def _steps(points: list[tuple[int, int]], end_us: int) -> tuple[list[float], list[int]]:
-    every = -(-len(points) // POINTS)
+    every = -(-len(points) // MAX_POINTS)
     kept = [*points[::every], *points[-1:]]
     times = [seconds(at_us) for at_us, _ in kept]
     return [*times, seconds(end_us)], [*(height for _, height in kept), kept[-1][1]]
 
 
 def _band(drawn: Any, observed: Observed) -> None:
-    """Lowest and highest of all validators, at even steps of time."""
-    times = np.linspace(0, observed.summary.virtual_time_us, POINTS)
+    """Draws the range between the lowest and highest validator height over time."""
+    times = np.linspace(0, observed.summary.virtual_time_us, MAX_POINTS)
     rows = []
     for points in observed.timeline.heights.values():
         at = np.array([at_us for at_us, _ in points])
@@ -72,7 +72,7 @@ def _band(drawn: Any, observed: Observed) -> None:
 
 
 def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
-    """A row for each validator; hatched while it waits for the view."""
+    """Plots each validator's view as a row of bars, hatched during a view change."""
     nodes, say = observed.validators, observed.protocol.say
     spans = list(observed.timeline.view_spans(observed.summary.virtual_time_us))
     rows = []
@@ -109,7 +109,7 @@ def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
 
 
 def finality(observed: Observed) -> Any:
-    """How long requests took: the distribution, and each one over time. None if none is final."""
+    """Plots finality as a histogram and over time; None if no request became final."""
     rows = observed.workload.finality
     figures = observed.summary.finality_us
     if not rows or figures.p50 is None or figures.p99 is None:
@@ -144,9 +144,9 @@ def finality(observed: Observed) -> Any:
 
 def _requests(observed: Observed) -> Any:
     rows = observed.workload.finality
-    if len(rows) > DOTS:
-        slowest = sorted(rows, key=lambda row: row[1])[-DOTS // 4 :]
-        rows = [*rows[:: -(-len(rows) * 4 // (DOTS * 3))], *slowest]
+    if len(rows) > MAX_DOTS:
+        slowest = sorted(rows, key=lambda row: row[1])[-MAX_DOTS // 4 :]
+        rows = [*rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *slowest]
     drawn = style.timed(
         230,
         "finality (ms)",
@@ -173,12 +173,12 @@ def _requests(observed: Observed) -> Any:
 
 
 def throughput(observed: Observed) -> Any:
-    """Requests wanted by plan, sent for the first time, and final, per second."""
+    """Plots offered, sent and final requests per second."""
     work = observed.workload
     drawn = style.timed(
         210, "requests/s", seconds(observed.summary.virtual_time_us), name="throughput"
     )
-    # Whole pieces of a readable width: single ones are mostly empty.
+    # Merge bins to a readable width, because single bins are mostly empty.
     merge = max(1, -(-work.bins // 80))
     width = seconds(work.bin_us) * merge
     for label, bins, colour, dash in (

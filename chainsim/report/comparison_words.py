@@ -1,4 +1,4 @@
-"""Says in words what differs between runs: what was set otherwise, and what users had of it."""
+"""Describes in plain language how runs differ in outcome and in settings."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from chainsim.report.narrative import narrative
 from chainsim.report.plain_words import listed, within
 from chainsim.results.summary import RunSummary
 
-SETTINGS: Final = 2
-"""Differing settings that are named; more are counted."""
+MAX_SETTINGS: Final = 2
+"""Number of differing settings that are named; the rest are counted."""
 
 PART: Final = re.compile(r"((?:faults|workload)\[\d+\])\..*")
-"""A value of a fault or of a workload."""
+"""Matches the path of a field within a fault or a workload."""
 
 
 def in_words(
     names: Sequence[str], summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]
 ) -> str:
-    """What users had of each run, then what was set otherwise. ``settings``: of each setting that
-    differs its name, then its value in each run."""
+    """Summarises each run's outcome for users, then the differing settings. Each item of
+    ``settings`` is a name followed by its value in each run."""
     answers = [[question(summary) for question in QUESTIONS] for summary in summaries]
     unsafe = any(not c.ok and c.kind in ("safety", "money") for s in summaries for c in s.checks)
     differing = [
@@ -30,15 +30,17 @@ def in_words(
         if len(set(found)) > 1 or (unsafe and QUESTIONS[place] is _money)
     ]
     if not differing:
-        return f"Users were served alike. {_set(summaries, settings)}."
+        return f"Users were served alike. {_differing_settings(summaries, settings)}."
     clauses = [
         f"{name}: {', '.join(answer[place] for place in differing)}"
         for name, answer in zip(names, answers, strict=True)
     ]
-    return f"{'; '.join(clauses)}. {_set(summaries, settings)}."
+    return f"{'; '.join(clauses)}. {_differing_settings(summaries, settings)}."
 
 
-def _set(summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]) -> str:
+def _differing_settings(
+    summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]
+) -> str:
     if len({summary.scenario for summary in summaries}) > 1:
         return "These are runs of different scenarios"
     found: dict[str, str] = {}
@@ -49,8 +51,8 @@ def _set(summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]) -
         else:
             found.setdefault(part[1], "")
     words = [f"{name}{values}" for name, values in found.items()]
-    if len(words) > SETTINGS + 1:
-        words[SETTINGS:] = [f"{len(words) - SETTINGS} more settings"]
+    if len(words) > MAX_SETTINGS + 1:
+        words[MAX_SETTINGS:] = [f"{len(words) - MAX_SETTINGS} more settings"]
     if words:
         return f"The runs differ in {listed(words)}"
     if len({summary.version for summary in summaries}) > 1:

@@ -23,45 +23,45 @@ from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.text.quantities import seconds
 
 ABSENT: Final = "(none)"
-"""What a run doesn't have."""
+"""Placeholder for a value that a run lacks."""
 
 
 class Row(msgspec.Struct, frozen=True):
-    """One thing, as it is in each run."""
+    """One compared quantity, with its value in each run."""
 
     section: str
     name: str
     values: tuple[str, ...]
     change: str = ""
-    """Of two numbers: from the first to the second."""
+    """The difference from the first run to the second, if exactly two numbers are compared."""
 
     @property
     def equal(self) -> bool:
-        """Whether all runs agree on it."""
+        """Whether the value is the same in all runs."""
         return len(frozenset(self.values)) == 1
 
 
-class Parting(msgspec.Struct, frozen=True):
-    """Where a run parts from the first one; ``difference`` is None if it never does."""
+class Divergence(msgspec.Struct, frozen=True):
+    """The first milestone at which a run differs from the first run, if there is one."""
 
     run: str
     difference: Difference | None
     compared: int
-    """Milestones that are equal before."""
+    """Number of equal milestones before the difference."""
 
 
 class Comparison(msgspec.Struct, frozen=True):
-    """All rows, equal ones included."""
+    """The result of comparing runs, including the rows that are equal."""
 
     runs: tuple[str, ...]
     rows: tuple[Row, ...]
-    partings: tuple[Parting, ...]
+    partings: tuple[Divergence, ...]
     words: str = ""
-    """What differs, for people; empty if nothing does."""
+    """Plain-language summary of the differences; empty if there are none."""
 
     @property
     def differing(self) -> tuple[Row, ...]:
-        """Those in which the runs differ."""
+        """The rows whose values differ between runs."""
         return tuple(row for row in self.rows if not row.equal)
 
     @property
@@ -71,15 +71,14 @@ class Comparison(msgspec.Struct, frozen=True):
 
 
 def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
-    """Compares runs, in the order given; ``labels`` name them. Raises ``NoSummary`` for one that
-    left none."""
+    """Compares run folders in the given order, named by ``labels``. Raises ``NoSummary``."""
     summaries = [read_summary(folder) for folder in folders]
     names = tuple(labels) or names_of(folders)
     settings = _rows("scenario", [_scenario(folder) for folder in folders])
     rows = list(_figures(summaries))
     for section, values_of in SECTIONS.items():
         rows += _rows(section, [values_of(summary) for summary in summaries])
-    partings = tuple(_partings(folders, summaries, names))
+    partings = tuple(_divergences(folders, summaries, names))
     compared = Comparison(names, (*settings, *rows), partings)
     if compared.equal:
         return compared
@@ -184,7 +183,7 @@ SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
     "settlement": lambda s: dict(_flat(msgspec.to_builtins(s.settlement))),
     "run": _identity,
 }
-"""Section -> its values in one run, in the order shown; scenario and figures come first."""
+"""Extracts each section's values from a summary; shown in order after scenario and figures."""
 
 
 def _scenario(folder: Path) -> dict[str, str]:
@@ -197,7 +196,7 @@ def _scenario(folder: Path) -> dict[str, str]:
 
 
 def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
-    """``faults[0].at`` -> ``3s``; numbers as text, since they are named and not measured."""
+    """Flattens nested data into (path, text) pairs, such as ``faults[0].at`` and ``3s``."""
     if isinstance(value, dict):
         for name, item in value.items():
             yield from _flat(item, f"{path}.{name}" if path else name)
@@ -209,33 +208,33 @@ def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
 
 
 def _keys(found: Any) -> list[str]:
-    """All names, in the order of the runs that have them."""
+    """The keys of all mappings, in order of first appearance."""
     return list(dict.fromkeys(name for values in found for name in values))
 
 
-def _partings(
+def _divergences(
     folders: Sequence[Path], summaries: Sequence[RunSummary], names: Sequence[str]
-) -> Iterator[Parting]:
+) -> Iterator[Divergence]:
     first = folders[0] / run_folder.TRACE
     for folder, summary, name in zip(folders[1:], summaries[1:], names[1:], strict=True):
         second = folder / run_folder.TRACE
         if summary.scenario == summaries[0].scenario and first.exists() and second.exists():
-            yield _parting(name, first, second)
+            yield _divergence(name, first, second)
 
 
-def _parting(name: str, first: Path, second: Path) -> Parting:
+def _divergence(name: str, first: Path, second: Path) -> Divergence:
     compared = 0
     for mine, other in zip_longest(milestones(first), milestones(second)):
         if mine != other:
-            return Parting(
+            return Divergence(
                 name, Difference(compared, record_text(mine), record_text(other)), compared
             )
         compared += 1
-    return Parting(name, None, compared)
+    return Divergence(name, None, compared)
 
 
 def verdict(compared: Comparison) -> str:
-    """The verdict, in one line."""
+    """One line that says how many of the compared values differ."""
     if compared.equal:
         count = max((parting.compared for parting in compared.partings), default=0)
         recorded = f" and {count:,} milestones" if count else ""

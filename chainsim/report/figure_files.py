@@ -1,4 +1,4 @@
-"""Writes what Matplotlib drew as files; equal figures give equal files."""
+"""Saves Matplotlib figures reproducibly: equal figures give identical files."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ from matplotlib.figure import Figure
 DPI: Final = 150
 
 
-def _same_names() -> AbstractContextManager[None]:
-    """Names inside an SVG follow from a word of ours, not from chance."""
+def _stable_svg_ids() -> AbstractContextManager[None]:
+    """Makes the element ids in SVG output deterministic."""
     return matplotlib.rc_context({"svg.hashsalt": "chainsim"})
 
 
 def write(figure: Figure, target: Path) -> None:
-    """One image, in the format that the name ends in."""
+    """Saves a figure in the format given by the file's extension."""
     kind = target.suffix.lower().removeprefix(".")
     stamp = {"svg": {"Date": None}, "pdf": {"CreationDate": None}}.get(kind, {})
-    with _same_names():
+    with _stable_svg_ids():
         figure.savefig(target, format=kind, dpi=DPI, metadata=stamp)
 
 
 def write_pages(figures: Sequence[Figure], target: Path) -> None:
-    """One PDF with a page for each."""
+    """Saves the figures as one PDF, with a page for each."""
     with PdfPages(target, metadata={"CreationDate": None}) as pages:
         for figure in figures:
             pages.savefig(figure)
 
 
 def svg(figure: Figure) -> str:
-    """For a page that holds it."""
+    """Renders a figure as SVG text, for embedding in HTML."""
     text = StringIO()
-    with _same_names():
+    with _stable_svg_ids():
         figure.savefig(text, format="svg", metadata={"Date": None})
     return text.getvalue()

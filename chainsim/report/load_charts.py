@@ -1,4 +1,4 @@
-"""Figures of what the run cost: traffic and CPU."""
+"""Charts of a run's message traffic and CPU load."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ WORK: Final = ("sign", "verify", "execute")
 
 
 def traffic(observed: Observed) -> Any:
-    """Messages by type, as the summary counts them. None if nothing was sent."""
+    """Plots the number of messages sent by type; None if there were none."""
     by_type = observed.summary.messages.by_type
     strokes = Strokes(observed.protocol)
     kinds = strokes.ordered(by_type)
@@ -39,7 +39,7 @@ def traffic(observed: Observed) -> Any:
 
 
 def cpu(observed: Observed) -> Any:
-    """What each validator's CPU did, by kind of work, and how busy it was over time."""
+    """Plots each validator's CPU time by kind of work, and its utilisation over time."""
     nodes = list(observed.validators)
     rows = [(node, *map(seconds, observed.workload.work.get(node, [0, 0, 0]))) for node in nodes]
     drawn = style.plot(
@@ -109,6 +109,6 @@ def _busy(observed: Observed) -> Any:
 
 
 def _shades() -> list[str]:
-    """White to dark blue, evenly lighter and darker, so that grey prints tell it too."""
+    """A palette from white to dark blue that stays readable in greyscale."""
     mixed = np.linspace((247, 250, 252), (8, 48, 107), 64).round().astype(int)
     return [f"#{red:02x}{green:02x}{blue:02x}" for red, green, blue in mixed]

@@ -1,8 +1,8 @@
-"""The messages that the space-time diagram draws: all of a small run, a sample of a large one.
+"""Selects the messages for the space-time diagram: all of a small run, a sample of a large one.
 
-A sample of single messages would show votes that nobody seems to answer. So a large run keeps
-whole slots, one in every so many, and everything that was sent near the moments that matter (a
-fault begins or ends, a view change). How many there will be is known from the summary.
+Sampling single messages would show votes without their answers. A large run therefore keeps every
+n-th slot completely, plus the messages near notable events: view changes, and faults that begin or
+end. The summary's message count determines n.
 """
 
 from __future__ import annotations
@@ -17,25 +17,25 @@ from chainsim.trace.records import MessageMoved
 from consensus.messages import Message, Request
 
 BUDGET: Final = 36_000
-"""Messages drawn at most: about 30 bytes each in the page, and what a browser redraws at ease."""
+"""Limit on drawn messages, at about 30 bytes each, so that browsers redraw smoothly."""
 
 NEAR_US: Final = 400_000
-"""What is sent so long after a moment that matters is near it."""
+"""Messages sent within this time after a notable event are kept."""
 
 BEFORE_US: Final = 20_000
-"""And so long before one that is known ahead."""
+"""Messages sent within this time before a known notable event are kept."""
 
 DIGITS: Final = 16
 """Hexadecimal digits shown of a digest, key or signature."""
 
-LISTED: Final = 12
-"""Items shown of a list; of a batch, requests."""
+MAX_ITEMS: Final = 12
+"""Limit on the items shown of a list, such as a batch's requests."""
 
 NOT_KEPT: Final = "not recorded"
-"""The content of a message that is known from a file."""
+"""Placeholder content for a message read from a trace file."""
 
 DEPTH: Final = 4
-"""Levels of a message that are shown; what is deeper is summed up."""
+"""Nesting levels of a message that are shown; deeper lists are only counted."""
 
 
 class Flight(msgspec.Struct):
@@ -48,28 +48,28 @@ class Flight(msgspec.Struct):
     content: int
     """Index into ``MessageLog.contents``."""
     ended_us: int = -1
-    """When it arrived or was lost; -1 while it is under way."""
+    """Time of arrival or loss; -1 while the message is in flight."""
     lost: str = ""
-    """Why it never arrived."""
+    """The cause of loss; empty if the message wasn't lost."""
     copies: tuple[int, ...] = ()
-    """When further copies of it arrived."""
+    """Arrival times of duplicates."""
 
 
 class MessageLog:
-    """Listens to ``MessageMoved``; keeps what is to be drawn."""
+    """Collects the messages to draw from ``MessageMoved`` records."""
 
     def __init__(self, expected: int, moments_us: Iterable[int], budget: int = BUDGET) -> None:
-        """``expected``: messages in all; ``moments_us``: those that are known ahead."""
+        """``expected`` is the run's message count; ``moments_us`` are known notable events."""
         self.flights: dict[int, Flight] = {}
-        """By their number, in the order in which they were sent."""
+        """The kept messages by flight number, in sending order."""
         self.contents: list[dict[str, Any]] = []
-        """What was said, once for all its receivers."""
+        """Message contents, stored once for all receivers."""
         self.sent = 0
         self._budget = budget
         self._every = 1 if expected <= budget else -(-2 * expected // budget)
-        """One slot in so many is drawn whole."""
+        """Sampling interval: one slot in this many is kept."""
         self._near = budget // 2
-        """How many near moments are kept beyond the sampled ones."""
+        """Remaining budget for messages near notable events."""
         self._moments = sorted({max(0, at_us - BEFORE_US) for at_us in moments_us})
         self._last_moment = -NEAR_US
         self._indices: dict[tuple[str, bytes, int], int] = {}
@@ -77,7 +77,7 @@ class MessageLog:
 
     @property
     def thinning(self) -> str:
-        """What was left out so far, in words."""
+        """A note for the page that says how many messages are drawn, and how they were chosen."""
         drawn = len(self.flights)
         if drawn == self.sent:
             return f"All {self.sent:,} messages are drawn."
@@ -90,7 +90,7 @@ class MessageLog:
         )
 
     def keep_before(self, at_us: int) -> None:
-        """Forgets what was under way at ``at_us`` or sent later."""
+        """Discards the messages that had neither arrived nor been lost before ``at_us``."""
         self.flights = {
             number: flight
             for number, flight in self.flights.items()
@@ -98,11 +98,11 @@ class MessageLog:
         }
 
     def moment(self, at_us: int) -> None:
-        """Something that matters happens now."""
+        """Marks a notable event, so that the messages just after it are kept."""
         self._last_moment = at_us
 
     def on_message(self, record: MessageMoved) -> None:
-        """Takes one record, in trace order."""
+        """Tracks the sending, delivery or loss of a message. Records must come in trace order."""
         if record.what == "sent":
             self.sent += 1
             if self._wanted(record):
@@ -161,7 +161,7 @@ class MessageLog:
 
 
 def shown(value: Any, depth: int = 0) -> Any:
-    """A message, or a part of one, as JSON for people: digests cut short, lists too."""
+    """Converts a message or field to JSON values for display, truncating digests and lists."""
     if isinstance(value, bytes):
         digits = value.hex()
         return digits if len(digits) <= DIGITS else digits[:DIGITS] + "…"
@@ -179,8 +179,8 @@ def shown(value: Any, depth: int = 0) -> Any:
 def _list(values: list[Any] | tuple[Any, ...], depth: int) -> Any:
     if depth >= DEPTH and values:
         return f"{len(values)} items"
-    items = [shown(item, depth + 1) for item in values[:LISTED]]
-    left = len(values) - LISTED
+    items = [shown(item, depth + 1) for item in values[:MAX_ITEMS]]
+    left = len(values) - MAX_ITEMS
     return [*items, f"… and {left:,} more"] if left > 0 else items
 
 
@@ -203,7 +203,7 @@ def _struct(value: msgspec.Struct, depth: int) -> Any:
 
 
 def _operation(operation: bytes) -> Any:
-    """What a client wants; as digits if it isn't MessagePack (a hostile one's)."""
+    """Decodes a request's operation for display; hex if it isn't valid MessagePack."""
     try:
         return shown(msgspec.msgpack.decode(operation), 1)
     except (msgspec.MsgspecError, UnicodeDecodeError, TypeError, ValueError, RecursionError):

@@ -1,7 +1,7 @@
-"""Says in some sentences, without a word of consensus, what a run was and what came of it.
+"""Writes the report's opening paragraph from a ``RunSummary``, without consensus terms.
 
-A pure function of a ``RunSummary``. Whoever reads nothing else must not be misled: what the run
-doesn't show is said to be unknown, and a failure is called one even where the scenario wants it.
+The paragraph must not mislead when read alone: it says when something is unknown, and reports a
+failure as one even if the scenario expects it.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ from chainsim.report.plain_words import (
 from chainsim.results.summary import CheckLine, ExpectationLine, FaultLine, RunSummary
 from chainsim.text.quantities import plural
 
-NAMED: Final = 3
-"""Institutions, troubles or broken rules that are named; more are counted."""
+MAX_NAMED: Final = 3
+"""Number of institutions, faults or failures that are named; the rest are counted."""
 
 NOTICED_US: Final = 1_000_000
-"""Nobody complains about a shorter wait."""
+"""Shorter waits and outages aren't mentioned."""
 
 FAILED: Final = ("violated", "stalls")
 
 
 class Narrative(msgspec.Struct, frozen=True, kw_only=True):
-    """Each part is one sentence or more."""
+    """The five parts of the opening paragraph, each as complete sentences."""
 
     tried: str
     happened: str
@@ -65,19 +65,19 @@ def _sentences(found: Iterable[str]) -> str:
     return " ".join(f"{text[0].upper()}{text[1:]}." for text in found if text)
 
 
-# What was tried
+# Setup
 
 
 def _tried(summary: RunSummary) -> Iterator[str]:
-    seats = len(summary.nodes) or len(summary.views)
-    members = "1 member" if seats == 1 else f"{seats} members"
+    size = len(summary.nodes) or len(summary.views)
+    members = "1 member" if size == 1 else f"{size} members"
     length = spoken(summary.virtual_time_us)
     where = "in a real trial" if summary.world == "processes" else "in this simulation"
     yield f"{where} a network of {members} kept a common ledger for {length}"
     acted = [fault for fault in summary.faults if fault.began and not fault.nothing]
     idle = {fault.index for fault in summary.faults} - {fault.index for fault in acted}
     if acted:
-        yield f"troubles were put in on purpose: {_troubles(summary, acted)}"
+        yield f"troubles were put in on purpose: {_describe_faults(summary, acted)}"
     if idle and acted:
         count = "One more was" if len(idle) == 1 else f"{len(idle)} more were"
         yield f"{count} planned and had no effect, so the run doesn't test that"
@@ -88,8 +88,8 @@ def _tried(summary: RunSummary) -> Iterator[str]:
         yield f"nothing was made to go wrong{lossy}"
 
 
-def _troubles(summary: RunSummary, acted: list[FaultLine]) -> str:
-    """Each with who and for how long; the same at the same members, or time, is told once."""
+def _describe_faults(summary: RunSummary, acted: list[FaultLine]) -> str:
+    """Lists faults with their targets and durations, merging simultaneous and repeated ones."""
     at_once: dict[tuple[str, int, int | None], FaultLine] = {}
     for fault in acted:
         key = (fault.kind, fault.from_us, fault.until_us)
@@ -98,16 +98,16 @@ def _troubles(summary: RunSummary, acted: list[FaultLine]) -> str:
         at_once[key] = msgspec.structs.replace(fault, nodes=nodes)
     found: dict[str, list[FaultLine]] = {}
     for fault in at_once.values():
-        found.setdefault(trouble(summary, fault), []).append(fault)
+        found.setdefault(describe_fault(summary, fault), []).append(fault)
     words = [f"{text}{_length(summary, faults)}" for text, faults in found.items()]
-    if len(words) > NAMED + 1:
-        words[NAMED:] = [f"and {len(words) - NAMED} others"]
+    if len(words) > MAX_NAMED + 1:
+        words[MAX_NAMED:] = [f"and {len(words) - MAX_NAMED} others"]
     return "; ".join(words)
 
 
-def trouble(summary: RunSummary, fault: FaultLine) -> str:
-    """A fault in words, with who had it."""
-    who, many = _who(summary, fault.nodes)
+def describe_fault(summary: RunSummary, fault: FaultLine) -> str:
+    """Describes a fault and its targets in plain language."""
+    who, many = _institutions(summary, fault.nodes)
     if fault.kind == "partition":
         return f"connections failed {_between(summary, fault)}"
     template = LASTING.get(fault.kind) or SUDDEN.get(fault.kind)
@@ -117,13 +117,13 @@ def trouble(summary: RunSummary, fault: FaultLine) -> str:
 
 
 def _between(summary: RunSummary, fault: FaultLine) -> str:
-    """Who was on the smaller side, if there is one and its members are known."""
+    """Describes a partition by its smaller side, if there is one and its members are known."""
     known = {node.id for node in summary.nodes}
     sides = sorted(([_party(id_) for id_ in side] for side in fault.groups), key=len)
     plain = all(id_ in known for side in sides for id_ in side)
     if len(sides) != 2 or len(sides[0]) == len(sides[1]) or not plain:
         return "between parts of the network"
-    return f"between {_who(summary, sides[0])[0]} and the others"
+    return f"between {_institutions(summary, sides[0])[0]} and the others"
 
 
 def _length(summary: RunSummary, faults: list[FaultLine]) -> str:
@@ -137,7 +137,7 @@ def _length(summary: RunSummary, faults: list[FaultLine]) -> str:
     return " until the end" if fault.from_us else " all the time"
 
 
-# Who
+# Names of institutions
 
 
 def _party(node: str) -> str:
@@ -145,18 +145,18 @@ def _party(node: str) -> str:
     return node.removesuffix(".desk")
 
 
-def _who(summary: RunSummary, nodes: Iterable[str]) -> tuple[str, bool]:
-    """Institutions in words, and whether they are several."""
+def _institutions(summary: RunSummary, nodes: Iterable[str]) -> tuple[str, bool]:
+    """Returns (the nodes' institutions in plain language, whether the phrase is plural)."""
     parties = list(dict.fromkeys(_party(node) for node in nodes))
     roles = Counter(node.role for node in summary.nodes)
-    if len(parties) > NAMED:
+    if len(parties) > MAX_NAMED:
         members = {node.id for node in summary.nodes}.issuperset(parties)
         return f"{len(parties)} {'members' if members else 'institutions'}", True
     named = {n.id: ROLES[n.role] for n in summary.nodes if n.role in ROLES and roles[n.role] == 1}
     return listed([named.get(party, party) for party in parties]) or "somebody", len(parties) > 1
 
 
-# What happened
+# Outcome
 
 
 def _happened(summary: RunSummary) -> Iterator[str]:
@@ -173,12 +173,11 @@ def _happened(summary: RunSummary) -> Iterator[str]:
     yield from _expected(summary, failed=bool(broken))
     caught = list(dict.fromkeys(line.node for line in summary.misbehaviour))
     if caught:
-        yield f"there is proof that {_who(summary, caught)[0]} cheated"
+        yield f"there is proof that {_institutions(summary, caught)[0]} cheated"
 
 
 def _orders(summary: RunSummary) -> tuple[int, int, int]:
-    """Of what users wanted: how much that was, how much will never have a result, and how much
-    they still wait for."""
+    """Counts transactions: (offered, permanently without a result, still pending)."""
     work = summary.transactions
     offered = max(work.offered, work.submitted, work.final)
     lost = sum(work.without_result.values())
@@ -212,7 +211,7 @@ def _work(summary: RunSummary) -> Iterator[str]:
 def _auctions(summary: RunSummary) -> Iterator[str]:
     auctions = summary.settlement.auctions
     unsettled = dict.fromkeys(one.series for one in auctions if one.state != "SETTLED")
-    for series in list(unsettled)[:NAMED]:
+    for series in list(unsettled)[:MAX_NAMED]:
         yield f"an auction of {series} was not settled: its bidders got no securities"
     lapsed = sum(row.outcome == "lapsed" for one in auctions for row in one.rows)
     if lapsed:
@@ -220,7 +219,7 @@ def _auctions(summary: RunSummary) -> Iterator[str]:
 
 
 def _broken(summary: RunSummary) -> list[str]:
-    """The gravest failure of each kind; the others mostly follow from it."""
+    """Describes the most severe failed check of each kind; the others usually follow from it."""
     failed = {check.name: check for check in summary.checks if not check.ok}
     found: dict[str, str] = {}
     for name in sorted(failed, key=[*BROKEN, *failed].index):
@@ -239,7 +238,7 @@ def _stall(failed: Iterable[CheckLine]) -> str:
 
 
 def _expected(summary: RunSummary, *, failed: bool) -> Iterator[str]:
-    """What the scenario says to that, and which of its demands aren't met."""
+    """Says whether the scenario expects a failure, and lists the unmet expectations."""
     if summary.ended == "interrupted":
         return
     outcomes = [line for line in summary.expectations if line.name in ("safety", "liveness")]
@@ -253,8 +252,8 @@ def _expected(summary: RunSummary, *, failed: bool) -> Iterator[str]:
     missed = [line for line in summary.expectations if not line.ok]
     words = list(dict.fromkeys(_missed(line) for line in missed if line.got not in FAILED))
     if words:
-        more = len(words) - NAMED
-        words = [*words[:NAMED], f"{more} more"] if more > 0 else words
+        more = len(words) - MAX_NAMED
+        words = [*words[:MAX_NAMED], f"{more} more"] if more > 0 else words
         yield f"the run misses what was demanded of it: {'; '.join(words)}"
 
 
@@ -265,14 +264,14 @@ def _missed(line: ExpectationLine) -> str:
     return words.format(got=line.got, wanted=line.wanted)
 
 
-# Who was affected, and how long
+# Impact on users
 
 
 def _affected(summary: RunSummary) -> Iterator[str]:
     took = summary.finality_us
     waiting = [client for client in summary.clients if client.open]
     if waiting:
-        who, _ = _who(summary, [client.id for client in waiting])
+        who, _ = _institutions(summary, [client.id for client in waiting])
         longest_us = max(client.longest_us for client in waiting)
         how_long = f", for up to {spoken(longest_us)}" if longest_us >= NOTICED_US else ""
         yield f"still waiting at the end: {who}{how_long}"
@@ -290,14 +289,14 @@ def _affected(summary: RunSummary) -> Iterator[str]:
         yield f"the longest time without service was more than {spoken(outage_us)}"
     down = [node.id for node in summary.nodes if not node.up]
     if down:
-        yield f"out of service when it ended: {_who(summary, down)[0]}"
+        yield f"out of service when it ended: {_institutions(summary, down)[0]}"
 
 
 def _slowest(summary: RunSummary) -> str:
-    """Whose wait it was, where it is worth a name."""
+    """Names the institution that waited longest, if the wait was noticeable."""
     if not summary.clients or summary.clients[0].longest_us < NOTICED_US:
         return ""
-    return f" (by {_who(summary, [summary.clients[0].id])[0]})"
+    return f" (by {_institutions(summary, [summary.clients[0].id])[0]})"
 
 
 # Money
@@ -305,22 +304,22 @@ def _slowest(summary: RunSummary) -> str:
 
 def _money(summary: RunSummary) -> Iterator[str]:
     money = [check for check in summary.checks if check.kind == "money" and check.judged]
-    held = {check.name for check in money if check.ok}
+    passed = {check.name for check in money if check.ok}
     wrong = {check.name for check in money if not check.ok}
     so_far = " until then" if summary.ended in ("interrupted", "failed") else ""
     if wrong - FORMAL:
         yield "so somebody's money or securities were wrong"
     elif any(not check.ok and check.name in DOUBTFUL for check in summary.checks):
         yield "so nobody can be sure who owns what"
-    elif "conservation" not in held:
+    elif "conservation" not in passed:
         yield "whether anybody's money was wrong could not be judged"
     elif wrong:
         yield "all holdings add up, though this rule for them was broken"
     else:
         reasons = ["all holdings add up"]
-        if "delivery-versus-payment" in held and summary.settlement.dvp.get("settled"):
+        if "delivery-versus-payment" in passed and summary.settlement.dvp.get("settled"):
             reasons.append("every delivery was paid for")
-        if "entitlements" in held:
+        if "entitlements" in passed:
             reasons.append("interest went to those entitled to it")
         yield f"nobody's money was wrong{so_far}: {listed(reasons)}"
     late = summary.settlement.market.get("late_coupon_days", 0)
@@ -328,7 +327,7 @@ def _money(summary: RunSummary) -> Iterator[str]:
         yield f"interest came late, by {late} business {'day' if late == 1 else 'days'} in all"
 
 
-# What is assumed
+# Assumptions
 
 
 def _assumed(summary: RunSummary) -> Iterator[str]:
@@ -340,9 +339,9 @@ def _assumed(summary: RunSummary) -> Iterator[str]:
     } & {node.id for node in summary.nodes}
     steady = all(not node.came_and_went for node in summary.nodes)
     if hostile and steady:
-        bearable = (len(summary.nodes) - 1) // 3
+        tolerated = (len(summary.nodes) - 1) // 3
         yield (
-            f"of {len(summary.nodes)} members such a network can bear {bearable} acting against "
+            f"of {len(summary.nodes)} members such a network can bear {tolerated} acting against "
             f"its rules; here it was {len(hostile)}"
         )
     if summary.world == "processes":

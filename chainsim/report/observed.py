@@ -1,9 +1,8 @@
-"""Executes a recorded run again and collects what the report shows.
+"""Replays a recorded run and collects the data for its report.
 
-The numbers of a report are those of the run's ``summary.json``; executing the run again gives the
-messages and the work of CPUs, which no recording holds in full. Records are held against the
-recording on the way: pictures of another run would be worse than none. Where the two part,
-everything is read from the recording instead.
+Numbers come from ``summary.json``. The replay adds messages and CPU work, which recordings lack. It
+is verified against the recording; if it diverges, the data is read from the recording instead, so
+that the report never shows a different run.
 """
 
 from __future__ import annotations
@@ -36,39 +35,39 @@ class NoSummary(Refused):
 
 
 class Stopped(Exception):
-    """Ctrl-C while the run was executed again: nothing can be shown."""
+    """Ctrl-C interrupted the replay, so there is no report."""
 
 
 class Diverged(Exception):
-    """The files of the folder aren't of one run; the message says where they differ."""
+    """The files of a run folder contradict each other; the message says where."""
 
 
 class Observed(msgspec.Struct, frozen=True, dict=True):
-    """A run and what was seen of it."""
+    """A recorded run with all data collected for its report."""
 
     folder: Path
     scenario: Scenario
     summary: RunSummary
-    """As recorded."""
+    """The recorded summary, not that of the replay."""
     messages: MessageLog
     timeline: Timeline
     workload: Workload
     recording: Recording | None = None
-    """What all of it was read from, if the run comes out differently now."""
+    """Set if the data comes from the recording, because a replay can't reproduce the run."""
 
     @lazy
     def protocol(self) -> Declaration:
-        """What the run's protocol says of itself."""
+        """The declaration of the run's consensus protocol."""
         return known(self.summary.protocol)
 
     @property
     def validators(self) -> tuple[str, ...]:
-        """All who ever had a seat: the first committee in proposer order, then who joined."""
+        """All validators of the run: the first committee in proposer order, then later members."""
         return tuple(node.id for node in self.summary.nodes)
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        """Validators, then whoever else sent or received a drawn message, by name."""
+        """The validators, then the other senders and receivers of drawn messages, by name."""
         known = frozenset(self.validators)
         ends = {end for f in self.messages.flights.values() for end in (f.sender, f.receiver)}
         return (*self.validators, *sorted(ends - known))
@@ -94,7 +93,7 @@ def observe(
     *,
     slices: bool = False,
 ) -> Observed:
-    """Executes the run in ``folder`` again; ``slices``: keeping each piece of CPU work.
+    """Replays the run in ``folder`` to collect report data; ``slices`` keeps each CPU task.
 
     Raises ``NoSummary``, ``Stopped`` and ``Diverged``.
     """
@@ -102,13 +101,13 @@ def observe(
     observed = _prepared(scenario, folder, summary)
     trace = folder / run_folder.TRACE
     if summary.world == "processes":
-        return _read(observed, Recording(trace, REAL))
+        return _from_recording(observed, Recording(trace, REAL))
     observed.workload.keeps_slices = slices
     cut_short = summary.ended == "interrupted"
     replayed = replay(
         scenario,
         folder,
-        None if progress is None else partial(_passed_on, progress),
+        None if progress is None else partial(_forward_progress, progress),
         listen=lambda recorder: _listen(recorder, observed),
         until_us=summary.virtual_time_us if cut_short else None,
     )
@@ -117,11 +116,11 @@ def observe(
     whole_trace = replayed.compared is not None and replayed.difference is None
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))
-    return _read(observed, recording_of(trace, replayed))
+    return _from_recording(observed, recording_of(trace, replayed))
 
 
-def _read(played: Observed, recording: Recording) -> Observed:
-    """The same from the recording; of what was played, the messages before the two part."""
+def _from_recording(played: Observed, recording: Recording) -> Observed:
+    """Collects the data from the recording, keeping replayed messages up to the divergence."""
     observed = _prepared(played.scenario, played.folder, played.summary)
     recording.tell(observed.timeline, observed.workload, observed.messages)
     messages = observed.messages
@@ -167,8 +166,8 @@ def _listen(recorder: Recorder, observed: Observed) -> None:
     recorder.subscribe(Worked, workload.on_work)
 
 
-def _passed_on(progress: Callable[[Progress], None], now: Progress) -> None:
-    """A replay would take ``Interrupted`` for the end of the run, and compare what it has."""
+def _forward_progress(progress: Callable[[Progress], None], now: Progress) -> None:
+    """Calls ``progress``, raising ``Stopped`` so that Ctrl-C isn't taken for the run's end."""
     try:
         progress(now)
     except Interrupted:

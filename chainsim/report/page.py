@@ -1,7 +1,7 @@
-"""Puts the figures and tables of a run into one HTML file that needs nothing but a browser.
+"""Renders a run's figures and tables as one self-contained HTML file.
 
-No line of it asks for anything over a network: Bokeh's script is inside, and a content security
-policy forbids the rest.
+The page makes no network requests: BokehJS is inlined, and a content security policy forbids the
+rest.
 """
 
 from __future__ import annotations
@@ -35,19 +35,19 @@ from chainsim.text.quantities import seconds
 from scenarios import loader
 
 COMPONENTS: Final = ("bokeh", "bokeh-gl")
-"""Of BokehJS: tables, widgets and mathematics are three quarters of its size, and not used."""
+"""The BokehJS bundles in use; the others make up three quarters of its size."""
 
 EVIDENCE_BYTES: Final = 20_000
-"""Shown of one proof at most; the file in the run's folder is whole."""
+"""Limit on the text shown of one evidence file."""
 
-PROOFS: Final = 15
-"""Proofs shown with their content at most."""
+MAX_PROOFS: Final = 15
+"""Limit on the evidence files whose content is shown."""
 
 CONTENTS_BYTES: Final = 1_200_000
-"""What the contents of messages may take, packed."""
+"""Limit on the compressed size of all message contents."""
 
 SCENARIO_BYTES: Final = 300_000
-"""A longer scenario is cut."""
+"""Limit on the scenario text shown."""
 
 TEMPLATES: Final = Environment(
     loader=PackageLoader("chainsim.report", "assets"),
@@ -57,11 +57,11 @@ TEMPLATES: Final = Environment(
     lstrip_blocks=True,
     finalize=lambda value: harmless(value) if type(value) is str else value,
 )
-"""What isn't marked as safe is escaped."""
+"""The page templates; values are escaped unless marked as safe."""
 
 
 def page(observed: Observed) -> str:
-    """The whole file."""
+    """Renders a run's HTML report."""
     summary = observed.summary
     recording = observed.recording
     scenario = loader.resolved_toml(observed.scenario)
@@ -88,7 +88,7 @@ def page(observed: Observed) -> str:
         judged=judges(summary),
         verdict=verdict(summary),
         story=narrative(summary),
-        story_kind=_kind(summary),
+        story_kind=_story_class(summary),
         meanings=tables.meanings(summary),
         headline=tables.headline(summary),
         baseline=tables.baseline(summary),
@@ -110,7 +110,7 @@ def page(observed: Observed) -> str:
         sized=recording is None or recording.traced,
         version=__version__,
         dotted=recording is not None and bool(recording.marks()),
-        thinning=" ".join((_drawn(observed), *notes)),
+        thinning=" ".join((_diagram_note(observed), *notes)),
         traffic=tables.traffic(observed),
         settlement=tables.settlement(summary.settlement),
         figure_names=tables.figure_names,
@@ -130,16 +130,16 @@ def page(observed: Observed) -> str:
     )
 
 
-def _kind(summary: RunSummary) -> str:
-    """The colour of what happened: none where nothing was shown, or a failure was wanted."""
+def _story_class(summary: RunSummary) -> str:
+    """The opening paragraph's CSS class; empty if nothing was judged or a failure is expected."""
     if summary.exit_code:
         return "" if summary.ended == "interrupted" and all(c.ok for c in summary.checks) else "bad"
     judged = [check for check in summary.checks if check.judged]
     return "good" if judged and all(check.ok for check in judged) else ""
 
 
-def _drawn(observed: Observed) -> str:
-    """Which messages are in the diagram."""
+def _diagram_note(observed: Observed) -> str:
+    """A note that says which messages the diagram shows."""
     recording = observed.recording
     if recording is None or recording.traced:
         return observed.messages.thinning
@@ -153,8 +153,8 @@ def _drawn(observed: Observed) -> str:
 def comparison(
     compared: Comparison, charts: Sequence[tuple[str, str]] = (), missing: str = ""
 ) -> str:
-    """The page of ``chainsim compare``. ``charts`` are sentences, each with the SVG that shows it;
-    ``missing`` says why there are none."""
+    """Renders the page of ``chainsim compare``. ``charts`` are (caption, SVG) pairs; ``missing`` is
+    the reason if there are none."""
     return TEMPLATES.get_template("comparison.html").render(
         compared=compared,
         sections=[(name, [*rows]) for name, rows in groupby(compared.rows, attrgetter("section"))],
@@ -177,7 +177,7 @@ def embedded(value: Any) -> Markup:
 
 
 def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
-    """BokehJS's form of the figures, and the element id for each of its roots."""
+    """Serialises the figures for BokehJS; also returns each root's HTML element id."""
     document = Document()
     with document.models.freeze():  # or each root has all before it searched again
         for figure in figures.values():
@@ -192,7 +192,7 @@ def _bokeh() -> list[str]:
 
 
 def _data(observed: Observed, places: dict[str, str], window: tuple[float, float]) -> Any:
-    """What the page's own script needs beside the figures."""
+    """The data that ``page.js`` needs for filtering and inspecting messages."""
     nodes = {node: number for number, node in enumerate(observed.nodes)}
     flights: dict[str, list[Any]] = {}
     for flight in observed.messages.flights.values():
@@ -227,7 +227,7 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
 
 
 def _contents(observed: Observed) -> tuple[str, list[str]]:
-    """What was said, packed; and a note if it had to be left out of some messages."""
+    """Returns the compressed message contents, and a note if some exceeded the size limit."""
     contents = observed.messages.contents
     count = len(contents)
     packed = _packed(contents)
@@ -241,7 +241,7 @@ def _contents(observed: Observed) -> tuple[str, list[str]]:
 
 
 def _packed(value: Any) -> str:
-    """Compressed, for the browser to unpack when a message is clicked for the first time."""
+    """Encodes a value as gzipped JSON in base64, which the browser unpacks on demand."""
     text = harmless(msgspec.json.encode(value).decode())
     return b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
 
@@ -251,7 +251,7 @@ def _evidence(observed: Observed) -> list[dict[str, str]]:
     found = []
     for number, line in enumerate(observed.summary.misbehaviour):
         text = ""
-        if line.evidence and number < PROOFS:
+        if line.evidence and number < MAX_PROOFS:
             try:
                 text = (observed.folder / line.evidence).read_text(encoding="utf-8")
             except (OSError, UnicodeDecodeError):
@@ -263,7 +263,7 @@ def _evidence(observed: Observed) -> list[dict[str, str]]:
 
 
 def reproduce(observed: Observed) -> str:
-    """The command line that runs this very run again."""
+    """The command line that reproduces the run."""
     scenario = observed.scenario
     if scenario.name in loader.shipped():
         same = loader.load(scenario.name, seed=scenario.seed)

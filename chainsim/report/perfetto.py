@@ -1,12 +1,12 @@
-"""A run as a trace that ui.perfetto.dev opens: Chrome's JSON trace format.
+"""Exports a run in Chrome's JSON trace format, for ui.perfetto.dev.
 
-Every node is a process with the tracks CPU (what it works on), sends and arrivals (messages, as
-flows from one to the other), view, state (down, paused) and protocol (what stands out, blocks).
-Faults are asynchronous events of a process of their own. Times are virtual microseconds.
+Each node is a process with the tracks CPU, sends, arrivals, view, state (down, paused) and protocol
+(notable events, blocks). Messages are flows from sends to arrivals. Faults are asynchronous events
+of a separate process. Times are virtual microseconds.
 
-Slices of one track must not overlap but by nesting: messages take 1 us there, and all that a
-node broadcasts at once is one slice. Format: "Trace Event Format" (Chromium project); flows are
-its version 2 (``bind_id`` with ``flow_out`` and ``flow_in``), which may have many ends.
+Slices of a track may overlap only by nesting, so a message takes 1 us and a broadcast is one slice.
+Format: "Trace Event Format" (Chromium project), with version 2 flows (``bind_id``, ``flow_out`` and
+``flow_in``), which may have many ends.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ Event = dict[str, Any]
 
 
 def trace(observed: Observed) -> str:
-    """The whole file."""
+    """Returns the run's Perfetto trace as JSON text."""
     summary = observed.summary
     processes = {node: pid for pid, node in enumerate(observed.nodes, FAULTS + 1)}
     events = [
@@ -128,7 +128,7 @@ def _instant(pid: int, at_us: int, name: str, category: str) -> Event:
 
 
 def _blocks(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
-    """An instant, and a counter whose curve is the height."""
+    """Yields an instant event and a height counter sample for each executed block."""
     for node, heights in observed.timeline.heights.items():
         pid = processes[node]
         for at_us, height in heights[1:]:
@@ -152,7 +152,7 @@ def _work(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
                 "execute": record.transactions,
             }
             name = ", ".join(f"{kind} {count}" for kind, count in counts.items() if count)
-            # A process that dies at work may be up again before it would have been done.
+            # A process that crashes during a task may restart before the task would have ended.
             lasts_us = min(record.busy_us, next_us - record.at_us)
             yield _slice(pid, CPU, record.at_us, lasts_us, name, **counts)
 
@@ -181,7 +181,7 @@ def _ends(flight: Flight, flow: str, processes: dict[str, int]) -> Iterator[Even
     for at_us in (flight.ended_us, *flight.copies):
         name = f"lost: {flight.type} ({flight.lost})" if flight.lost else flight.type
         end = _slice(processes[flight.receiver], ARRIVALS, at_us, 1, name, sender=flight.sender)
-        # What is lost at once doesn't flow: a flow needs time.
+        # A message lost at sending gets no flow, because a flow needs a positive duration.
         if at_us > flight.sent_us:
             end.update(bind_id=flow, flow_in=True)
         yield end

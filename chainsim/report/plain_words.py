@@ -1,4 +1,4 @@
-"""What things of a run are called for readers who know neither the protocol nor the ledger."""
+"""Plain-language phrases for roles, faults, failures and durations, for non-technical readers."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ ROLES: Final = {
     "licensor": "the licensing authority",
     "registrar": "the securities registrar",
 }
-"""Of institutions of which a network has but one; the others go by their names."""
+"""Phrases for roles that only one institution has; the others are called by name."""
 
 LASTING: Final = {
     "crash": "{who} {was} down",
@@ -31,7 +31,7 @@ LASTING: Final = {
     "flood": "{who} flooded the network with requests",
     "byzantine": "{who} cheated",
 }
-"""Kinds of faults that go on for a time."""
+"""Phrases for the fault kinds that have a duration."""
 
 SUDDEN: Final = {
     "restart": "{who} restarted",
@@ -50,7 +50,7 @@ SUDDEN: Final = {
     "wrong-signature": "{who} sent requests with false signatures",
     "partial-send": "{who} sent requests to some of the members only",
 }
-"""Kinds of faults whose length says nothing."""
+"""Phrases for the fault kinds whose duration is irrelevant."""
 
 BROKEN: Final = {
     "agreement": "honest members recorded different transactions: there are two ledgers now",
@@ -78,7 +78,7 @@ BROKEN: Final = {
     "bounded-memory": "a member could be made to store too much",
     "specification": "a member did not follow the protocol",
 }
-"""Property -> what it means if it fails; the gravest first."""
+"""Phrase for each violated property, most severe first."""
 
 DOUBTFUL: Final = frozenset(
     (
@@ -92,10 +92,10 @@ DOUBTFUL: Final = frozenset(
         "chain-integrity",
     )
 )
-"""Properties without which nobody knows for sure who owns what."""
+"""Properties whose violation makes ownership uncertain."""
 
 FORMAL: Final = frozenset(("authority", "programme-cap"))
-"""Properties of money that can fail while everybody has what is theirs."""
+"""Money properties that can fail while all balances are correct."""
 
 STALLS: Final = {
     "lost-state": "the network stood still, as too many members were not to be relied on",
@@ -113,7 +113,7 @@ STALLS: Final = {
     "client-down": "some users' own machines were down, so they got no answer",
     "client-cut-off": "some users were cut off and got no answer",
 }
-"""What was wrong with progress, by the category of the finding; the gravest first."""
+"""Phrase for each category of liveness failure, most severe first."""
 
 MISSED: Final = (
     ("min_height", "the ledger recorded less than it must"),
@@ -129,11 +129,11 @@ MISSED: Final = (
     ("balance", "an account does not hold what it must"),
     ("metric", "a measured figure is outside its limit"),
 )
-"""How the name of an expectation begins -> what it means if it fails."""
+"""(prefix of an expectation's name, phrase for its failure)"""
 
 
 def spoken(us: int) -> str:
-    """A duration as one says it; rounded half up."""
+    """Formats a duration for prose, such as ``3 minutes``; rounded half up."""
     if us < 100_000:
         return "less than 0.1 seconds"
     if us < 9_950_000:
@@ -150,10 +150,10 @@ def spoken(us: int) -> str:
 
 
 def within(us: int) -> str:
-    """The same as a bound, where less than a tenth of a second is as good as that."""
+    """Formats an upper bound like ``spoken``, but rounded up, so that it remains a bound."""
     return spoken(max(us, 100_000))
 
 
 def listed(words: list[str]) -> str:
-    """``a, b and c``."""
+    """Joins words as ``a, b and c``."""
     return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))

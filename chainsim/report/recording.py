@@ -1,8 +1,7 @@
-"""What a recording tells by itself, of a run that this version plays otherwise.
+"""Reads report data from the trace of a run that a replay can't reproduce.
 
-Its milestones have views, heights, faults, requests and who signed what. Messages are in it only if
-they were traced; else those are known that were sent before the two runs part, since up to there
-playing the run again gives the same one.
+Milestones give views, heights, faults, requests and signatures. Messages are available if they were
+traced, and otherwise only up to the point where the replay diverges.
 """
 
 from __future__ import annotations
@@ -19,12 +18,12 @@ from chainsim.text.quantities import seconds
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import MessageMoved, Signed
 
-MARKS: Final = 20_000
-"""Signatures that are marked at most."""
+MAX_MARKS: Final = 20_000
+"""Limit on the signatures drawn in the diagram."""
 
 
 def recording_of(trace: Path, replayed: Replayed) -> Recording:
-    """The recording of a run that comes out differently when it is played again."""
+    """Builds the ``Recording`` of a run whose replay diverged, with the reason and the time."""
     why = f"{replayed.by_another or CHANGED}; played again, it comes out differently"
     difference = replayed.difference
     if difference is None:
@@ -36,24 +35,24 @@ def recording_of(trace: Path, replayed: Replayed) -> Recording:
 
 
 class Recording:
-    """Reads ``trace`` into what pictures are drawn from."""
+    """A trace file as the source of a report's data."""
 
     def __init__(self, trace: Path, why: str, parts_us: int = 0) -> None:
         self._trace: Final = trace
         self.why: Final = why
-        """Why the run isn't shown as it is played now."""
+        """The reason why the report can't use a replay."""
         self.parts_us: Final = parts_us
-        """Up to then the run is known as if it were played."""
+        """Time at which the replay diverges from the recording."""
         self.signed: dict[str, list[Signed]] = {}
-        """By type, in order."""
+        """Signature records by message type, in trace order."""
         self.traced = False
-        """Whether it holds the messages."""
+        """Whether the trace contains message records."""
         self.records = 0
         self.damage = ""
-        """Why it can't be read to its end."""
+        """The error that stopped reading the trace; empty if it is intact."""
 
     def tell(self, timeline: Timeline, workload: Workload, messages: MessageLog) -> None:
-        """Each record, to whoever listens to it."""
+        """Reads the trace, and passes each record to the collectors that subscribe to it."""
         try:
             for record in read_trace(self._trace):
                 self.records += 1
@@ -75,11 +74,10 @@ class Recording:
                 workload.on_signed(record)
 
     def marks(self) -> dict[str, list[Signed]]:
-        """The signatures to draw: of a long run those for some sequences, at regular distances;
-        none where messages tell more."""
+        """The signatures to draw, sampled by sequence in long runs; none if messages were traced."""
         if self.traced:
             return {}
-        every = -(-sum(map(len, self.signed.values())) // MARKS) or 1
+        every = -(-sum(map(len, self.signed.values())) // MAX_MARKS) or 1
         return {
             kind: [record for record in signed if record.sequence % every == 0]
             for kind, signed in self.signed.items()
@@ -87,7 +85,7 @@ class Recording:
 
     @property
     def missing(self) -> str:
-        """What can't be shown, in words."""
+        """Describes the data that the report lacks."""
         if self.damage:
             return f"everything after {self.records:,} records: the trace is damaged there"
         if not self.records:

@@ -1,4 +1,4 @@
-"""How users were served over time, read from a run's trace; nothing is executed."""
+"""Reads each transaction's waiting time from a run's trace, without a replay."""
 
 from __future__ import annotations
 
@@ -15,31 +15,31 @@ from chainsim.trace.recorder import Recorder, read_trace
 
 
 class Order(msgspec.Struct, frozen=True):
-    """One transaction that a user wanted; times in microseconds."""
+    """The timing of one offered transaction, in microseconds."""
 
     at_us: int
     waited_us: int
-    """Until its answer, or until the run was over."""
+    """Time until the final answer, or until the end of the run."""
     answered_us: int | None
-    """When; None: it wasn't."""
+    """Time of the final answer; None if there was none."""
 
 
 class Service(msgspec.Struct, frozen=True):
-    """One run, by the name that it has in a chart."""
+    """The transaction timings of one run, with its label for charts."""
 
     label: str
     summary: RunSummary
     orders: tuple[Order, ...]
-    """In order of time."""
+    """Sorted by the time at which they were offered."""
 
     @property
     def answered(self) -> int:
-        """How many transactions got a final answer."""
+        """Number of transactions with a final answer."""
         return sum(one.answered_us is not None for one in self.orders)
 
 
 def service(folder: Path, label: str) -> Service:
-    """Raises ``NoSummary`` if the folder lacks the summary or a readable trace."""
+    """Loads a run's transaction timings. Raises ``NoSummary`` without a summary or a trace."""
     summary = read_summary(folder)
     demand, recorder = Demand(), Recorder()
     recorder.seal()  # no digest is needed

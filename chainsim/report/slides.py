@@ -1,7 +1,6 @@
-"""Charts for people who decide: how users were served, in one run or in several beside each other.
+"""Slide-sized charts of throughput and waiting times, for one run or several side by side.
 
-Each comes with a sentence that says what is seen. Drawn by Matplotlib, so that no browser is
-needed, and wide like a slide.
+Each chart has a one-sentence caption. Matplotlib draws them, so no browser is needed.
 """
 
 from __future__ import annotations
@@ -15,25 +14,25 @@ import msgspec
 from matplotlib.figure import Figure
 
 from chainsim.report import figure_files
-from chainsim.report.narrative import trouble
+from chainsim.report.narrative import describe_fault
 from chainsim.report.plain_words import spoken, within
 from chainsim.report.service import Service
 from chainsim.report.style import SERIES
 
 SIZE: Final = (10, 5.6)
-"""Inches: 16 to 9."""
-PIECES: Final = 60
-"""Of time, in each of which transactions are counted."""
+"""Figure size in inches, 16:9."""
+BINS: Final = 60
+"""Number of time bins in a chart."""
 DASHES: Final = ("-", "--", "-.", ":")
-SHADED: Final = 4
-"""Faults that are marked at most."""
-QUICKEST_S: Final = 0.01
-"""Whoever waits less doesn't wait."""
+MAX_SHADED: Final = 4
+"""Limit on the faults shaded in a chart."""
+MIN_WAIT_S: Final = 0.01
+"""Lower end of the logarithmic time axis; shorter waits are drawn there."""
 SECOND_US: Final = 1_000_000
 
 
 class Chart(msgspec.Struct, frozen=True):
-    """A figure and what it says."""
+    """A figure with its name and caption."""
 
     name: str
     sentence: str
@@ -41,12 +40,12 @@ class Chart(msgspec.Struct, frozen=True):
 
 
 def charts(runs: Sequence[Service]) -> list[Chart]:
-    """All charts of the same runs."""
+    """Draws every chart of ``CHARTS`` for the given runs."""
     return [_chart(name, runs) for name in CHARTS]
 
 
 def write(runs: Sequence[Service], target: Path) -> list[Path]:
-    """A PDF with a page for each chart; of other formats a file for each, named after it."""
+    """Saves the charts as one PDF, or as one image file each; returns the paths."""
     drawn = charts(runs)
     for chart in drawn:
         chart.figure.suptitle(chart.sentence, x=0.01, ha="left", fontsize=14, wrap=True)
@@ -84,53 +83,54 @@ def _lines(runs: Sequence[Service], alone: str) -> Iterator[tuple[Service, dict[
 
 
 def _over_time(axes: Any, runs: Sequence[Service]) -> int:
-    """Sets the axis of time, marks the faults of a single run, and returns the length of a piece
-    in microseconds."""
+    """Sets up the time axis and shades a single run's faults; returns the bin width in µs."""
     span_us = max(run.summary.virtual_time_us for run in runs)
     axes.set_xlim(0, span_us / SECOND_US)
     axes.set_xlabel("seconds since the beginning")
     if len(runs) == 1:
         summary = runs[0].summary
-        for number, fault in enumerate(summary.effective_faults[:SHADED]):
+        for number, fault in enumerate(summary.effective_faults[:MAX_SHADED]):
             until_us = span_us if fault.until_us is None else fault.until_us
             axes.axvspan(
                 fault.from_us / SECOND_US,
                 until_us / SECOND_US,
                 color=SERIES[(number + 1) % len(SERIES)],
                 alpha=0.15,
-                label=trouble(summary, fault),
+                label=describe_fault(summary, fault),
             )
-    return max(1, -(-span_us // PIECES))
+    return max(1, -(-span_us // BINS))
 
 
-def _pieces(piece_us: int, values: Sequence[float]) -> tuple[list[float], list[float]]:
-    """Corners of steps."""
-    times = [number * piece_us / SECOND_US for number in range(len(values) + 1)]
+def _step_points(bin_us: int, values: Sequence[float]) -> tuple[list[float], list[float]]:
+    """The x and y coordinates of a step curve through binned values."""
+    times = [number * bin_us / SECOND_US for number in range(len(values) + 1)]
     return times, [*values, values[-1]]
 
 
 def _rates(axes: Any, runs: Sequence[Service]) -> None:
-    piece_us = _over_time(axes, runs)
+    bin_us = _over_time(axes, runs)
     for run, look in _lines(runs, "answered"):
-        wanted, answered = [0.0] * PIECES, [0.0] * PIECES
+        wanted, answered = [0.0] * BINS, [0.0] * BINS
         for one in run.orders:
-            wanted[min(one.at_us // piece_us, PIECES - 1)] += SECOND_US / piece_us
+            wanted[min(one.at_us // bin_us, BINS - 1)] += SECOND_US / bin_us
             if one.answered_us is not None:
-                answered[min(one.answered_us // piece_us, PIECES - 1)] += SECOND_US / piece_us
-        axes.step(*_pieces(piece_us, answered), where="post", **look)
+                answered[min(one.answered_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+        axes.step(*_step_points(bin_us, answered), where="post", **look)
         if len(runs) == 1:
-            axes.step(*_pieces(piece_us, wanted), where="post", label="wanted", color="0.4", ls=":")
+            axes.step(
+                *_step_points(bin_us, wanted), where="post", label="wanted", color="0.4", ls=":"
+            )
     axes.set_ylabel("transactions answered per second")
 
 
 def _waits(axes: Any, runs: Sequence[Service]) -> None:
-    piece_us = _over_time(axes, runs)
+    bin_us = _over_time(axes, runs)
     for run, look in _lines(runs, "longest wait"):
-        longest = [0.0] * PIECES
+        longest = [0.0] * BINS
         for one in run.orders:
-            place = min(one.at_us // piece_us, PIECES - 1)
+            place = min(one.at_us // bin_us, BINS - 1)
             longest[place] = max(longest[place], one.waited_us / SECOND_US)
-        axes.step(*_pieces(piece_us, longest), where="post", **look)
+        axes.step(*_step_points(bin_us, longest), where="post", **look)
     axes.set_ylabel("seconds that a user waited\nwho asked at this time")
 
 
@@ -139,11 +139,11 @@ def _shares(axes: Any, runs: Sequence[Service]) -> None:
     for run, look in _lines(runs, "answered"):
         took = sorted(one.waited_us for one in run.orders if one.answered_us is not None)
         shares = list(accumulate(100 / len(run.orders) for _ in took))
-        times = [max(us / SECOND_US, QUICKEST_S) for us in took]
+        times = [max(us / SECOND_US, MIN_WAIT_S) for us in took]
         corners = [0, *shares, *shares[-1:]]
-        axes.step([QUICKEST_S, *times, span_s][: len(corners)], corners, where="post", **look)
+        axes.step([MIN_WAIT_S, *times, span_s][: len(corners)], corners, where="post", **look)
     axes.set_xscale("log")
-    axes.set_xlim(QUICKEST_S, span_s)
+    axes.set_xlim(MIN_WAIT_S, span_s)
     axes.set_ylim(top=102)
     axes.xaxis.set_major_formatter("{x:g}")
     axes.xaxis.set_minor_formatter("")
@@ -178,4 +178,4 @@ CHARTS: Final[
     "waits": (_waits, _say_waits),
     "shares": (_shares, _say_shares),
 }
-"""Name -> what draws it, and what says it of one run."""
+"""(drawing function, caption function) by chart name."""

@@ -36,33 +36,33 @@ from chainsim.report.style import Stroke, Strokes, seconds
 from consensus.declaration import Declaration
 
 LANE: Final = 17
-"""Pixels between two lanes of clients, half of those of validators; fewer where there are many."""
+"""Pixels between client lanes, doubled for validators; reduced if there are many lanes."""
 
-TALLEST: Final = 900
-SHORTEST: Final = 300
+MAX_HEIGHT: Final = 900
+MIN_HEIGHT: Final = 300
 
-FIRST_LOOK: Final = 300
-"""Messages in the window that is shown first."""
+INITIAL_MESSAGES: Final = 300
+"""Number of messages in the initial time window."""
 
 STUB: Final = 0.4
-"""How much of its way a message is drawn that was lost at once."""
+"""Fraction of its path that is drawn for a message lost at sending."""
 
-MARKS: Final = 6_000
-"""Executed blocks that are marked at most."""
+MAX_MARKS: Final = 6_000
+"""Limit on the markers for executed blocks."""
 
 
 class Diagram(msgspec.Struct, frozen=True):
-    """The figure, and what the page says about it."""
+    """The space-time figure, with the data for the page's controls."""
 
     model: Any
     types: tuple[tuple[str, int, int], ...]
     """(type, drawn, of which lost)"""
     window: tuple[float, float]
-    """What is shown first, in seconds."""
+    """The initial time window, in seconds."""
 
 
 def diagram(observed: Observed) -> Diagram:
-    """Draws the messages of a run, with an overview to move about in."""
+    """Draws a run's messages, with an overview strip for navigation."""
     span_s = seconds(observed.summary.virtual_time_us)
     lanes = lanes_of(observed)
     first, last = _window(observed)
@@ -71,7 +71,7 @@ def diagram(observed: Observed) -> Diagram:
     backdrop.faults(main, observed, lanes, span_s)
     backdrop.outages(main, observed, lanes, span_s)
     types = _messages(main, observed, lanes)
-    if observed.recording is not None and _unsent(observed):
+    if observed.recording is not None and _signatures_only(observed):
         types = _signed(main, observed.protocol, observed.recording, lanes, types)
     _blocks(main, observed, lanes)
     overview = _overview(observed, span_s, main.x_range)
@@ -80,7 +80,7 @@ def diagram(observed: Observed) -> Diagram:
 
 
 def _empty(lanes: dict[str, int], x_range: Range1d) -> Any:
-    height = min(TALLEST, max(SHORTEST, 70 + LANE * (lowest(lanes) + 1)))
+    height = min(MAX_HEIGHT, max(MIN_HEIGHT, 70 + LANE * (lowest(lanes) + 1)))
     wheel = WheelZoomTool(dimensions="width")
     main = style.timed(
         height,
@@ -102,7 +102,7 @@ def _empty(lanes: dict[str, int], x_range: Range1d) -> Any:
 
 
 def _window(observed: Observed) -> tuple[float, float]:
-    """Around the first thing that went wrong; else around the first messages."""
+    """The initial time window: at the first violation, else view change, fault or message."""
     sent = [flight.sent_us for flight in observed.messages.flights.values()]
     if observed.recording is not None:
         signed = observed.recording.marks().values()
@@ -118,7 +118,7 @@ def _window(observed: Observed) -> tuple[float, float]:
         at_us = sent[0] if sent else 0
     from_us = max(0, at_us - 15_000)
     after = [time for time in sent if time >= from_us]
-    to_us = after[min(FIRST_LOOK, len(after)) - 1] if after else from_us
+    to_us = after[min(INITIAL_MESSAGES, len(after)) - 1] if after else from_us
     to_us = min(max(to_us, from_us + 60_000), from_us + 2_000_000, max(span_us, 1000))
     return seconds(from_us), seconds(to_us)
 
@@ -130,7 +130,7 @@ def _messages(
     for flight in observed.messages.flights.values():
         by_type.setdefault(flight.type, []).append(flight)
     end_us = observed.summary.virtual_time_us
-    # Everybody sends to everybody: lines grow with the square of the lanes.
+    # All-to-all traffic grows with the square of the lanes, so draw thinner lines.
     thinness = min(1.0, max(0.4, 20 / (len(lanes) or 1)))
     found = []
     strokes = Strokes(observed.protocol)
@@ -183,7 +183,7 @@ def _signed(
 
 
 def _losses(main: Any, kind: str, look: Stroke, columns: dict[str, Any], thinness: float) -> None:
-    """Up to where each was lost, with a cross there; a part of the way if it never left."""
+    """Draws lost messages with a cross at the end; those lost at sending get a short stub."""
     starts, ends = columns["y0"], columns["y1"]
     at_once = columns["t1"] <= columns["t0"]
     columns["y1"] = np.where(at_once, starts + (ends - starts) * STUB, ends).astype(np.float32)
@@ -221,7 +221,7 @@ def _segments(
     thinness: float,
     alpha: float = 0.75,
 ) -> Any:
-    """``thinness``: of lines that would hide one another, below 1."""
+    """Draws messages as line segments; ``thinness`` scales their width and opacity."""
     width, alpha = look.width * thinness, alpha * thinness
     return main.segment(
         "t0",
@@ -247,7 +247,7 @@ def _blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
         for node, heights in observed.timeline.heights.items()
         for at_us, height in heights[1:]
     ]
-    every = -(-len(rows) // MARKS) or 1
+    every = -(-len(rows) // MAX_MARKS) or 1
     rows = [row for row in rows if row[2] % every == 0]
     source = ColumnDataSource(
         {
@@ -271,18 +271,17 @@ def _blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     style.hover(main, [marks], [("block executed", "@height"), ("at", "@t{0.000000} s")])
 
 
-def _unsent(observed: Observed) -> bool:
-    """Whether only signatures are known, of most of the run."""
+def _signatures_only(observed: Observed) -> bool:
+    """Whether the data comes from a recording that has signatures but no messages."""
     return observed.recording is not None and not observed.recording.traced
 
 
 def _overview(observed: Observed, span_s: float, shown: Range1d) -> Any:
-    """All messages, or all that was signed, over the whole run; the window of the diagram can be
-    dragged in it."""
+    """Plots message or signature counts over the run, with a draggable time window."""
     work = observed.workload
     sent = [sum(bins[at] for bins in work.sent.values()) for at in range(work.bins)]
     overview = style.timed(
-        110, "signed" if _unsent(observed) else "sent", span_s, tools="", name="overview"
+        110, "signed" if _signatures_only(observed) else "sent", span_s, tools="", name="overview"
     )
     overview.yaxis.ticker.desired_num_ticks = 2
     width = seconds(work.bin_us)

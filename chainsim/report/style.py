@@ -1,4 +1,4 @@
-"""How figures look: colours that colour-blind people tell apart, each with a dash or hatch too."""
+"""Shared styling of figures: colour-blind-safe colours, each paired with a dash or hatch."""
 
 from __future__ import annotations
 
@@ -33,23 +33,23 @@ DASHES: Final = {
     "dotdash": "2 3 6 3",
     "dashdot": "6 3 2 3",
 }
-"""Bokeh's dashes, and what they look like in SVG."""
+"""The SVG dash array for each Bokeh dash name."""
 
 FONT: Final = "system-ui, sans-serif"
 
-BOXES: Final = 3_000
-"""Boxes of one kind in a figure at most: a page stays small, whatever flaps in its run."""
+MAX_BOXES: Final = 3_000
+"""Limit on boxes of one kind per figure, so that flapping faults can't bloat the page."""
 
 
 class Stroke:
-    """How the messages of a type are drawn."""
+    """The line style of one message type."""
 
     def __init__(self, colour: str, dash: str, width: float = 1.2) -> None:
         self.colour, self.dash, self.width = colour, dash, width
 
 
 class Strokes:
-    """How a protocol's messages are drawn, in the order in which a transaction meets them."""
+    """Line styles for a protocol's message types, in the order of a transaction's path."""
 
     def __init__(self, protocol: Declaration) -> None:
         votes = [vote.TYPE for vote in protocol.votes]
@@ -68,17 +68,17 @@ class Strokes:
         }
 
     def of(self, kind: str) -> Stroke:
-        """Of any type; others than these look alike."""
+        """The line style of a message type; unknown types share a default."""
         return self._known.get(kind, Stroke(INK, "dashdot"))
 
     def ordered(self, kinds: Iterable[str]) -> list[str]:
-        """Types in their order, others after them by name."""
+        """Sorts message types in protocol order, with unknown ones last, by name."""
         kinds = frozenset(kinds)
         return [kind for kind in self._known if kind in kinds] + sorted(kinds - self._known.keys())
 
 
 def plot(height: int, label: str, **options: Any) -> Any:
-    """An empty figure as wide as the page; ``label`` is what its y axis says."""
+    """An empty figure as wide as the page, with ``label`` on its y axis."""
     tools = options.pop("tools", "xpan,xwheel_zoom,box_zoom,reset")
     drawn = figure(
         height=height,
@@ -106,8 +106,8 @@ def timed(height: int, label: str, span_s: float, **options: Any) -> Any:
     """A figure over virtual time, which ends where the run does."""
     if "x_range" not in options:
         span_s = max(span_s, 0.001)
-        air = span_s * 0.01
-        bounds = (-air, span_s + air)
+        margin = span_s * 0.01
+        bounds = (-margin, span_s + margin)
         options["x_range"] = Range1d(*bounds, bounds=bounds, min_interval=1e-5)
     drawn = plot(height, label, x_axis_label="virtual time (s)", **options)
     drawn.xaxis.formatter.use_scientific = False
@@ -132,11 +132,11 @@ def legend(drawn: Any) -> None:
 
 
 def longest(intervals: list[Any]) -> list[Any]:
-    """Of rows that hold (…, from, until, …) at 1 and 2, those that last longest, in order."""
-    if len(intervals) <= BOXES:
+    """Keeps the ``MAX_BOXES`` longest intervals, in order. Items 1 and 2 are start and end."""
+    if len(intervals) <= MAX_BOXES:
         return intervals
     order = sorted(range(len(intervals)), key=lambda n: intervals[n][1] - intervals[n][2])
-    return [intervals[number] for number in sorted(order[:BOXES])]
+    return [intervals[number] for number in sorted(order[:MAX_BOXES])]
 
 
 def table(names: tuple[str, ...], rows: Sequence[tuple[Any, ...]]) -> ColumnDataSource:
@@ -145,14 +145,14 @@ def table(names: tuple[str, ...], rows: Sequence[tuple[Any, ...]]) -> ColumnData
 
 
 def text(drawn: Any, x: Any, y: Any, size: int, **options: Any) -> None:
-    """Writes to the right of points, ``size`` pixels high."""
+    """Draws text labels to the right of points, ``size`` pixels high."""
     options = {"text_color": INK, "text_baseline": "middle", "x_offset": 4, **options}
     # A plain text would be taken for the name of a column.
     drawn.text(x, y, text_font=value(FONT), text_font_size=f"{size}px", **options)
 
 
 def steps(drawn: Any, x: Any, y: Any, label: str, colour: str, dash: str, **options: Any) -> None:
-    """A line that keeps each value until the next."""
+    """Draws a step curve with a legend entry."""
     drawn.step(x, y, mode="after", legend_label=label, line_color=colour, line_dash=dash, **options)
 
 
@@ -165,10 +165,10 @@ def name_rows(drawn: Any, nodes: Sequence[str]) -> None:
 
 
 def hover(drawn: Any, renderers: list[Any], tooltips: list[tuple[str, str]]) -> None:
-    """Tells what is under the pointer."""
+    """Adds tooltips to the given renderers."""
     drawn.add_tools(HoverTool(renderers=renderers, tooltips=tooltips, point_policy="follow_mouse"))
 
 
 def seconds(us: int) -> float:
-    """For axes, which are in seconds."""
+    """Converts microseconds to seconds."""
     return us / 1_000_000

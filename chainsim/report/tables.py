@@ -1,7 +1,6 @@
-"""The texts and numbers of the report, as plain values for its template.
+"""Prepares the report's texts and numbers as plain values for its template.
 
-Every number that the run's ``summary.json`` holds is shown as it stands there, with the place that
-it has in that file (``path``), so that a test can hold the page against the file.
+Each number from ``summary.json`` carries its path in that file, so that tests can compare the two.
 """
 
 from __future__ import annotations
@@ -18,21 +17,21 @@ from chainsim.results.summary import Auction, FaultLine, RunSummary, Settlement
 from chainsim.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
 
-MOMENTS: Final = 150
-"""Moments listed at most."""
+MAX_MOMENTS: Final = 150
+"""Limit on the rows of the event table."""
 
 BURST_US: Final = 150_000
-"""What several nodes do within so short a time is one line."""
+"""Equal events at several nodes within this time share one row."""
 
 
 class Number(msgspec.Struct, frozen=True):
-    """A number of the summary."""
+    """A value from the summary, with its label and formatted text."""
 
     label: str
     text: str
     value: Any
     path: str
-    """Where it stands in ``summary.json``."""
+    """The value's dotted path in ``summary.json``."""
 
 
 def headline(summary: RunSummary) -> list[Number]:
@@ -57,7 +56,7 @@ def headline(summary: RunSummary) -> list[Number]:
 
 
 def meanings(summary: RunSummary) -> list[Number]:
-    """Figures that anybody can read: each says what it is of."""
+    """The key figures for non-technical readers, with plain-language labels."""
     work, market = summary.transactions, summary.settlement.market
     asked = "offered" if work.offered else "submitted"
     rows = [
@@ -78,7 +77,7 @@ def meanings(summary: RunSummary) -> list[Number]:
 
 
 def baseline(summary: RunSummary) -> list[tuple[Number, Number, str]]:
-    """Each figure of the run, the undisturbed run's, and the first in terms of the second."""
+    """Rows of (this run's figure, the fault-free baseline's figure, their ratio)."""
     found, say = summary.beside, known(summary.protocol).say
     if found is None:
         return []
@@ -120,7 +119,7 @@ def _time(label: str, value: int | None, path: str) -> Number:
 
 
 def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
-    """By type: what the summary counts, how many bytes that was, and what was lost to what."""
+    """A row for each message type: (messages sent, bytes sent, losses by cause)."""
     work = observed.workload
     rows = []
     for kind in Strokes(observed.protocol).ordered(observed.summary.messages.by_type):
@@ -131,7 +130,7 @@ def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
 
 
 def faults(summary: RunSummary) -> list[dict[str, Any]]:
-    """As they acted."""
+    """Rows of the fault table: each fault's label, period and effects."""
     return [
         {
             "what": fault.label,
@@ -145,18 +144,18 @@ def faults(summary: RunSummary) -> list[dict[str, Any]]:
 
 
 def _touched(fault: FaultLine) -> str:
-    """The first releases didn't count it."""
+    """Formats a fault's effect counts, which early releases didn't record."""
     return (
         ", ".join(f"{what}: {count:,}" for what, count in fault.touched.items()) or "not recorded"
     )
 
 
 def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
-    """What stands out, bursts summed up; and how many lines are left out."""
+    """Returns the rows of the event table, with bursts merged, and the number left out."""
     lines: list[dict[str, Any]] = []
     open_: dict[tuple[str, str], dict[str, Any]] = {}
     for moment in observed.timeline.moments:
-        key = (moment.kind, _gist(moment))
+        key = (moment.kind, _merge_key(moment))
         line = open_.get(key)
         if line is not None and moment.at_us - line["at_us"] < BURST_US:
             if moment.node not in line["nodes"]:
@@ -170,11 +169,11 @@ def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
         }
         open_[key] = line
         lines.append(line)
-    return lines[:MOMENTS], max(0, len(lines) - MOMENTS) + observed.timeline.left_out
+    return lines[:MAX_MOMENTS], max(0, len(lines) - MAX_MOMENTS) + observed.timeline.left_out
 
 
-def _gist(moment: Moment) -> str:
-    """What it has in common with the same at another node."""
+def _merge_key(moment: Moment) -> str:
+    """The part of an event's text by which equal events at different nodes are merged."""
     return moment.text.partition(":")[0] if moment.kind == "view change" else moment.text
 
 
@@ -203,5 +202,5 @@ def _readable(value: Any) -> str:
 
 
 def figure_names(auction: Auction) -> list[str]:
-    """The further columns of an auction's table."""
+    """The names of the additional columns in an auction's table."""
     return list(dict.fromkeys(name for row in auction.rows for name in row.figures))

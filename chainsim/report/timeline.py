@@ -1,4 +1,4 @@
-"""Events over time: heights and views of each validator, outages, and what stands out."""
+"""Collects each validator's heights and views over time, outages, and notable events."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ STATES: Final = {
 ROUTINE: Final = frozenset(
     ("pre-prepare-accepted", "prepared", "committed", "checkpoint-stable", "disk-repaired")
 )
-"""Milestones of every slot, which stand out for nobody."""
+"""Milestones that are left out of the event list."""
 
-MOST: Final = 2_000
-"""Events that are kept of a run at most."""
+MAX_MOMENTS: Final = 2_000
+"""Limit on the notable events kept of a run."""
 
 
 class Moment(msgspec.Struct, frozen=True):
-    """Something that stands out; ``node`` is empty if it concerns the network."""
+    """A notable event; ``node`` is empty if it concerns the whole network."""
 
     at_us: int
     kind: str
@@ -46,7 +46,7 @@ class Moment(msgspec.Struct, frozen=True):
 
 
 class Outage(msgspec.Struct):
-    """A process was down or stood still; ``until_us`` is -1 if it stayed so."""
+    """A period in which a process was down or paused; ``until_us`` is -1 if it never ended."""
 
     node: str
     state: str
@@ -55,7 +55,7 @@ class Outage(msgspec.Struct):
 
 
 class Lead(msgspec.Struct, frozen=True):
-    """From ``at_us`` on ``node`` is the primary, until the next one is."""
+    """A leader change: ``node`` is the primary from ``at_us`` until the next change."""
 
     at_us: int
     epoch: int
@@ -64,7 +64,7 @@ class Lead(msgspec.Struct, frozen=True):
 
 
 class Timeline:
-    """Listens to milestones."""
+    """Builds the history of heights, views, leaders and outages from trace records."""
 
     subscribes: Final = (
         Executed,
@@ -79,12 +79,12 @@ class Timeline:
     def __init__(
         self, validators: tuple[str, ...], committee: tuple[str, ...], protocol: Declaration
     ) -> None:
-        """``validators``: all who ever have a seat; ``committee``: the first, in proposer order."""
+        """``validators`` includes later members; ``committee`` is the first, in proposer order."""
         self._protocol: Final = protocol
         self._last = (0, "")
-        """The highest block, and who proposed it first, if that matters."""
+        """(height, original proposer) of the highest block; the proposer is empty in PBFT."""
         self._round = (0, 0)
-        """Where views are rounds: the last (height, round) whose leader is known."""
+        """In round-based protocols, the last (height, round) whose leader is known."""
         self.heights: dict[str, list[tuple[int, int]]] = {node: [(0, 0)] for node in validators}
         """Validator -> (time, height executed), in order."""
         self.views: dict[str, list[tuple[int, int, bool]]] = {
@@ -96,32 +96,32 @@ class Timeline:
         self.leads = [Lead(0, 0, 0, protocol.leader(first, 0, ""))]
         self._epochs = Epochs(first)
         self._blocks = False
-        """Whether records come with their blocks. Those of a file don't: a changed committee isn't
-        known then, nor who leads it."""
+        """Whether records carry their blocks. Records from a file don't, so later committees and
+        their leaders are unknown."""
         self._in_force: dict[str, Committee] = {}
-        """Node -> the committee that it follows, once that isn't the first."""
+        """The current committee of each node that has left the first epoch."""
         self.outages: list[Outage] = []
         self.moments: list[Moment] = []
         self.left_out = 0
-        """Moments beyond ``MOST``."""
+        """Number of events dropped beyond ``MAX_MOMENTS``."""
         self._accused: set[tuple[str, str]] = set()
 
     def view_spans(self, end_us: int) -> Iterator[tuple[str, int, int, int, bool]]:
-        """(validator, from, until, view, whether active in it), of a run that ends then."""
+        """Yields (validator, start, end, view, is active) for each view period up to ``end_us``."""
         for node, views in self.views.items():
             ends = [*(at_us for at_us, _, _ in views[1:]), end_us]
             for (from_us, view, active), until_us in zip(views, ends, strict=True):
                 yield node, from_us, until_us, view, active
 
     def on_record(self, record: Record) -> None:
-        """Takes one record, in trace order."""
+        """Updates the timeline. Records must come in trace order."""
         if isinstance(record, Executed | Installed):
             if isinstance(record, Executed) and record.block is not None:
                 self._blocks = True
                 self._epochs.learn(record.block)
                 if record.sequence > self._last[0]:
                     self._last = record.sequence, record.block.batch.proposer
-                    self._led(record.at_us, record.node, record.sequence + 1, 0)
+                    self._record_leader(record.at_us, record.node, record.sequence + 1, 0)
             heights = self.heights.get(record.node)
             if heights is not None and not record.replayed:
                 heights.append((record.at_us, record.sequence))
@@ -153,23 +153,23 @@ class Timeline:
             if views is not None:
                 views.append((record.at_us, record.view, active))
             if active:
-                self._led(record.at_us, record.node, record.sequence, record.view)
+                self._record_leader(record.at_us, record.node, record.sequence, record.view)
             text = f"enters view {record.view}" if active else f"wants view {record.view}"
         elif record.event == "epoch-entered":
             self._in_force[record.node] = self._epochs.at(record.sequence + 1)
             if views is not None and views[-1][1:] != (0, True):
                 views.append((record.at_us, 0, True))
             if self._blocks:
-                self._led(record.at_us, record.node, record.sequence, record.view)
+                self._record_leader(record.at_us, record.node, record.sequence, record.view)
             elif self.leads[-1].node:
                 self.leads.append(Lead(record.at_us, self.leads[-1].epoch + 1, 0, ""))
         kind = "view change" if record.event.startswith(("view", "new-view")) else "protocol"
         text += f": {record.cause}" if record.cause else ""
         self._note(record.at_us, kind, record.node, text)
 
-    def _led(self, at_us: int, node: str, height: int, view: int) -> None:
-        """Whoever enters a view first says since when its primary leads; each epoch begins with
-        view 0, and so does each height where views are rounds."""
+    def _record_leader(self, at_us: int, node: str, height: int, view: int) -> None:
+        """Records a leader change when the first node enters a view. Views restart at 0 in each
+        epoch, and in round-based protocols at each height."""
         committee, last = self._in_force.get(node, self._epochs.at(1)), self.leads[-1]
         later = (committee.epoch, view) > (last.epoch, last.view)
         if self._protocol.rounds:
@@ -191,7 +191,7 @@ class Timeline:
             self._note(record.at_us, "process", record.node, STATES[record.state])
 
     def _note(self, at_us: int, kind: str, node: str, text: str) -> None:
-        if len(self.moments) < MOST:
+        if len(self.moments) < MAX_MOMENTS:
             self.moments.append(Moment(at_us, kind, node, self._protocol.say(text)))
         else:
             self.left_out += 1

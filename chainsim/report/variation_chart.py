@@ -1,4 +1,4 @@
-"""Draws what came of several settings: rates above, finality below, over the values."""
+"""Plots throughput and finality against the values of a varied setting."""
 
 from __future__ import annotations
 
@@ -26,20 +26,19 @@ TIMES: Final = (("median", "finality_p50"), ("99th percentile", "finality_p99"))
 
 
 def draw(rows: Sequence[Row], target: Path) -> None:
-    """Writes an image in the format that the name ends in; medians where there are several seeds.
-    Equal rows give equal files."""
+    """Saves the chart in the format of the file's extension, with medians over seeds."""
     points = list(dict.fromkeys(row.point for row in rows))
-    called = [", ".join(values) for values in labels(points)]
+    tick_labels = [", ".join(values) for values in labels(points)]
     groups = [[row for row in rows if row.point == point] for point in points]
     figure = Figure(figsize=SIZE, layout="constrained")
     above, below = figure.subplots(2, 1, sharex=True)
     for name, field in RATES:
         values = [[getattr(row, field) for row in runs] for runs in groups]
-        _line(above, called, name, values, HOUR_S)
+        _line(above, tick_labels, name, values, HOUR_S)
     for name, metric in TIMES:
         values = [[row.metrics.get(metric) for row in runs] for runs in groups]
-        _line(below, called, name, values, SECOND_US)
-        _mark(below, called, groups, metric)
+        _line(below, tick_labels, name, values, SECOND_US)
+        _mark(below, tick_labels, groups, metric)
     above.set_ylabel("transactions a second")
     below.set_ylabel("seconds until final")
     below.set_xlabel(", ".join(setting.partition("=")[0] for setting in points[0]))
@@ -51,17 +50,17 @@ def draw(rows: Sequence[Row], target: Path) -> None:
 
 
 def _line(
-    axes: Any, called: list[str], name: str, values: Sequence[Sequence[int | None]], unit: int
+    axes: Any, tick_labels: list[str], name: str, values: Sequence[Sequence[int | None]], unit: int
 ) -> None:
-    """The median of each value's runs; a gap where none has a figure."""
+    """Plots the median over the runs of each setting, with a gap where no run has a value."""
     known = [[value for value in several if value is not None] for several in values]
     heights = [median(several) / unit if several else float("nan") for several in known]
-    axes.plot(called, heights, marker="o", label=name)
+    axes.plot(tick_labels, heights, marker="o", label=name)
 
 
-def _mark(axes: Any, called: list[str], groups: list[list[Row]], metric: str) -> None:
-    """An arrow up where requests still wait, so that the true value is higher."""
-    for name, runs in zip(called, groups, strict=True):
+def _mark(axes: Any, tick_labels: list[str], groups: list[list[Row]], metric: str) -> None:
+    """Adds an upward arrow where pending requests make the plotted value a lower bound."""
+    for name, runs in zip(tick_labels, groups, strict=True):
         if any(metric in row.rising for row in runs):
             height = median(row.metrics[metric] for row in runs if metric in row.metrics)
             axes.annotate(

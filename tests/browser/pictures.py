@@ -1,8 +1,6 @@
-"""Takes the pictures of the report that the pages show, from a real run.
+"""Takes the report screenshots for the docs: ``python -m tests.browser.pictures``.
 
-    python -m tests.browser.pictures
-
-Each is a window's size and what somebody does in it. Few colours keep the files small.
+Images are reduced to a palette, to keep the files small.
 """
 
 from __future__ import annotations
@@ -26,11 +24,11 @@ COLOURS: Final = 200
 
 
 def top(visit: Visit) -> None:
-    """What is seen first."""
+    """Leaves the page at its initial position."""
 
 
 def messages(visit: Visit) -> None:
-    """A view change, and what its new primary proposed."""
+    """Shows a view change in the diagram, and selects the new primary's proposal."""
     visit.page.evaluate("document.getElementById('space-time').scrollIntoView()")
     visit.page.click("#filters summary")
     visit.page.click("button[data-only=validators]")
@@ -42,23 +40,23 @@ def messages(visit: Visit) -> None:
 
 
 class Shot(NamedTuple):
-    """One picture."""
+    """A screenshot's window size, and the actions that precede it."""
 
     size: tuple[int, int]
     acts: Callable[[Visit], None]
     part: str = ""
-    """CSS selector of what is shown; else the window."""
+    """CSS selector of the element to capture; empty for the whole window."""
 
 
 SHOTS: Final = {
     "report": Shot((1280, 800), top),
     "report-messages": Shot((1540, 900), messages, ".beside"),
 }
-"""File name -> how it is taken."""
+"""The screenshots, by file name."""
 
 
 def main() -> None:
-    """Writes them all."""
+    """Writes all screenshots to ``docs/pictures``."""
     FOLDER.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as place, chromium() as browser:
         summary = run_recorded(load("sovereign-day"), Path(place), "milestones")

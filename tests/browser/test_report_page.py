@@ -1,4 +1,4 @@
-"""The report as a person meets it: in a real browser, without a network.
+"""End-to-end tests of the HTML report in an offline browser.
 
 Needs Chromium (Debian's package ``chromium``) and Playwright (the extra ``browser-test``).
 """
@@ -39,7 +39,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def tab(folder: Path) -> Iterator[Visit]:
-    """The page is loaded once."""
+    """The report in a browser tab, loaded once for all tests."""
     with chromium() as browser:
         context = browser.new_context(viewport={"width": 1280, "height": 800}, offline=True)
         found = Visit(context.new_page(), f"file://{folder}/report.html")
@@ -49,22 +49,22 @@ def tab(folder: Path) -> Iterator[Visit]:
 
 @pytest.fixture
 def visit(tab: Visit, folder: Path, request: pytest.FixtureRequest) -> Iterator[Visit]:
-    """At the end, nothing went wrong, and nothing was asked of any network."""
+    """Resets the tab; afterwards asserts that there was no console error or network request."""
     tab.reset(*getattr(request, "param", (1280, 800)))
     yield tab
-    assert tab.troubles == []
+    assert tab.errors == []
     addresses = {address for address in tab.requests if not address.startswith("blob:")}
     assert addresses == {f"file://{folder}/report.html"}
 
 
-def test_a_click_on_a_message_tells_it(visit: Visit) -> None:
+def test_clicking_a_message_shows_its_content(visit: Visit) -> None:
     visit.page.click("button[data-none=type]")
     visit.page.check("input[value=pre-prepare]")
     index = visit.page.evaluate(INSIDE, "messages/pre-prepare")[0]
     visit.page.mouse.click(*visit.place("messages/pre-prepare", index))
     visit.page.wait_for_selector("#message-text[data-type=pre-prepare]")
-    told = visit.page.locator("#message-text pre").inner_text()
-    content = json.loads(told)
+    displayed = visit.page.locator("#message-text pre").inner_text()
+    content = json.loads(displayed)
     text = visit.page.locator("#message-text").inner_text()
     assert content["sender"] in text
     assert content["batch"]["requests"][0]["operation"]["body"]["type"] == "TRANSFER"
@@ -90,7 +90,7 @@ def test_the_wheel_zooms_around_the_pointer(visit: Visit) -> None:
     assert visit.window() == pytest.approx((start, end))
 
 
-def test_filters_leave_what_was_asked_for(visit: Visit, folder: Path) -> None:
+def test_filters_select_messages_by_type_node_and_loss(visit: Visit, folder: Path) -> None:
     summary = json.loads((folder / "summary.json").read_text("utf-8"))
     shown = visit.page.locator("#shown")
     assert shown.inner_text() == f"{summary['messages']['sent']:,} messages pass the filter"
@@ -110,7 +110,7 @@ def test_filters_leave_what_was_asked_for(visit: Visit, folder: Path) -> None:
     assert 0 < lost < some, "the line from v2 to v3 loses some"
 
 
-def test_a_moment_leads_to_its_place_in_the_diagram(visit: Visit) -> None:
+def test_the_button_of_an_event_moves_the_diagram_to_its_time(visit: Visit) -> None:
     row = visit.page.locator("#events tr", has_text="crash begins (v0)")
     row.locator("button").click()
     start, end = visit.window()
@@ -136,7 +136,9 @@ def test_a_picture_of_the_diagram_shows_lines_of_many_colours(visit: Visit, tmp_
         assert near > 100, colour
 
 
-def test_the_scenario_can_be_saved(visit: Visit, folder: Path, tmp_path: Path) -> None:
+def test_the_save_link_downloads_the_recorded_scenario(
+    visit: Visit, folder: Path, tmp_path: Path
+) -> None:
     with visit.page.expect_download() as download:
         visit.page.click("#save")
     download.value.save_as(tmp_path / "saved.toml")
@@ -148,7 +150,7 @@ def test_the_scenario_can_be_saved(visit: Visit, folder: Path, tmp_path: Path) -
 @pytest.mark.parametrize(
     "visit", [(1280, 800), (1920, 1080)], ids=["1280x800", "1920x1080"], indirect=True
 )
-def test_it_is_laid_out_for_the_screen(visit: Visit) -> None:
+def test_the_page_fits_the_window_and_shows_all_figures(visit: Visit) -> None:
     shown = visit.page.locator("#answer .story")
     assert shown.inner_text().startswith("In this simulation a network of")
     assert shown.bounding_box()["y"] < 200

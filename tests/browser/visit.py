@@ -1,4 +1,4 @@
-"""A report's page in Chromium without a network, and where on the screen its messages are."""
+"""Opens a report in Chromium, and locates its messages on the screen."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ PLACE = """([name, index]) => {
     const y = view.frame.y_scale.compute((at.y0[index] + at.y1[index]) / 2);
     return [box.x + x, box.y + y];
 }"""
-"""Where on the screen the middle of a message is."""
+"""Script that returns the screen position of a message's midpoint."""
 
-PATIENCE_MS = 180_000
-"""How long a busy machine may take for one thing: the first page is read with a cold browser."""
+TIMEOUT_MS = 180_000
+"""Time-out of one browser action, long enough for a cold start on a busy machine."""
 
 INSIDE = """(name) => {
     const named = (name) => Bokeh.documents[0].get_model_by_name(name);
     const {t0, t1} = named(name).data_source.data, {start, end} = named("messages").x_range;
     return [...t0.keys()].filter((i) => t0[i] > start && t1[i] < end);
 }"""
-"""The messages of a type that are wholly in the window."""
+"""Script that lists the messages of a type that are completely inside the time window."""
 
 RESET = """() => {
     const filters = document.getElementById("filters");
@@ -43,26 +43,26 @@ RESET = """() => {
         data_source.selected.indices = [];
     scrollTo(0, 0);
 }"""
-"""Takes back what a visitor did."""
+"""Script that resets filters, selection, zoom and scroll position."""
 
 REDRAW = """async () => {
     for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
     await Bokeh.index.find_one(Bokeh.documents[0].get_model_by_name("messages")).ready;
 }"""
-"""Waits until the diagram has followed a change."""
+"""Script that waits until the diagram is redrawn."""
 
 
 class Visit:
-    """The page in a browser, and what was heard of it."""
+    """A report open in a browser, with its console errors and network requests."""
 
     def __init__(self, page: Any, url: str) -> None:
         self.page = page
-        self.troubles: list[str] = []
+        self.errors: list[str] = []
         self.requests: list[str] = []
         page.on("console", self._console)
-        page.on("pageerror", lambda error: self.troubles.append(str(error)))
+        page.on("pageerror", lambda error: self.errors.append(str(error)))
         page.on("request", lambda request: self.requests.append(request.url))
-        page.set_default_timeout(PATIENCE_MS)
+        page.set_default_timeout(TIMEOUT_MS)
         page.goto(url)
         page.wait_for_selector("body[data-ready=true]")
         page.add_style_tag(content="html { scroll-behavior: auto !important }")
@@ -70,10 +70,10 @@ class Visit:
     def _console(self, message: Any) -> None:
         driver = "GL Driver Message" in message.text  # a slow machine's, drawing without a GPU
         if message.type in ("error", "warning") and not driver:
-            self.troubles.append(message.text)
+            self.errors.append(message.text)
 
     def reset(self, width: int, height: int) -> None:
-        """As if it were just opened in a window of this size, which would take far longer."""
+        """Restores the page's initial state at the given size, which is faster than reloading."""
         self.page.set_viewport_size({"width": width, "height": height})
         self.page.evaluate(RESET)
         self.page.evaluate(REDRAW)
@@ -93,7 +93,7 @@ class Visit:
 
 @contextmanager
 def chromium() -> Iterator[Any]:
-    """A browser, for as long as it is needed."""
+    """Launches Chromium, and closes it on exit."""
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as driver:

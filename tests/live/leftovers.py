@@ -1,4 +1,4 @@
-"""What a command leaves behind: processes that go on, and temporary files."""
+"""Finds processes and temporary files that a command left behind."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ import psutil
 
 
 def living(temporary: Path) -> Iterator[psutil.Process]:
-    """All processes that were started with ``temporary`` as TMPDIR, whoever their parent is now.
-    Sockets need no look of their own: they live as long as a process that holds them."""
+    """Yields the processes whose TMPDIR is ``temporary``, including orphans. Sockets need no
+    separate check, because they close with their process."""
     for process in psutil.process_iter():
         with suppress(psutil.Error):
             if process.environ().get("TMPDIR") == str(temporary):
@@ -19,6 +19,6 @@ def living(temporary: Path) -> Iterator[psutil.Process]:
 
 
 def left(temporary: Path) -> list[str]:
-    """Such processes and the files in ``temporary``, in words."""
+    """Describes the leftover processes and files that belong to ``temporary``."""
     processes = [f"process {' '.join(process.cmdline())}" for process in living(temporary)]
     return processes + [f"file {path.name}" for path in temporary.iterdir()]

@@ -1,4 +1,4 @@
-"""A person at a terminal: a real process on a pseudo-terminal, keys sent, the screen read back."""
+"""Drives a process on a pseudo-terminal: sends keys and reads the screen."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ import pyte
 from chainsim import wall_clock
 
 ROOT = Path(__file__).parents[2]
-PATIENCE_NS = 30 * 10**9
+TIMEOUT_NS = 30 * 10**9
 FRAME_ENDS = (b"\x1b[?2026l", b"\n")
-"""Half a frame isn't looked at."""
+"""Endings of complete output; the screen isn't inspected in the middle of a frame."""
 
 
 class Screen(pyte.Screen):
-    """pyte knows no faint text: here it is grey."""
+    """A pyte screen that renders faint text, which pyte lacks, as grey."""
 
     def select_graphic_rendition(self, *attributes: int, **_: object) -> None:
         colored = any(30 <= each <= 38 or 90 <= each <= 97 for each in attributes)
@@ -34,7 +34,7 @@ class Screen(pyte.Screen):
 
 
 class Person:
-    """Sits at one process until it ends."""
+    """A simulated terminal user who interacts with one process."""
 
     def __init__(
         self, folder: Path, *arguments: str, size: tuple[int, int] = (80, 24), **extra: str
@@ -43,7 +43,7 @@ class Person:
         self.screen = Screen(*size)
         self.stream = pyte.ByteStream(self.screen)
         self.raw = bytearray()
-        self.resize(*size, tell=False)
+        self.resize(*size, resize_screen=False)
         self.before = termios.tcgetattr(slave)
         environment = {k: v for k, v in os.environ.items() if k not in ("NO_COLOR", "COLORTERM")}
         environment |= {"PYTHONPATH": str(ROOT), "TERM": "xterm-256color", "PYTHONUTF8": "1"}
@@ -72,9 +72,9 @@ class Person:
             except OSError:
                 pass
 
-    def resize(self, columns: int, lines: int, *, tell: bool = True) -> None:
+    def resize(self, columns: int, lines: int, *, resize_screen: bool = True) -> None:
         fcntl.ioctl(self.master, termios.TIOCSWINSZ, struct.pack("HHHH", lines, columns, 0, 0))
-        if tell:
+        if resize_screen:
             self.screen.resize(lines, columns)
 
     def press(self, *keys: str) -> None:
@@ -85,7 +85,7 @@ class Person:
         os.kill(self.process.pid, number)
 
     def read(self, seconds: float = 0.05) -> bytes:
-        """What came within that time."""
+        """Reads output into the screen, waiting up to ``seconds``; returns the bytes."""
         ready, _, _ = select.select([self.master], [], [], seconds)
         if not ready:
             return b""
@@ -99,20 +99,20 @@ class Person:
 
     @property
     def text(self) -> str:
-        """The screen, as it is."""
+        """The current screen contents."""
         rows = (self.screen.buffer[y] for y in range(self.screen.lines))  # ``display`` is slow
         columns = range(self.screen.columns)
         return "\n".join("".join([row[x].data for x in columns]).rstrip() for row in rows)
 
     def sees(self, *words: str, unless: tuple[str, ...] = ()) -> str:
-        """Waits until all words are on the screen (and none of the others); the screen."""
+        """Waits until the screen shows all ``words`` and none of ``unless``; returns its text."""
         return self.waits(
             lambda text: all(w in text for w in words) and not any(w in text for w in unless),
             f"{words} without {unless}",
         )
 
     def waits(self, holds: Callable[[str], bool], wanted: str) -> str:
-        deadline = wall_clock.now_ns() + PATIENCE_NS
+        deadline = wall_clock.now_ns() + TIMEOUT_NS
         while not (self.raw.endswith(FRAME_ENDS) and holds(self.text)):
             ended = self.process.poll() is not None
             if (not self.read() and ended) or wall_clock.now_ns() > deadline:
@@ -120,14 +120,14 @@ class Person:
         return self.text
 
     def settles(self) -> str:
-        """Waits until nothing more is drawn; the screen."""
+        """Waits until output stops; returns the screen's text."""
         while self.read(0.4):
             pass
         return self.text
 
     def ends(self) -> int:
-        """Waits for the end of the process; its exit code."""
-        deadline = wall_clock.now_ns() + PATIENCE_NS
+        """Waits for the process to exit; returns its exit code."""
+        deadline = wall_clock.now_ns() + TIMEOUT_NS
         while self.process.poll() is None:
             self.read()
             assert wall_clock.now_ns() < deadline, f"it goes on:\n{self.text}"
@@ -136,9 +136,9 @@ class Person:
         return self.process.returncode
 
     def restored(self) -> bool:
-        """Whether the terminal is as it was: its modes, cursor, screen and colours."""
+        """Whether the terminal's modes, cursor and main screen have been restored."""
         modes = termios.tcgetattr(self.slave) == self.before
-        told = bytes(self.raw)
-        entered, left = told.count(b"\x1b[?1049h"), told.count(b"\x1b[?1049l")
-        cursor = told.rfind(b"\x1b[?25h") > told.rfind(b"\x1b[?25l")
+        output = bytes(self.raw)
+        entered, left = output.count(b"\x1b[?1049h"), output.count(b"\x1b[?1049l")
+        cursor = output.rfind(b"\x1b[?25h") > output.rfind(b"\x1b[?25l")
         return modes and entered == left > 0 and cursor

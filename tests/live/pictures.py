@@ -1,9 +1,6 @@
-"""Takes the pictures of the dashboard that the pages show: real runs on a pseudo-terminal.
+"""Takes the dashboard screenshots for the docs: ``python -m tests.live.pictures``.
 
-    python -m tests.live.pictures
-
-Each picture is a scenario, what somebody types, and what must be on the screen before the next
-key. The screen that pyte reads back is drawn as SVG by rich.
+Each shot runs a scenario on a pseudo-terminal and sends keys; rich renders the screen as SVG.
 """
 
 from __future__ import annotations
@@ -43,7 +40,7 @@ DARK = TerminalTheme(
 FONTS = re.compile(r"@font-face \{.*?\}\s*", re.DOTALL)
 
 NAMES = {"brown": "yellow", "brightbrown": "bright_yellow"}
-"""pyte's names of colours that rich calls otherwise."""
+"""Maps pyte's colour names to rich's, where they differ."""
 
 
 class Shot(NamedTuple):
@@ -100,7 +97,7 @@ SHOTS = (
 
 
 def take(shot: Shot) -> str:
-    """The picture as SVG."""
+    """Runs a shot's command and keys; returns the screen as SVG."""
     with (
         tempfile.TemporaryDirectory() as folder,
         Person(Path(folder), "-m", "chainsim", *shot.arguments, size=shot.size) as person,
@@ -127,7 +124,7 @@ def drawn(person: Person, title: str) -> str:
             text.append("".join(cell.data for cell in cells), look)
         console.print(text, soft_wrap=True)
     svg = console.export_svg(title=title, theme=DARK, unique_id="chainsim")
-    # No font from elsewhere: a page that is read offline shows the reader's own.
+    # Remove web fonts, so that the picture works offline.
     return FONTS.sub("", svg)
 
 

@@ -1,4 +1,4 @@
-"""The dashboard as a person sees it: on a pseudo-terminal, keys sent and the screen read back."""
+"""End-to-end tests of the dashboard on a pseudo-terminal."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def summary(folder: Path) -> dict[str, object]:
     return json.loads((found / "summary.json").read_text())
 
 
-def test_each_size_shows_what_fits(tmp_path: Path) -> None:
+def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Path) -> None:
     answers = ("OVER", "RESULT", "PRIMARY", "QUORUM", "OUT", "MONEY", "✓ safe", "more failure")
     always = (*answers, "─ Validators", "─ Slots", "─ Events")
     with start(tmp_path, "--speed", "max", size=(120, 40)) as person:
@@ -68,7 +68,9 @@ def test_a_signal_restores_the_terminal_and_keeps_the_run(
     assert summary(tmp_path)["ended"] == "interrupted"
 
 
-def test_crash_recover_save_and_the_same_digest(tmp_path: Path, chainsim: Chainsim) -> None:
+def test_a_saved_interactive_crash_reproduces_the_same_digest(
+    tmp_path: Path, chainsim: Chainsim
+) -> None:
     with start(tmp_path, size=(100, 30)) as person:
         person.sees("running x1", "height")
         person.press(" ", "g", "2600ms\r")
@@ -99,7 +101,7 @@ def test_crash_recover_save_and_the_same_digest(tmp_path: Path, chainsim: Chains
     assert (again.returncode, "equal" in again.stdout) == (0, True)
 
 
-def test_keys(tmp_path: Path) -> None:
+def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> None:
     with start(tmp_path, "--speed", "0.5", size=(120, 40)) as person:
         person.sees("running x0.5", "height")
         person.press(" ")
@@ -180,7 +182,9 @@ def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
         assert person.ends() == 130
 
 
-def test_replay_forwards_and_backwards(tmp_path: Path, chainsim: Chainsim) -> None:
+def test_live_replay_seeks_both_ways_and_detects_an_altered_trace(
+    tmp_path: Path, chainsim: Chainsim
+) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
     assert chainsim("run", "./small.toml").returncode == 0
     arguments = (*CHAINSIM, "replay", "@last", "--live")
@@ -206,7 +210,7 @@ def test_replay_forwards_and_backwards(tmp_path: Path, chainsim: Chainsim) -> No
         assert person.ends() == 5
 
 
-def test_suspend_and_continue(tmp_path: Path) -> None:
+def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path) -> None:
     with start(tmp_path) as person:
         person.sees("running x1", "height")
         for stop in (lambda: person.signal(signal.SIGTSTP), lambda: person.press("\x1a")):
@@ -224,7 +228,7 @@ def test_suspend_and_continue(tmp_path: Path) -> None:
         assert person.ends() == 130
 
 
-def test_a_closed_terminal_keeps_the_run(tmp_path: Path) -> None:
+def test_closing_the_terminal_saves_the_run_as_interrupted(tmp_path: Path) -> None:
     with start(tmp_path) as person:
         person.sees("running x1", "height")
         os.close(person.slave)
@@ -233,8 +237,8 @@ def test_a_closed_terminal_keeps_the_run(tmp_path: Path) -> None:
     assert summary(tmp_path)["ended"] == "interrupted"
 
 
-def test_who_is_woken_to_find_no_terminal_leaves() -> None:
-    """The kernel wakes whoever a closing terminal hangs up on, and either signal may come first."""
+def test_the_dashboard_exits_on_sigcont_if_its_terminal_is_gone() -> None:
+    """A closing terminal sends SIGHUP and SIGCONT, in either order."""
     master, slave = pty.openpty()
     terminal = Terminal(slave, slave)
     terminal.enter()
@@ -250,7 +254,7 @@ def test_who_is_woken_to_find_no_terminal_leaves() -> None:
     assert app.leaving
 
 
-def test_a_bug_restores_the_terminal(tmp_path: Path) -> None:
+def test_an_internal_error_in_the_dashboard_restores_the_terminal(tmp_path: Path) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
     broken = (
         "from chainsim.dashboard import layout\n"
@@ -268,7 +272,7 @@ def test_a_bug_restores_the_terminal(tmp_path: Path) -> None:
         assert b"Traceback" not in person.raw.rpartition(b"\x1b[?1049l")[2]
 
 
-def test_nothing_flickers(tmp_path: Path) -> None:
+def test_frames_after_the_first_are_incremental_and_never_clear_the_screen(tmp_path: Path) -> None:
     with start(tmp_path, "--speed", "2", size=(120, 40)) as person:
         person.waits(lambda text: person.raw.count(b"\x1b[?2026h") > 10 or "OVER" in text, "frames")
         person.press("g20\r")
@@ -278,13 +282,13 @@ def test_nothing_flickers(tmp_path: Path) -> None:
         frames = bytes(person.raw).split(b"\x1b[?2026h")[1:]
     assert len(frames) > 10
     assert all(b"\x1b[?2026l" in frame for frame in frames)
-    # Only the first frame clears the screen; later ones say little, and never all of it.
+    # Only the first frame clears the screen; later frames contain only changes.
     assert [number for number, frame in enumerate(frames) if b"\x1b[2J" in frame] == [0]
     later = sorted(len(frame) for frame in frames[2:])
     assert later[len(later) // 2] < 2 * len(frames[0]) // 3
 
 
-def test_without_colour_and_unicode_nothing_is_lost(tmp_path: Path) -> None:
+def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path) -> None:
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:
         person.press(" ", "g1.5\r")
@@ -296,7 +300,9 @@ def test_without_colour_and_unicode_nothing_is_lost(tmp_path: Path) -> None:
         person.ends()
 
 
-def test_without_a_terminal_it_is_plain_lines(tmp_path: Path, chainsim: Chainsim) -> None:
+def test_live_without_a_terminal_prints_events_as_plain_lines(
+    tmp_path: Path, chainsim: Chainsim
+) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
     done = chainsim("run", "./small.toml", "--live")
     assert done.returncode == 0
@@ -316,14 +322,17 @@ def test_without_a_terminal_it_is_plain_lines(tmp_path: Path, chainsim: Chainsim
         (("--live", "--speed", "0"), "or max"),
     ],
 )
-def test_wrong_options(chainsim: Chainsim, options: tuple[str, ...], words: str) -> None:
+def test_an_invalid_speed_option_exits_2(
+    chainsim: Chainsim, options: tuple[str, ...], words: str
+) -> None:
     done = chainsim("run", "quick", *options)
     assert (done.returncode, words in done.stderr) == (2, True)
 
 
-def test_frames_give_way_before_the_run_does(monkeypatch: pytest.MonkeyPatch) -> None:
-    """By this test's clock a frame costs 30 ms, and a virtual second a second: as fast as can be,
-    drawing stays a tenth of the time."""
+def test_drawing_takes_about_a_tenth_of_the_time_at_max_speed(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """On the mocked clock a frame costs 30 ms, and a virtual second costs one second."""
     app = App(live(), speed=None)
     costs_ns: list[int] = []
 

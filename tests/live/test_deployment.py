@@ -1,4 +1,4 @@
-"""The walk of docs/guides/deployment.md, as the page has it, in a real shell."""
+"""Runs the walkthrough of docs/guides/deployment.md in a real shell."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.live.leftovers import left
 
 
 def free_ports() -> int:
-    """The first of eight, below those that the system hands out."""
+    """The first of eight consecutive free ports below the ephemeral range."""
     for first in range(20_000 + os.getpid() % 1000 * 8, 30_000, 8):
         with suppress(OSError), ExitStack() as stack:
             for port in range(first, first + 8):
@@ -30,7 +30,9 @@ def free_ports() -> int:
 
 @pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("bash") and shutil.which("curl")), reason="needs bash, curl")
-def test_the_walk_of_the_page(tmp_path: Path) -> None:
+def test_the_deployment_walkthrough_finalises_three_payments_and_passes_collect(
+    tmp_path: Path,
+) -> None:
     walk, first = (
         (ROOT / "docs/guides/deployment.md").read_text("utf-8").split("\n## ")[1],
         free_ports(),

@@ -1,4 +1,4 @@
-"""``run --real``: processes, sockets and files that exist, and nothing that is left of them.
+"""End-to-end tests of ``run --real``, including the cleanup of processes and files.
 
 The deadlines are generous: other work may share the cores.
 """
@@ -46,7 +46,7 @@ count = 20
 ENDLESS = SCENARIO.replace('stop = "1s"', 'stop = "60s"').replace("count = 20", "min = 1")
 ENDLESS += '[[faults]]\nkind = "pause"\nnode = "v3"\nat = "100ms"\n'
 PAIR = ENDLESS.replace("validators = 4", "validators = 2").replace('"v3"', '"v1"')
-"""Enough to see how processes end: one validator that runs, and one that is stopped."""
+"""A minimal network for shutdown tests: one validator runs, and one is paused."""
 FAULTS = """
 faults = [
   { kind = "byzantine", node = "v3", behaviour = "conflicting-votes" },
@@ -98,7 +98,7 @@ def begin(tmp_path: Path):
 
 
 def children(process: subprocess.Popen[str]) -> list[psutil.Process]:
-    """The processes of its network, once the fault of ``PAIR`` has stopped one."""
+    """Waits until the fault of ``PAIR`` has paused a child; returns all children."""
     parent = psutil.Process(process.pid)
     for _ in range(10 * DEADLINE_S):
         found = parent.children()
@@ -110,7 +110,7 @@ def children(process: subprocess.Popen[str]) -> list[psutil.Process]:
 
 
 def until_ended(processes: list[psutil.Process]) -> None:
-    """An orphan has ended once it is a zombie; the system may take seconds to reap it."""
+    """Waits until all processes have exited. Zombies count, because reaping may take seconds."""
     start_ns = wall_clock.now_ns()
     for process in processes:
         with suppress(psutil.NoSuchProcess):
@@ -119,7 +119,7 @@ def until_ended(processes: list[psutil.Process]) -> None:
                 wall_clock.sleep(0.01)
 
 
-def until_it_works(process: subprocess.Popen[str]) -> None:
+def wait_for_a_block(process: subprocess.Popen[str]) -> None:
     """Returns once blocks are decided."""
     assert process.stderr is not None
     while line := process.stderr.readline():
@@ -178,7 +178,7 @@ def test_a_process_that_dies_ends_the_run(begin, tmp_path) -> None:
 
 
 @pytest.mark.skipif(not hasattr(psutil, "RLIMIT_FSIZE"), reason="needs Linux")
-def test_a_disk_that_takes_nothing_more_is_named(begin, tmp_path) -> None:
+def test_a_real_run_exits_70_naming_the_folder_if_a_write_fails(begin, tmp_path) -> None:
     run = begin("run", "./pair.toml", "--real")
     children(run)[0].rlimit(psutil.RLIMIT_FSIZE, (4_000, 4_000))
     _, errors = run.communicate(timeout=DEADLINE_S)
@@ -188,7 +188,7 @@ def test_a_disk_that_takes_nothing_more_is_named(begin, tmp_path) -> None:
     assert left(tmp_path / "tmp") == []
 
 
-def test_faults_of_every_family_happen_and_nothing_is_lost(begin, tmp_path) -> None:
+def test_a_real_run_applies_every_fault_family_and_passes_all_checks(begin, tmp_path) -> None:
     unreal = '{ kind = "lost-fsync", node = "v3", at = "0s" },\n]\nconsensus'
     (tmp_path / "faults.toml").write_text(FAULTS.replace("]\nconsensus", unreal))
     run = begin("run", "./faults.toml", "--real", "--json", "--skip-faults")
@@ -220,10 +220,10 @@ def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
     assert left(tmp_path / "tmp") == []
 
 
-def test_a_machine_that_sleeps_is_no_fault_of_the_network(begin) -> None:
-    """Neither a view that is left then nor what was late counts against the validators."""
+def test_suspending_all_processes_is_reported_without_failing_a_check(begin) -> None:
+    """View changes and delays caused by the suspension don't count against the validators."""
     run = begin("run", "./small.toml", "--real", "--json", "--set", "workload[0].stop=4s")
-    until_it_works(run)
+    wait_for_a_block(run)
     machine = [*psutil.Process(run.pid).children(), psutil.Process(run.pid)]
     for process in machine:
         process.suspend()
@@ -240,7 +240,7 @@ def test_a_machine_that_sleeps_is_no_fault_of_the_network(begin) -> None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
 def test_a_stopped_process_that_job_control_misses_ends_with_its_parent() -> None:
-    """It misses one that is in an fsync; here, one that has a session of its own."""
+    """Job control misses a process that is in an fsync; a separate session has the same effect."""
     script = """
 import signal, subprocess, sys
 from chainsim.processes.frames import frame

@@ -1,7 +1,6 @@
-"""What programs outside this repository rely on, as one flat list of names.
+"""Lists the public interface as flat names: ``python -m tests.stored.contract``.
 
-``python -m tests.stored.contract`` prints those of a release. Those of an earlier one are in
-``names.txt`` beside the runs that it stored.
+Each release's list is stored as ``names.txt`` in its folder.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ MODULES = (
     "consensus.records",
     "consensus.pbft.replica",
 )
-"""What the test kit offers, and what a protocol of one's own imports."""
+"""The modules of the test kit and of the protocol interface."""
 
 TABLES = {
     "fault": ("scenarios.faults", "FAULTS"),
@@ -43,7 +42,7 @@ TABLES = {
 
 
 def names() -> Iterator[str]:
-    """All of them."""
+    """Yields a name for each command option, exit code, field, public symbol and make target."""
     yield from _commands()
     yield from _exit_codes()
     yield from _fields(
@@ -84,7 +83,7 @@ def _exit_codes() -> Iterator[str]:
 
 
 def _fields(path: str, kind: Any, above: tuple[Any, ...]) -> Iterator[str]:
-    """Of a struct and all that it holds."""
+    """Yields the field paths of a struct, recursively."""
     for part in (kind, *get_args(kind)):
         if isinstance(part, type) and issubclass(part, msgspec.Struct) and part not in above:
             for field in msgspec.structs.fields(part):
@@ -119,7 +118,7 @@ def _module(name: str) -> Iterator[str]:
 
 
 def _parameters(path: str, value: Any) -> Iterator[str]:
-    """Names, and places of those that may be given without one."""
+    """Yields a callable's parameter names, with the index of each positional one."""
     try:
         parameters = inspect.signature(value).parameters.values()
     except (TypeError, ValueError):

@@ -25,8 +25,8 @@ QUIET, FORK, COUPON = (
 )
 QBFT, REAL = "quick-1-4030b8f7", "quick-1-2f32aa6d"
 RUNS = (QUIET, FORK, COUPON, QBFT, REAL)
-PARTED = (FORK, COUPON)
-"""Played again, they come out differently, and always will."""
+DIVERGING = (FORK, COUPON)
+"""Runs whose replay diverges from the recording in every later release."""
 
 
 @pytest.fixture(params=RUNS)
@@ -35,7 +35,7 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 
 
 def copied(name: str, tmp_path: Path) -> str:
-    """Commands write into a run's folder: into a copy here."""
+    """Copies a stored run into ``runs/``, because commands write into a run's folder."""
     shutil.copytree(STORED[name], tmp_path / "runs" / name)
     return name
 
@@ -44,12 +44,14 @@ def summary_of(name: str) -> Any:
     return json.loads((STORED[name] / "summary.json").read_text("utf-8"))
 
 
-def test_a_page_shows_all_that_the_summary_holds(chainsim: Chainsim, run: str) -> None:
+def test_the_report_of_a_stored_run_shows_its_recorded_summary(
+    chainsim: Chainsim, run: str
+) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     done = chainsim("report", run)
     assert done.returncode == 0, done.stderr
     page = Path("runs", run, "report.html").read_text("utf-8")
-    if run in PARTED:
+    if run in DIVERGING:
         assert "drawn from the recording" in page
         assert "another version recorded the run" in done.stderr
     summary = summary_of(run)
@@ -80,7 +82,7 @@ def test_a_page_shows_all_that_the_summary_holds(chainsim: Chainsim, run: str) -
     assert "balances at the end" in page
 
 
-def test_curves_are_those_of_the_recording(tmp_path: Path) -> None:
+def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path) -> None:
     from chainsim.report.observed import observe
     from scenarios.loader import load
 
@@ -100,19 +102,19 @@ def test_curves_are_those_of_the_recording(tmp_path: Path) -> None:
     assert any("enters view 1" in moment.text for moment in observed.timeline.moments)
 
 
-def test_a_trace_for_perfetto(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_a_stored_run_exports_as_a_perfetto_trace(chainsim: Chainsim, tmp_path: Path) -> None:
     done = chainsim("report", copied(FORK, tmp_path), "--format", "perfetto")
     assert done.returncode == 0, done.stderr
     events = json.loads(Path("runs", FORK, "perfetto.json").read_text("utf-8"))["traceEvents"]
     assert {"view 0", "block 10"} <= {event["name"] for event in events}
 
 
-def test_replay_says_that_another_version_recorded_it(chainsim: Chainsim, run: str) -> None:
+def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, run: str) -> None:
     done = chainsim("replay", run, "--verify")
     if run == REAL:
         assert (done.returncode, "real processes" in done.stderr) == (2, True)
         return
-    if run not in PARTED and done.returncode == 0:
+    if run not in DIVERGING and done.returncode == 0:
         assert re.search(r"equal: [\d,]+ milestones", done.stdout)
         return
     assert done.returncode == 5
@@ -120,13 +122,15 @@ def test_replay_says_that_another_version_recorded_it(chainsim: Chainsim, run: s
     assert "first at milestone " in done.stdout
 
 
-def test_replay_shows_what_the_scenario_gives_today(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     done = chainsim("replay", copied(FORK, tmp_path))
     assert done.returncode == 5
     assert "safety: violated" in done.stdout
 
 
-def test_forensics_convict_as_they_did(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_path: Path) -> None:
     """The fork lies before the first difference, so the logs up to there prove it."""
     done = chainsim("forensics", copied(FORK, tmp_path), "--json")
     assert done.returncode == 0, done.stderr
@@ -139,13 +143,15 @@ def test_forensics_convict_as_they_did(chainsim: Chainsim, tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("name", [QUIET, COUPON, QBFT])
-def test_forensics_of_a_chain_without_a_fork(chainsim: Chainsim, tmp_path: Path, name: str) -> None:
+def test_forensics_reports_no_fork_for_a_stored_run_without_one(
+    chainsim: Chainsim, tmp_path: Path, name: str
+) -> None:
     done = chainsim("forensics", copied(name, tmp_path))
     assert done.returncode == 0, done.stderr
     assert done.stdout.startswith("No fork: ")
 
 
-def test_stored_evidence_is_proof(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_stored_evidence_files_still_verify(chainsim: Chainsim, tmp_path: Path) -> None:
     copied(FORK, tmp_path)
     files = sorted(Path("runs", FORK, "evidence").iterdir())
     assert len(files) == 2
@@ -154,14 +160,18 @@ def test_stored_evidence_is_proof(chainsim: Chainsim, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("form", ["beancount", "csv", "goaml"])
-def test_the_chain_can_be_exported(chainsim: Chainsim, run: str, form: str) -> None:
+def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
+    chainsim: Chainsim, run: str, form: str
+) -> None:
     done = chainsim("export", run, "--format", form, "-o", f"chain.{form}")
     assert done.returncode == 0, done.stderr
     if form != "goaml":  # nothing in these runs is reportable
         assert Path(f"chain.{form}").exists()
 
 
-def test_runs_are_compared(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_compare_accepts_stored_runs_and_finds_each_equal_to_itself(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     for name in RUNS:
         copied(name, tmp_path)
         assert chainsim("compare", name, name).returncode == 0
@@ -173,7 +183,9 @@ def test_runs_are_compared(chainsim: Chainsim, tmp_path: Path) -> None:
     assert "differs from" not in done.stdout
 
 
-def test_the_scenario_is_one_of_today(chainsim: Chainsim, run: str) -> None:
+def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
+    chainsim: Chainsim, run: str
+) -> None:
     for command in ("show", "validate"):
         done = chainsim(command, f"runs/{run}/scenario.toml")
         assert done.returncode == 0, done.stderr
@@ -182,14 +194,16 @@ def test_the_scenario_is_one_of_today(chainsim: Chainsim, run: str) -> None:
 
 
 @pytest.mark.parametrize("command", ["shrink", "when"])
-def test_there_is_nothing_to_shrink(chainsim: Chainsim, tmp_path: Path, command: str) -> None:
+def test_shrink_and_when_refuse_a_stored_run_whose_violation_is_expected(
+    chainsim: Chainsim, tmp_path: Path, command: str
+) -> None:
     done = chainsim(command, copied(FORK, tmp_path))
     assert done.returncode == 2
     assert "violates nothing beyond what its scenario expects" in done.stderr
 
 
 def damaged(tmp_path: Path, **fields: Any) -> Path:
-    """A copy of the fork whose summary says something else."""
+    """Copies the stored fork, overriding the given fields of its summary."""
     folder = tmp_path / "runs" / copied(FORK, tmp_path)
     (folder / "summary.json").write_text(json.dumps(summary_of(FORK) | fields), "utf-8")
     return folder
@@ -198,7 +212,9 @@ def damaged(tmp_path: Path, **fields: Any) -> Path:
 @pytest.mark.parametrize(
     "command", ["report", "forensics", "compare", "replay", "shrink", "when", "export"]
 )
-def test_a_later_format_is_refused(chainsim: Chainsim, tmp_path: Path, command: str) -> None:
+def test_a_run_folder_of_a_later_format_is_refused(
+    chainsim: Chainsim, tmp_path: Path, command: str
+) -> None:
     damaged(tmp_path, format=2, version="9.0")
     more = {"compare": (FORK,), "export": ("--format", "csv")}.get(command, ())
     done = chainsim(command, FORK, *more)
@@ -221,7 +237,9 @@ def test_without_a_trace_the_page_says_what_is_missing(chainsim: Chainsim, tmp_p
     assert "another version recorded the run" in done.stderr
 
 
-def test_a_damaged_trace_is_read_as_far_as_it_goes(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_report_reads_a_truncated_trace_up_to_the_damage(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     trace = damaged(tmp_path) / "trace.jsonl.gz"
     trace.write_bytes(trace.read_bytes()[:20_000])
     done = chainsim("report", FORK)

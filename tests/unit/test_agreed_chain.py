@@ -1,4 +1,4 @@
-"""The agreed chain is the same wherever its blocks lie."""
+"""``AgreedChain`` returns the same blocks from memory and from its spill file."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def blocks() -> tuple[Block, ...]:
 
 
 @pytest.mark.parametrize("kept", [0, 7, 10**6])
-def test_blocks_come_back_as_they_were(blocks: tuple[Block, ...], kept: int) -> None:
+def test_the_agreed_chain_returns_blocks_unchanged_from_memory_or_disk(blocks: tuple[Block, ...], kept: int) -> None:
     chain = AgreedChain(kept)
     assert all(chain.add(block.header.height, block) for block in blocks)
     assert not chain.add(3, blocks[0]), "the first one stands"
@@ -27,7 +27,7 @@ def test_blocks_come_back_as_they_were(blocks: tuple[Block, ...], kept: int) -> 
     assert [block.header.hash for block in chain] == [block.header.hash for block in blocks]
 
 
-def test_heights_may_come_in_any_order(blocks: tuple[Block, ...]) -> None:
+def test_the_agreed_chain_sorts_blocks_added_out_of_order(blocks: tuple[Block, ...]) -> None:
     chain = AgreedChain(7)
     for block in reversed(blocks[2:]):
         chain.add(block.header.height, block)

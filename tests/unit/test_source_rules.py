@@ -1,4 +1,4 @@
-"""Rules of the house that no linter knows (law 3: one seed, one execution)."""
+"""Rules for the source code that the linters can't check."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ def _uses(node: ast.AST, names: set[str]) -> Iterator[ast.Name]:
         yield from _uses(child, names)
 
 
-def test_unstable_builtins_are_seen() -> None:
+def test_the_scanner_finds_uses_of_the_builtins_hash_and_id() -> None:
     assert unstable_builtins("x = hash('a')\ny = map(id, [])") == ["1: hash", "2: id"]
     assert unstable_builtins("x.id\nx.hash\nid_ = 1\ndef f(id): return id") == []
 
 
-def test_no_builtin_that_differs_between_processes() -> None:
+def test_no_source_file_uses_the_builtins_hash_or_id() -> None:
     found = [
         f"{path}:{use}" for path in SOURCES for use in unstable_builtins(path.read_text("utf-8"))
     ]
@@ -61,10 +61,10 @@ def views_set(source: str) -> list[int]:
     ]
 
 
-def test_the_view_of_pbft_has_one_owner() -> None:
+def test_only_current_view_assigns_the_pbft_view() -> None:
     assert views_set("core.view, self.core.active = 1, slot.view") == [1, 1]
-    rooms = (ROOT / "consensus" / "pbft").glob("*.py")
-    assert [path.name for path in rooms if views_set(path.read_text(encoding="utf-8"))] == [
+    modules = (ROOT / "consensus" / "pbft").glob("*.py")
+    assert [path.name for path in modules if views_set(path.read_text(encoding="utf-8"))] == [
         "current_view.py"
     ]
 

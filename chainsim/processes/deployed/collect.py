@@ -1,7 +1,7 @@
-"""``chainsim collect``: merges the traces of several machines, and has the usual checks judge them.
+"""``chainsim collect``: merges the traces of several machines, and runs the checks on them.
 
-Records are merged by the clocks of their machines, which differ. Checks that ask what came first on
-different machines get an order of their own: in it, whatever may have come first does.
+Records are merged by their machines' clocks, which differ. Checks that compare times across
+machines get a separate order, in which causes move earlier and results later by the clock error.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ OPEN: Final = (
 )
 
 
-class _Elsewhere(World):
+class _DeployedWorld(World):
     KIND = "processes"
 
 
@@ -48,7 +48,7 @@ class _Judge(Simulation):
     def __init__(self, found: Collection, recorder: Recorder) -> None:
         self._found: Final = found
         absent, genesis = frozenset(found.absent), found.folder.spec.genesis
-        super().__init__(found.scenario, recorder, absent, world=_Elsewhere, genesis=genesis)
+        super().__init__(found.scenario, recorder, absent, world=_DeployedWorld, genesis=genesis)
 
     def honest_clients(self) -> Mapping[NodeId, str]:
         found = self._found
@@ -56,30 +56,32 @@ class _Judge(Simulation):
 
 
 class Collection:
-    """The traces in some folders. Raises ``Unusable`` and ``OSError``."""
+    """The traces of a deployment, validated for checking. Raises ``Unusable`` and ``OSError``."""
 
     def __init__(self, paths: Sequence[Path], error_us: int) -> None:
-        """``paths``: folders of nodes, or folders of such. ``error_us``: how far the clocks of any
-        two machines may be apart."""
+        """``paths`` are node folders or their parents. ``error_us`` is the maximum skew between the
+        clocks of any two machines."""
         folders = _folders(paths)
         self.folder: Final = folders[0]
-        keepers = self.folder.spec.directory
-        # Clients first: what they were told is in the journals of validators by then.
-        clients = [History(each, client_id(each.id, keepers)) for each in folders]
-        validators = [History(each, id_) for id_ in keepers for each in folders if each.id == id_]
-        whole = [each for each in (*clients, *validators) if each.is_whole]
-        survey = Survey(self.folder.spec, whole)
+        ledger_nodes = self.folder.spec.directory
+        # Read clients first: every result that they have is then in the validators' journals.
+        clients = [History(each, client_id(each.id, ledger_nodes)) for each in folders]
+        validators = [
+            History(each, id_) for id_ in ledger_nodes for each in folders if each.id == id_
+        ]
+        complete = [each for each in (*clients, *validators) if each.is_whole]
+        survey = Survey(self.folder.spec, complete)
         if survey.late:
-            survey = Survey(self.folder.spec, [h for h in whole if h.node not in survey.late])
+            survey = Survey(self.folder.spec, [h for h in complete if h.node not in survey.late])
         self.clients: Final = [each for each in clients if each.node in survey.first_us]
         self.validators: Final = [each for each in validators if each.node in survey.first_us]
         if not self.validators:
             raise Unusable("no validator has left a whole trace there: chainsim node runs one")
         survey.check(error_us)
-        self.absent: Final = [id_ for id_ in keepers if id_ not in survey.first_us]
-        """Validators without a whole trace. Nothing is assumed of them."""
+        self.absent: Final = [id_ for id_ in ledger_nodes if id_ not in survey.first_us]
+        """Validators without a complete trace; they are not judged."""
         self.unknown: Final = survey.unknown
-        """Clients whose traces lack requests. Nothing is assumed of them either."""
+        """Clients whose traces lack requests; they are not judged."""
         self._error_us: Final = error_us
         self._last_us: Final = {h.node: h.last_us for h in (*self.validators, *self.clients)}
         self._origin_us: Final = min(survey.first_us.values())
@@ -87,7 +89,7 @@ class Collection:
         self.scenario: Final = self.folder.scenario
 
     def play(self, scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
-        """Judges them, as a ``Player``. Time 0 of the result is the first record."""
+        """Runs the checks on the merged trace, as a ``Player``. Time 0 is the first record."""
         judge = _Judge(self, new_recorder())
         # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
@@ -96,9 +98,9 @@ class Collection:
         )
         ordered, lenient = CheckSuite(context, ORDERED), Recorder()
         ordered.listen(lenient)
-        for record in _lenient(self._told(judge.recorder), self._error_us + 1):
+        for record in _lenient(self._feed(judge.recorder), self._error_us + 1):
             lenient.take(record)
-        last = self._reading(judge)
+        last = self._final_state(judge)
         why = "what happened to the lines between the machines isn't known"
         instead = [
             *ordered.finish(last.end),
@@ -112,8 +114,8 @@ class Collection:
         result = judge.judge(ended, last, last, instead=instead)
         return Played(scenario, judge, result)
 
-    def _told(self, recorder: Recorder) -> Iterator[Record]:
-        """All records, while ``recorder`` takes them. For it, the end of a trace is no crash."""
+    def _feed(self, recorder: Recorder) -> Iterator[Record]:
+        """Yields all records, and feeds ``recorder`` all but the final shutdowns."""
         for found in _merged(h.records() for h in (*self.validators, *self.clients)):
             record = replace(found, at_us=found.at_us - self._origin_us)
             is_last = _is_down(record) and found.at_us >= self._last_us[record.node]
@@ -122,10 +124,10 @@ class Collection:
             yield record
 
     def _is_up(self, node: NodeId) -> bool:
-        """Whether its trace goes on to the end."""
+        """Whether the node's trace lasts until the end of the collected period."""
         return self._last_us[node] >= self._end_us - SILENT_US - self._error_us
 
-    def _reading(self, judge: _Judge) -> Reading:
+    def _final_state(self, judge: _Judge) -> Reading:
         at_us = self._end_us - self._origin_us
         nodes = {
             each.node: replace(each.status, up=self._is_up(each.node), executed=each.height)
@@ -133,16 +135,16 @@ class Collection:
         }
         for id_ in self.absent:
             nodes[id_] = NodeStatus(up=False, view=0, active=False, executed=0)
-        everybody = (*self.validators, *self.clients)
-        readings = [each.reading for each in everybody if each.reading is not None]
+        histories = (*self.validators, *self.clients)
+        readings = [each.reading for each in histories if each.reading is not None]
         end = RunEnd(
             at_us=at_us,
             nodes=nodes,
             committee=judge.epochs.of(max(node.epoch for node in nodes.values())),
-            ledgers={id_: held for each in readings for id_, held in each.ledgers.items()},
-            clients={id_: words for each in readings for id_, words in each.clients.items()},
+            ledgers={id_: ledger for each in readings for id_, ledger in each.ledgers.items()},
+            clients={id_: pending for each in readings for id_, pending in each.clients.items()},
         )
-        return Reading(at_us, end, sum((each.traffic for each in everybody), Traffic()).counts())
+        return Reading(at_us, end, sum((each.traffic for each in histories), Traffic()).counts())
 
 
 def _folders(paths: Sequence[Path]) -> list[Folder]:
@@ -159,11 +161,13 @@ def _folders(paths: Sequence[Path]) -> list[Folder]:
 
 
 def _merged(histories: Iterable[Iterator[Record]]) -> Iterator[Record]:
-    """By time; but nobody has a block before somebody has executed all earlier ones."""
+    """Merges histories by time, delaying a record until the blocks that it needs were executed."""
     heads = {each: next(each) for each in histories}
     top, now_us = 0, min(head.at_us for head in heads.values())
     while heads:
-        source = min(heads, key=lambda each: (_needs(heads[each]) > top, heads[each].at_us))
+        source = min(
+            heads, key=lambda each: (_required_height(heads[each]) > top, heads[each].at_us)
+        )
         record = heads[source]
         if isinstance(record, Executed):
             top = max(top, record.sequence)
@@ -175,8 +179,8 @@ def _merged(histories: Iterable[Iterator[Record]]) -> Iterator[Record]:
             heads[source] = following
 
 
-def _needs(record: Record) -> int:
-    """The height that the chain must have before it."""
+def _required_height(record: Record) -> int:
+    """The chain height that must be reached before the record can occur."""
     if isinstance(record, records.Final) and (outcome := outcome_of(record.result)):
         return outcome.height
     if isinstance(record, Executed | Installed):
@@ -185,7 +189,7 @@ def _needs(record: Record) -> int:
 
 
 def _lenient(merged: Iterable[Record], error_us: int) -> Iterator[Record]:
-    """Causes come ``error_us`` earlier, and results so much later."""
+    """Reorders records, moving causes earlier and client results later by ``error_us``."""
     waiting: list[tuple[int, int, Record]] = []
     for count, record in enumerate(merged):
         shift_us = error_us if isinstance(record, records.Final) else 0

@@ -1,4 +1,4 @@
-"""Founds a network: new keys, a genesis, and a folder for each validator and party."""
+"""Creates a deployment: new keys, a genesis, and a folder for each validator and party."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ from scenarios.schema import Scenario, ledger_nodes
 
 
 class Site(NamedTuple):
-    """Where a validator listens."""
+    """A validator's listening addresses."""
 
     peers: Address
     metrics: Address
 
 
 class _NewKeys(Keys):
-    """From the operating system's randomness: whoever knows a scenario knows its seed."""
+    """Keys from the operating system's randomness, because a scenario's seed isn't secret."""
 
     def __init__(self) -> None:
         super().__init__(0, "ed25519")

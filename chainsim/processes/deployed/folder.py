@@ -1,4 +1,4 @@
-"""The folder of one institution: its keys, what it knows of the network, its disks and traces."""
+"""One institution's deployment folder: keys, network configuration, data and traces."""
 
 from __future__ import annotations
 
@@ -38,11 +38,11 @@ T = TypeVar("T")
 
 
 class Unusable(Refused):
-    """An operator has to mend something; the message says where, and how."""
+    """A deployment problem that the operator must fix; the message gives the place and remedy."""
 
 
 class Address(NamedTuple):
-    """Where somebody listens."""
+    """A TCP host and port."""
 
     host: str
     port: int
@@ -52,7 +52,7 @@ class Address(NamedTuple):
 
 
 def address(text: str, where: str, port: int = 0) -> Address:
-    """``HOST:PORT``, or only ``HOST`` if there is a ``port`` for that case. Raises ``Unusable``."""
+    """Parses ``HOST:PORT``, or ``HOST`` if a default ``port`` is given. Raises ``Unusable``."""
     name = r"[\w-]{1,63}(?:\.[\w-]{1,63})*\.?"
     found = re.fullmatch(rf"(?:\[([\da-fA-F:.]+)]|({name}))(?::(\d{{1,5}}))?", text.strip(), re.A)
     if found is None or not 0 < int(found[3] or port) < 1 << 16:
@@ -63,7 +63,7 @@ def address(text: str, where: str, port: int = 0) -> Address:
 
 
 class Settings(msgspec.Struct, forbid_unknown_fields=True):
-    """``settings.toml``."""
+    """The contents of ``settings.toml``."""
 
     format: Annotated[int, msgspec.Meta(le=FORMAT)]
     id: Name
@@ -83,12 +83,12 @@ class _Peers(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Folder:
-    """Reads all but the keys at once. Raises ``Unusable``, like its methods."""
+    """A loaded deployment folder; keys are read on demand. Invalid files raise ``Unusable``."""
 
     def __init__(self, path: Path) -> None:
         self.path: Final = path
         self.quoted: Final = shlex.quote(str(path))
-        """For a command line."""
+        """The path, quoted for a shell."""
         if not is_folder(path):
             inside = next((each for each in sorted(path.glob("*")) if is_folder(each)), None)
             hint = "chainsim deploy makes them" if inside is None else f"name one, like {inside}"
@@ -96,7 +96,7 @@ class Folder:
         self.settings: Final = self._toml(SETTINGS, Settings)
         self.id: Final = self.settings.id
         self.began_us: Final = round(self.settings.began.timestamp() * 1e6)
-        """Time 0 of the network, since 1970."""
+        """The network's time 0, in microseconds since 1970."""
         try:
             self.scenario: Final = loader.load(str((path / SCENARIO).absolute()))
         except loader.ScenarioErrors as errors:
@@ -140,13 +140,13 @@ class Folder:
         return signers
 
     def journals(self, node: NodeId) -> list[Path]:
-        """Those of a node, one for each start, the oldest first."""
+        """The paths of a node's journals, one for each start, oldest first."""
         return sorted((self.path / TRACE / node).glob("[0-9]" * 8 + ".journal"))
 
     @contextmanager
     def occupied(self, node: NodeId) -> Iterator[Path]:
-        """Keeps a second process off a node's disk: two would sign contradictions. Gives a new
-        journal."""
+        """Locks a node's data, and yields the path of a new journal. Two processes on one disk
+        could sign conflicting messages."""
         with (self.path / f".{node}.lock").open("a+b", buffering=0) as lock:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -164,7 +164,7 @@ class Folder:
 
 
 def validator_folder(path: Path) -> Folder:
-    """Raises ``Unusable`` unless it is that of a validator."""
+    """Loads a folder. Raises ``Unusable`` unless it belongs to a validator."""
     folder = Folder(path)
     if folder.id not in folder.spec.directory:
         raise Unusable(
@@ -175,7 +175,7 @@ def validator_folder(path: Path) -> Folder:
 
 
 def is_folder(path: Path) -> bool:
-    """Whether ``deploy`` made it for a node."""
+    """Whether ``path`` is a node's deployment folder."""
     return (path / SETTINGS).is_file()
 
 

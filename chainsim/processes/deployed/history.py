@@ -1,4 +1,4 @@
-"""What one node recorded, over all its starts, as one sequence of records."""
+"""Reads one node's journals, across restarts, as a single sequence of records."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from chainsim.trace.records import Executed, Installed, NodeChanged, Offered, Re
 from consensus.types import NodeId
 
 SILENT_US: Final = 3 * REPORT_US
-"""A process that records nothing for so long doesn't run."""
+"""A process that records nothing for this long counts as paused or down."""
 
 
 class History:
-    """The journals as they were when this was made. Its attributes are known once ``records`` has
-    been read through."""
+    """A node's journals, up to their sizes at construction. The summary attributes are valid once
+    ``records`` is exhausted."""
 
     def __init__(self, folder: Folder, node: NodeId) -> None:
         self.folder: Final = folder
@@ -36,16 +36,16 @@ class History:
         self.height = 0
         self.status = NodeStatus(up=True, view=0, active=True, executed=0)
         self.reading: Reading | None = None
-        """None: the last process was killed, or still runs."""
+        """The state at the last shutdown; None if the process was killed or still runs."""
         self.traffic = Traffic()
 
     def records(self) -> Iterator[Record]:
-        """In order of time; each life ends with ``down``. A client that starts again repeats what
-        was open, which is left out. Raises ``Unusable``."""
+        """Yields records in time order, with ``down`` after each journal. Requests that a client
+        resent after a restart appear once. Raises ``Unusable``."""
         self.last_us, self.traffic = -(1 << 62), Traffic()
         sent_us: dict[int, int | None] = {}
         for path in self.journals:
-            for record in self._life(path):
+            for record in self._journal_records(path):
                 if isinstance(record, Submitted):
                     if record.number in sent_us:
                         continue
@@ -58,16 +58,16 @@ class History:
                     yield replace(record, latency_us=record.at_us - since_us)
 
     def last_request(self) -> Record | None:
-        """What a client recorded last of its last request."""
+        """A client's most recent submission, result or refusal record."""
         kinds = (Submitted, records.Final, records.Refused)
         for path in reversed(self.journals):
             if found := [entry for entry in self._entries(path) if isinstance(entry, kinds)]:
                 return found[-1]
         return None
 
-    def _life(self, path: Path) -> Iterator[Record]:
-        """Times follow a wall clock that is set forward, because a machine that sleeps looks like
-        that. They never go back."""
+    def _journal_records(self, path: Path) -> Iterator[Record]:
+        """Yields one journal's records. Times follow forward jumps of the wall clock, which may
+        mean that the machine slept, and never go back."""
         ahead_us, traffic, is_up = 0, Traffic(), False
         self.reading, self.height = None, 0
         for entry in self._entries(path):

@@ -13,15 +13,15 @@ from nodes.durable import formats
 
 
 def save(path: Path, key: Ed25519PrivateKey, earlier: bytes = b"") -> None:
-    """Writes a file of keys, whole or not at all; ``earlier`` are those that stay, in PEM."""
+    """Writes a key file atomically; ``earlier`` is the PEM text of older keys to keep."""
     pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     replace_file(path, earlier + pem)
 
 
 def renew(folder: Folder) -> tuple[bytes, bool]:
-    """Gives a validator a further key: (its public key, whether the disk was lost). After a loss it
-    gets an empty disk, and the old keys are put aside: with that disk they must never sign (rule
-    25). Raises ``Unusable`` and ``OSError``."""
+    """Adds a validator key; returns (public key, whether the disk was lost). After a loss, formats
+    a new disk and retires the old keys, which must not sign again (rule 25). Raises ``Unusable``
+    and ``OSError``."""
     key, file = Ed25519PrivateKey.generate(), folder.path / NODE_KEY
     with folder.occupied(folder.id) as journal:
         disk = folder.path / DATA / folder.id

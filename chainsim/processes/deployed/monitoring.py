@@ -15,16 +15,16 @@ from chainsim import event_loop
 if TYPE_CHECKING:
     from chainsim.processes.deployed.service import Service
 
-ANSWER_S: Final = 5
-"""For a whole request and its answer."""
+REQUEST_TIMEOUT_S: Final = 5
+"""Deadline for reading a request and sending its response."""
 MOST_CONNECTIONS: Final = 16
-"""A further one displaces the oldest."""
+"""Beyond this limit, the oldest connection is closed."""
 MOST_REQUEST_BYTES: Final = 1 << 13
 OPENMETRICS: Final = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 
 
-def troubles(service: Service) -> list[str]:
-    """Why the validator can't take part now; empty if it can."""
+def health_problems(service: Service) -> list[str]:
+    """Reasons why the validator can't take part in consensus; empty if it is healthy."""
     node = service.validator
     committee = node.committee
     reached = sum(id_ == node.id or id_ in service.endpoint.connected for id_ in committee.ids)
@@ -41,12 +41,12 @@ def troubles(service: Service) -> list[str]:
 
 
 def metrics(service: Service) -> str:
-    """All figures; counters begin anew with each start."""
+    """Renders all metrics as OpenMetrics text. Counters reset at each start."""
     node, traffic, counts = service.validator, service.traffic, service.counts
     view, _, height, stable = node.status()
     events, writes = service.backlog
     gauges = {
-        "healthy": ("1 if /health answers 200", not troubles(service)),
+        "healthy": ("1 if /health answers 200", not health_problems(service)),
         "height": ("The last block that was executed", height),
         "stable_height": ("The last stable checkpoint", stable),
         "view": ("The view or round", view),
@@ -83,17 +83,17 @@ def _family(name: str, type_: str, meaning: str) -> Iterator[str]:
 
 
 class Monitor:
-    """Answers one request on each connection."""
+    """HTTP server for ``/health`` and ``/metrics``, with one request per connection."""
 
     def __init__(self, service: Service) -> None:
         self._service: Final = service
         self._open: Final[list[trio.CancelScope]] = []
 
     async def answer(self, stream: trio.abc.Stream) -> None:
-        """Whatever comes, it only ends this connection."""
+        """Serves one request. Invalid input only closes this connection."""
         http = h11.Connection(h11.SERVER, MOST_REQUEST_BYTES)
         with (
-            event_loop.limited(ANSWER_S, self._open, MOST_CONNECTIONS),
+            event_loop.limited(REQUEST_TIMEOUT_S, self._open, MOST_CONNECTIONS),
             suppress(h11.ProtocolError, trio.BrokenResourceError),
         ):
             while (request := http.next_event()) is h11.NEED_DATA:
@@ -113,6 +113,6 @@ class Monitor:
         if path != b"/health":
             return HTTPStatus.NOT_FOUND, plain, "There are /health and /metrics.\n"
         place = f"{node.id} at height {node.ledger.height}, block {node.chain.tip_hash[:8].hex()}"
-        if wrong := troubles(self._service):
+        if wrong := health_problems(self._service):
             return HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {place}: {'; '.join(wrong)}\n"
         return HTTPStatus.OK, plain, f"ok: {place}\n"

@@ -1,4 +1,4 @@
-"""``chainsim node``: one validator, until it is told to stop."""
+"""``chainsim node``: runs one validator until SIGTERM or SIGINT."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from chainsim.trace.records import Accused, Executed, Installed, Reached, Record
 from nodes.validator import Validator
 
 RETRY_S: Final = 1.0
-"""Between two attempts to write to a full disk."""
-_NO_ROOM: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
+"""Delay between attempts to write to a full disk."""
+_DISK_FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 _LEVELS: Final = {
     "new-view-entered": logging.INFO,
     "epoch-entered": logging.INFO,
@@ -32,18 +32,18 @@ _LEVELS: Final = {
     "state-piece-refused": logging.WARNING,
     "halted": logging.ERROR,
 }
-"""Of milestones; all others are logged at ``debug``."""
+"""Log level by milestone; all others are logged at ``debug``."""
 
 
 def role_of(folder: Folder) -> Role:
-    """The validator of a folder. Raises ``Unusable``."""
+    """Builds the validator of a deployment folder, with its keys. Raises ``Unusable``."""
     signers, rewrite_after = folder.signers(NODE_KEY), folder.scenario.disk.rewrite_after
     validator = Validator(folder.id, folder.spec, signers, rewrite_after=rewrite_after)
     return Role(validator, signers, folder.spec, folder.peers)
 
 
 class Service(Station):
-    """A validator with a log, metrics, and patience for a full disk."""
+    """A deployed validator that logs, serves metrics, and retries writes to a full disk."""
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
         super().__init__(folder, role, journal)
@@ -51,10 +51,10 @@ class Service(Station):
         self.validator: Final = role.node
         self.counts: Final[Counter[str]] = Counter()
         self.blocked = 0
-        """Writes that wait for room on the disk."""
+        """Number of writes that wait for disk space."""
 
     async def live(self) -> None:
-        """From the first socket to the last line of the log."""
+        """Listens and runs the validator until SIGTERM or SIGINT, then shuts down cleanly."""
         settings, node = self.folder.settings, self.validator
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
             async with trio.open_nursery() as nursery:
@@ -85,15 +85,15 @@ class Service(Station):
             raise Unusable(f"{where}: can't use {place} ({error.strerror}); {remedy}") from None
 
     async def _store(self, work: Callable[[], None], *, slow: bool = True) -> None:
-        """On a full disk the validator falls silent, as no message leaves before what it rests on
-        is written. It goes on by itself once there is room."""
+        """Retries a write while the disk is full. Meanwhile the validator is silent, because
+        messages wait for the writes that they depend on."""
         waits = False
         while True:
             try:
                 await super()._store(work, slow=slow)
                 break
             except OSError as error:
-                if error.errno not in _NO_ROOM:
+                if error.errno not in _DISK_FULL:
                     raise
                 if not self.blocked:
                     log.error("disk-full", folder=str(self.folder.path), reason=error.strerror)
@@ -115,8 +115,8 @@ class Service(Station):
                 log.info("state-fetched", height=record.sequence, hash=record.header_hash[:8].hex())
             case Reached():
                 self.counts[record.event] += 1
-                tell = partial(log.event, _LEVELS.get(record.event, logging.DEBUG), record.event)
-                tell(view=record.view, sequence=record.sequence or "", cause=record.cause)
+                emit = partial(log.event, _LEVELS.get(record.event, logging.DEBUG), record.event)
+                emit(view=record.view, sequence=record.sequence or "", cause=record.cause)
             case Accused():
                 self.counts["misbehaviour"] += 1
                 log.error("misbehaviour", culprit=record.culprit, kind=record.kind)

@@ -1,4 +1,4 @@
-"""A node that runs from its folder: by the machine's clock, with a journal for each start."""
+"""Runs a node from its deployment folder, with a new journal for each start."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ from chainsim.processes.standing import reading, standings
 from consensus.types import NodeId
 
 REPORT_US: Final = 1_000_000
-"""Between two reports in the journal."""
+"""Interval between status reports in the journal."""
 STEP_US: Final = 250_000
-"""A wall clock that moves so far against the monotonic one within a report has been set."""
+"""A larger jump of the wall clock between two reports means that the clock was set."""
 
 
 class Station(Driver):
-    """Timers and records follow the monotonic clock. Only the node's readings, and with them the
-    times of blocks, follow the wall clock."""
+    """Driver of a deployed node. Timers and records use the monotonic clock; the node's event
+    times, and thus block times, use the wall clock."""
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
         self.folder: Final = folder
@@ -38,13 +38,13 @@ class Station(Driver):
             lambda: (wall_clock.common_ns() - origin_ns) // 1000,
         )
         self._offset_us = 0
-        """How far the wall clock was ahead of the monotonic one at the last report."""
+        """Lead of the wall clock over the monotonic clock at the last report."""
         self._reported: object = None
 
     @classmethod
     @contextmanager
     def opened(cls, folder: Folder, role: Role) -> Iterator[Self]:
-        """Takes the node's disk. Raises ``Unusable`` and ``OSError``."""
+        """Locks and opens the node's files. Raises ``Unusable`` and ``OSError``."""
         id_ = role.node.id
         with folder.occupied(id_) as path, closing(Journal(path)) as journal:
             cls._prepare(folder.path / DATA / id_, id_)
@@ -60,16 +60,16 @@ class Station(Driver):
 
     @staticmethod
     def _prepare(disk: Path, id_: NodeId) -> None:
-        """Before the disk is read."""
+        """Hook for subclasses, called before the node's files are read."""
 
     def clock_us(self, now_us: int) -> int:
         return wall_clock.calendar_us() - self.folder.began_us
 
     def start(self, nursery: trio.Nursery) -> None:
-        """Boots, and runs until the nursery is cancelled; then ``stop`` it."""
+        """Boots the node and starts its tasks. Call ``stop`` after cancelling the nursery."""
         self.boot(self.now_us())
         nursery.start_soon(self.run)
-        nursery.start_soon(self._reporting)
+        nursery.start_soon(self._report_loop)
         for peer in filter(self.folder.addresses.__contains__, self.role.calls):
             connect = partial(trio.open_tcp_stream, *self.folder.addresses[peer])
             nursery.start_soon(self.endpoint.call, peer, connect)
@@ -81,7 +81,7 @@ class Station(Driver):
         self.journal.add(reading([self]))
         self.journal.flush()
 
-    async def _reporting(self) -> None:
+    async def _report_loop(self) -> None:
         while True:
             self._report()
             await self.publish()
@@ -94,6 +94,6 @@ class Station(Driver):
         self._offset_us += step_us
         if abs(step_us) > STEP_US:
             log.warning("clock-set", by_ms=step_us // 1000)
-        is_news = nodes != self._reported
-        self.journal.add(Report(*times, nodes, self.traffic) if is_news else Report(*times))
+        changed = nodes != self._reported
+        self.journal.add(Report(*times, nodes, self.traffic) if changed else Report(*times))
         self._reported = nodes

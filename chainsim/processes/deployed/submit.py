@@ -1,4 +1,4 @@
-"""``chainsim submit``: a party's client, for as long as one transaction takes."""
+"""``chainsim submit``: runs a party's client for one transaction."""
 
 from __future__ import annotations
 
@@ -36,16 +36,16 @@ from scenarios.schema import client_id
 from scenarios.workload.bodies import read_body
 
 ABANDONED: Final = "abandoned"
-_LOOK_S: Final = 0.01
+_POLL_S: Final = 0.01
 
 
 class Result(msgspec.Struct, kw_only=True):
-    """What became of one request."""
+    """The outcome of one submitted request."""
 
     number: int | None = None
-    """None: nothing was sent."""
+    """The request number; None if nothing was sent."""
     code: str | None = None
-    """Of its receipt; None: not known, and it may take effect or have done so."""
+    """The receipt code; None if unknown, in which case the request may still have an effect."""
     detail: str = ""
     height: int | None = None
     index: int | None = None
@@ -53,7 +53,7 @@ class Result(msgspec.Struct, kw_only=True):
 
     @property
     def is_open(self) -> bool:
-        """Whether somebody still waits for it."""
+        """Whether the request was sent and still awaits a result."""
         return self.number is not None and self.code is None and not self.detail
 
 
@@ -63,7 +63,7 @@ class _NoKeys(Keys):
 
 
 def operation_of(type_name: str, body: str) -> bytes:
-    """A transaction whose body is written as in a scenario, or as JSON. Raises ``Unusable``."""
+    """Encodes a transaction from its type and a TOML or JSON body. Raises ``Unusable``."""
     wrong: list[str] = []
     read = read_body(
         type_name.upper(),
@@ -137,11 +137,11 @@ class Desk(Station):
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
         super().__init__(folder, role, journal)
         self.result = Result()
-        """Of the folder's last request, until a new one is wanted."""
+        """The outcome of the folder's most recent request."""
         self._follow(History(folder, self.id).last_request())
         self.failure: OSError | None = None
         self.reached: list[str] = []
-        """The validators to which it was connected in the end."""
+        """The validators that were connected when the client stopped."""
         self.interrupted = False
 
     @staticmethod
@@ -153,8 +153,8 @@ class Desk(Station):
     async def serve(
         self, operation: bytes | None, cosigners: tuple[str, ...], timeout_us: int
     ) -> None:
-        """Nothing is signed before a validator is reached, or while another request is open: a
-        user who repeats a call that timed out must not pay twice."""
+        """Submits ``operation`` and waits for its result. Signs nothing until a validator is
+        reached, or while another request is open, so a repeated command can't pay twice."""
         with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, signal.SIGHUP) as signals:
             async with trio.open_nursery() as nursery:
                 self.start(nursery)
@@ -169,7 +169,7 @@ class Desk(Station):
                     if operation is not None:
                         self.result = Result()
                         await _until(lambda: self.endpoint.connected)
-                        # A gap in the tickets has a client look at its clock.
+                        # A gap in the tickets makes the client take the number from its clock.
                         await self.submit(operation, cosigners, ticket=wall_clock.calendar_us())
                         await _until(lambda: self.result.number)
                     await _until(lambda: not self.user.signed_us)
@@ -190,9 +190,9 @@ class Desk(Station):
         self.interrupted = True
         waiting.cancel()
 
-    def _tell(self, what: Effect | TimerKey) -> None:
-        """No user counts tickets here."""
-        super()._tell(RequestSigned(what.request, 0) if isinstance(what, RequestSigned) else what)
+    def _tell(self, item: Effect | TimerKey) -> None:
+        """Records signed requests with ticket 0, because no workload assigns tickets here."""
+        super()._tell(RequestSigned(item.request, 0) if isinstance(item, RequestSigned) else item)
 
     def _record(self, record: records.Record) -> None:
         super()._record(record)
@@ -212,4 +212,4 @@ class Desk(Station):
 
 async def _until(holds: Callable[[], object]) -> None:
     while not holds():
-        await trio.sleep(_LOOK_S)
+        await trio.sleep(_POLL_S)

@@ -1,4 +1,4 @@
-"""A first pass over the traces of several machines: are they complete enough to be judged?
+"""Checks that the traces of several machines are complete and consistent enough to be judged.
 
 A copy that is older than the others, or a wrong clock, looks like a lost block or an invented
 request. That must never become a verdict on the network.
@@ -22,11 +22,11 @@ from nodes.chain_spec import ChainSpec
 from scenarios.schema import client_id
 
 _Moment = tuple[int, NodeId]
-"""A time, and the node by whose clock."""
+"""(time, node whose clock measured it)"""
 
 
 class Survey:
-    """Reads all histories. Raises ``Unusable`` for a damaged one."""
+    """Finds gaps and clock skew in node histories. Raises ``Unusable`` for a damaged journal."""
 
     def __init__(self, spec: ChainSpec, histories: Sequence[History]) -> None:
         self._spec: Final = spec
@@ -34,15 +34,15 @@ class Survey:
         self._causes: Final[dict[tuple[object, ...], _Moment]] = {}
         """When each request and vote was first sent."""
         self._effects: Final[dict[tuple[object, ...], _Moment]] = {}
-        """When each was first part of a block."""
+        """When each request and vote first appeared in a block."""
         self._executed: Final[defaultdict[int, dict[NodeId, int]]] = defaultdict(dict)
         """By height: when each validator executed it first."""
         self._installed: Final[dict[NodeId, list[tuple[int, int]]]] = defaultdict(list)
         self._final: Final[dict[int, _Moment]] = {}
         """By height: when a client first had a result from it."""
         self._changes: Final[dict[int, Block]] = {}
-        self._apart = (0, "", "")
-        """The greatest difference between clocks that is proven: (how much, ahead, behind)."""
+        self._skew = (0, "", "")
+        """The largest proven clock skew: (microseconds, node ahead, node behind)."""
         self.first_us: dict[NodeId, int] = {}
         for history in histories:
             for record in history.records():
@@ -60,8 +60,7 @@ class Survey:
         """Nodes that acted before their traces begin."""
 
     def check(self, error_us: int) -> None:
-        """Raises ``Unusable`` if they can't be judged. ``error_us``: how far the clocks of any two
-        machines may be apart."""
+        """Raises ``Unusable`` if blocks are missing, or clocks differ by more than ``error_us``."""
         self._check_blocks()
         self._check_results()
         self._check_clocks(error_us)
@@ -97,7 +96,7 @@ class Survey:
         self._precedes((proposed_us, f"the proposer of block {height}"), now)
 
     def _precedes(self, cause: _Moment, effect: _Moment) -> None:
-        self._apart = max(self._apart, (cause[0] - effect[0], cause[1], effect[1]))
+        self._skew = max(self._skew, (cause[0] - effect[0], cause[1], effect[1]))
 
     def _check_blocks(self) -> None:
         installed = (height for each in self._installed.values() for height, _ in each)
@@ -108,33 +107,35 @@ class Survey:
                 )
 
     def _check_results(self) -> None:
-        """f+1 validators had each block before a client had a result from it."""
+        """Requires that f+1 validators had each block before a client accepted a result from it."""
         epochs = Epochs(self._spec.genesis.committee)
         for _, block in sorted(self._changes.items()):
             epochs.learn(block)
-        for height, told in self._final.items():
-            held = dict(self._executed[height])
+        for height, accepted in self._final.items():
+            stored = dict(self._executed[height])
             for node, states in self._installed.items():
                 if times_us := [at_us for reached, at_us in states if reached >= height]:
-                    held.setdefault(node, times_us[0])
+                    stored.setdefault(node, times_us[0])
             committee = epochs.at(height)
             needed = committee.weak_quorum - sum(i not in self.first_us for i in committee.ids)
-            if len(held) < needed:
-                others = ", ".join(id_ for id_ in committee.ids if id_ not in held)
+            if len(stored) < needed:
+                others = ", ".join(id_ for id_ in committee.ids if id_ not in stored)
                 raise Unusable(
-                    f"{told[1]} has a result from block {height}, which the traces of {others} "
+                    f"{accepted[1]} has a result from block {height}, which the traces of {others} "
                     "lack: copy their folders again. If they still lack it, it was never stored"
                 )
             if needed > 0:
-                self._precedes(sorted((t, node) for node, t in held.items())[needed - 1], told)
+                self._precedes(
+                    sorted((t, node) for node, t in stored.items())[needed - 1], accepted
+                )
 
     def _check_clocks(self, error_us: int) -> None:
         for key, effect in self._effects.items():
             if key in self._causes:
                 self._precedes(self._causes[key], effect)
-        apart_us, ahead, behind = self._apart
-        if apart_us > error_us:
+        skew_us, ahead, behind = self._skew
+        if skew_us > error_us:
             raise Unusable(
-                f"the clock of {ahead} was at least {apart_us // 1000} ms ahead of that of "
-                f"{behind}, more than was stated: try --clock-error {apart_us // 500 + 1}ms"
+                f"the clock of {ahead} was at least {skew_us // 1000} ms ahead of that of "
+                f"{behind}, more than was stated: try --clock-error {skew_us // 500 + 1}ms"
             )

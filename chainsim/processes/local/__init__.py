@@ -1,9 +1,9 @@
-"""``run --real``: a whole scenario as processes of this machine, faults included.
+"""``run --real``: runs a scenario, including its faults, as processes of this machine.
 
-What a fault means is written once, in ``chainsim.simulation``, and used on both sides:
+Parent and children both use the fault definitions of ``chainsim.simulation``.
 
-    the command                                      each process
-    ``world``: the director says when and whom  -->  ``conditions``: lines, clocks, hostile wrappers
-    ``machine``, ``disk``: signals, cut files        ``member``: the nodes, under those conditions
-    ``run``: merges the journals, and judges    <--  its journal
+- In the parent, ``world`` schedules faults, ``machine`` and ``disk`` apply signals and file damage,
+  and ``run`` merges the children's journals and checks them.
+- In each child, ``member`` runs the nodes, and ``conditions`` applies link, clock and Byzantine
+  faults.
 """

@@ -1,4 +1,4 @@
-"""One process of a local network, from its start to its end, as the parent sees it.
+"""The parent's handle on one child process of a local network.
 
 It is in a process group of its own, so that a Ctrl-C reaches only the parent, which then ends it.
 """
@@ -20,16 +20,16 @@ from consensus.protocol import declaration_of
 
 
 class ProcessFailed(Exception):
-    """A process of the network ended by itself, or doesn't do what it should."""
+    """A child process exited unexpectedly or stopped responding."""
 
     def __init__(self, what: str, trace: str = "") -> None:
-        """``trace``: the traceback of a bug that ended it."""
+        """``trace`` is the child's traceback, if it crashed."""
         super().__init__(what)
         self.trace: Final = trace
 
 
 class Child:
-    """Starts at once, and waits for commands. Nothing here waits for it to read them."""
+    """Spawns a child process, and sends it commands without blocking."""
 
     def __init__(self, prepare: Prepare, journal: Path) -> None:
         self.nodes: Final = prepare.nodes
@@ -55,12 +55,12 @@ class Child:
         self._unsent: Final = bytearray()
         self.opened = self.connected = self.started = False
         self.faults: tuple[ActiveFault, ...] = ()
-        """Those that it was told last."""
+        """The active faults last sent to the child."""
         self.report: Report | None = None
-        """The last one."""
+        """The child's latest status report."""
         self.reading: Reading | None = None
         self.questions = 0
-        """Readings that it owes."""
+        """Number of unanswered ``Read`` commands."""
         self.struck: Struck | None = None
         self.tell(prepare)
 
@@ -68,7 +68,7 @@ class Child:
         return f"the process of {', '.join(self.nodes)}"
 
     def tell(self, *commands: Command) -> None:
-        """Sends as much as the pipe takes; the next call goes on."""
+        """Queues commands and writes as much as the pipe accepts; the next call continues."""
         for command in commands:
             self._unsent.extend(frame(pickle.dumps(command)))
         with suppress(BlockingIOError, BrokenPipeError):
@@ -76,17 +76,17 @@ class Child:
                 del self._unsent[: os.write(self._pipe.fileno(), self._unsent)]
 
     def kill(self) -> None:
-        """SIGKILL; returns when it is gone."""
+        """Sends SIGKILL and waits for the process to exit."""
         self.process.kill()
         self.process.wait()
         self._pipe.close()
 
     def failure(self) -> ProcessFailed:
-        """Why it ended."""
-        words, code = self._errors.read_text("utf-8", "replace").strip(), self.process.returncode
+        """Builds the error for an exited child from its exit code and output."""
+        output, code = self._errors.read_text("utf-8", "replace").strip(), self.process.returncode
         if code != UNABLE:
-            return ProcessFailed(f"{self} ended with code {code}", words)
+            return ProcessFailed(f"{self} ended with code {code}", output)
         return ProcessFailed(
-            f"{self} can't go on: {self.journal.parent}: {words or 'the disk is full'}. "
+            f"{self} can't go on: {self.journal.parent}: {output or 'the disk is full'}. "
             "TMPDIR=FOLDER keeps its files in another place"
         )

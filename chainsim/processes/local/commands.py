@@ -1,4 +1,4 @@
-"""What the command tells the processes that it started, over their standard input.
+"""Commands from the parent to its child processes, sent over their standard input.
 
 Commands are pickled: the pipe is private, and both ends run the same code.
 """
@@ -14,44 +14,44 @@ from scenarios.faults import Fault
 from scenarios.schema import Scenario
 
 REPORT_US: Final = 100_000
-"""Between two reports of a process."""
+"""Interval between a child's status reports."""
 UNABLE: Final = os.EX_IOERR
-"""Exit code of a process that can't go on through no bug: its last words are for people."""
+"""Exit code of a child after an I/O error; its output is a message for the user."""
 
 
 class Prepare(NamedTuple):
-    """Get ready to be these nodes, and touch no file yet."""
+    """Command: set up the scenario for these nodes, without opening their files."""
 
     scenario: Scenario
     nodes: tuple[NodeId, ...]
     folder: Path
-    """Of the whole network; each node's disk is a folder in it."""
+    """The network's root folder, with a subfolder for each node's disk."""
     ports: dict[NodeId, int]
-    """Where those listen that keep the ledger."""
+    """The listening port of each ledger node."""
     listener: int | None
-    """The descriptor of its own listening socket, which outlives the process."""
+    """File descriptor of the child's listening socket, which outlives the process."""
 
 
 class Open(NamedTuple):
-    """Read the disks, and connect."""
+    """Command: open the nodes' files and connect to peers."""
 
     journal: Path
     generations: tuple[int, ...]
-    """Of the keys that a validator holds."""
+    """The key generations that a validator holds."""
     open_requests: dict[NodeId, dict[int, int]]
-    """By client and number: when an earlier process signed what has no result yet."""
+    """Signing times of requests left pending by an earlier process, by client and number."""
 
 
 class Start(NamedTuple):
-    """Boot. Time 0 is ``origin_ns`` on the clock that all processes of a machine share."""
+    """Command: boot the nodes. Time 0 is ``origin_ns`` on the machine's monotonic clock."""
 
     origin_ns: int
     again: bool
-    """After a life that ended during the run, or later than the others."""
+    """Whether this is a restart or a late start."""
 
 
 class Order(NamedTuple):
-    """What the user of a client wants at ``at_us``."""
+    """A transaction that a client must submit at ``at_us``."""
 
     at_us: int
     client: NodeId
@@ -61,32 +61,32 @@ class Order(NamedTuple):
 
 
 class Orders(NamedTuple):
-    """Submit these, each at its time."""
+    """Command: submit each transaction at its scheduled time."""
 
     orders: tuple[Order, ...]
 
 
 class ActiveFault(NamedTuple):
-    """A window of the director, from which a process makes the same one."""
+    """An active fault window of the parent's scheduler, for a child to reproduce."""
 
     order: tuple[int, int]
     fault: Fault
     name: str
     began_us: int
     primary: NodeId
-    """Whom that word meant when it began."""
+    """The node that the selector ``primary`` resolved to when the fault began."""
     struck: bool
-    """Its power cut waits no more."""
+    """Whether the fault's power cut has triggered or is disarmed."""
 
 
 class Faults(NamedTuple):
-    """From now on these act, and no others."""
+    """Command: replace the set of active faults."""
 
     active: tuple[ActiveFault, ...]
 
 
 class Read(NamedTuple):
-    """Write a ``Reading`` into the journal; before the ``last`` one, stop."""
+    """Command: write a ``Snapshot`` to the journal; if ``last``, stop the nodes first."""
 
     last: bool
 

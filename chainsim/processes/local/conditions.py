@@ -1,7 +1,7 @@
-"""The latencies and faults under which the nodes of one process run.
+"""Applies a scenario's latencies and faults to the nodes of one process.
 
-It is a simulated world in which only lines and timers run, by the real clock. A message that comes
-from a socket enters its line there, and reaches the node when the line lets it go.
+A simulated world runs only its links and timers, on the real clock. Each message from a socket
+passes through its simulated link before it reaches the node.
 """
 
 from __future__ import annotations
@@ -26,31 +26,31 @@ from scenarios.faults.primitives import FullDisk, PowerCut
 
 
 class Site(Host):
-    """What faults do to one node: its clock, its handler, its speed. A driver does the rest."""
+    """A host that only keeps a node's fault state: its clock, event handler and speed."""
 
     deliver: Callable[[NodeId, Message, int], None]
-    """Of the driver, if the node runs in this process."""
+    """The driver's delivery callback; set only if the node runs in this process."""
 
     def arrive(self, now_us: int, event_id: int, message: Message) -> None:
         self.deliver(self._world.hosts[event_id >> INSTANCE_SHIFT].id, message, message.wire_size)
 
     def timer_expires(self, now_us: int, event_id: int, key: TimerKey) -> None:
-        """The driver looks at the timers itself."""
+        """Does nothing: the driver polls the timers."""
 
     def pause(self, now_us: int) -> None:
-        """The parent does that, with a signal."""
+        """Does nothing: the parent pauses the process with SIGSTOP."""
 
 
 class Conditions(World):
-    """Follows the faults that the director announces."""
+    """A child's simulated world, which mirrors the faults that the parent announces."""
 
     def __init__(self, settings: WorldSettings, recorder: Recorder, protocol: Declaration) -> None:
         super().__init__(settings, recorder, protocol)
         self.sites: Final[dict[NodeId, Site]] = {}
         self._active: Final = self.director.active
         self._ended: Final[list[Window]] = []
-        """Whose last effects aren't told yet."""
-        self._told: Final[dict[tuple[int, int], dict[str, int]]] = {}
+        """Ended fault windows whose last effects aren't reported yet."""
+        self._reported: Final[dict[tuple[int, int], dict[str, int]]] = {}
         self.interpreter: Final = self.director.interpreter
         self._primary: NodeId = ""
 
@@ -63,7 +63,7 @@ class Conditions(World):
         return self.sites[self._primary]
 
     def follow(self, now_us: int, faults: Sequence[ActiveFault]) -> None:
-        """From now on these act, and no others."""
+        """Replaces the set of active faults."""
         new = {fault.order: fault for fault in faults}
         for window in list(self._active):
             if window.order in new:
@@ -92,18 +92,20 @@ class Conditions(World):
         )
 
     def touched(self) -> Iterator[Effects]:
-        """What faults have done here since the last call."""
+        """Yields each fault's effects in this process since the last call."""
         for window in (*self._ended, *self._active):
-            touched, told = window.touched, self._told.get(window.order, {})
-            if touched.counts != told or touched.chances or touched.covered or touched.why:
-                more = {what: count - told.get(what, 0) for what, count in touched.counts.items()}
+            touched, reported = window.touched, self._reported.get(window.order, {})
+            if touched.counts != reported or touched.chances or touched.covered or touched.why:
+                more = {
+                    what: count - reported.get(what, 0) for what, count in touched.counts.items()
+                }
                 yield Effects(window.order, more, touched.chances, touched.covered, touched.why)
-                self._told[window.order] = dict(touched.counts)
+                self._reported[window.order] = dict(touched.counts)
                 touched.chances, touched.covered, touched.why = 0, 0, ""
         self._ended.clear()
 
     def losses(self) -> Traffic:
-        """The messages that lines have lost."""
+        """Counts of the messages that simulated links have dropped."""
         traffic = Traffic()
         for (kind, cause), count in self.network.dropped.items():
             traffic.drop(kind.TYPE, cause, count)

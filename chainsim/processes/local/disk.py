@@ -1,4 +1,4 @@
-"""What faults do to the real files of a node, from outside its process."""
+"""Applies disk faults to a node's real files, from the parent process."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ from scenarios.rng import Stream
 
 
 class RealDisk(Disk):
-    """Takes the place of a simulated disk."""
+    """Implements the simulated disk's fault operations on real files."""
 
     def __init__(self, folder: Path, owner: NodeId, formats: Mapping[Area, Format]) -> None:
         self._folder: Final = folder
         self._real: Final = Files(folder, owner, formats)
         self.marks: dict[str, Mark] = {}
-        """How far each file is durable, as the process has told."""
-        self._rotten: Final[list[tuple[Area, int, Touched]]] = []
-        """(file, its generation, the fault) of each damaged record that nobody has read yet."""
+        """The durable length of each file, as reported by the node's process."""
+        self._corrupted: Final[list[tuple[Area, int, Touched]]] = []
+        """(file, generation, fault counter) of each corrupted record that no boot has read yet."""
         super().__init__(owner, formats)
 
     def format(self) -> None:
@@ -38,12 +38,12 @@ class RealDisk(Disk):
     def _erase(self) -> None:
         shutil.rmtree(self._folder, ignore_errors=True)
         self.marks = {}
-        self._rotten.clear()
+        self._corrupted.clear()
 
     def crash(self, survival: Survival) -> int:
         if survival == "synced":
             for area, mark in self.marks.items():
-                self._cut(area, mark)
+                self._truncate(area, mark)
         elif survival == "unnoticed":
             self.format()
         elif survival == "nothing":
@@ -51,8 +51,8 @@ class RealDisk(Disk):
         self.marks = {}  # what is left has reached the disk by now
         return 0
 
-    def _cut(self, area: str, mark: Mark) -> None:
-        """Back to the last fsync. A file that has replaced it since was synced before that."""
+    def _truncate(self, area: str, mark: Mark) -> None:
+        """Truncates a file to its last fsync. A newer generation is already durable, and stays."""
         path = self._folder / area
         unsynced = path.stat().st_size - mark.length
         if unsynced <= 0 or self._generation(area) != mark.generation:
@@ -79,13 +79,13 @@ class RealDisk(Disk):
                 bit = ends[record] * 8 + stream.below((ends[record + 1] - ends[record]) * 8)
                 file.seek(bit // 8)
                 file.write(bytes([data[bit // 8] ^ 1 << bit % 8]))
-                self._rotten.append((area, generation, because or Touched()))
+                self._corrupted.append((area, generation, because or Touched()))
 
     def open(self) -> durable.Found:
-        """Only whether a process can boot from it; that one reads the records itself."""
-        for area, generation, touched in self._rotten:
+        """Checks whether the node can boot from its files; the child loads the records itself."""
+        for area, generation, touched in self._corrupted:
             if generation == self._generation(area):
                 touched.add(ROTTEN_RECORDS)
-        self._rotten.clear()
+        self._corrupted.clear()
         binding = {area: each for area, each in self._formats.items() if each.binds}
         return durable.find(self._real.image(), self._owner, binding)

@@ -28,7 +28,7 @@ from scenarios.rng import PPM
 
 
 class FaultyDriver(Driver):
-    """One node of ``run --real``."""
+    """Driver of one node of ``run --real``, with fault injection."""
 
     def __init__(
         self,
@@ -39,7 +39,7 @@ class FaultyDriver(Driver):
         conditions: Conditions,
         scheduled: Callable[[], None],
     ) -> None:
-        """``scheduled`` is told when ``conditions`` has a new event."""
+        """``scheduled`` is called when ``conditions`` has a new event."""
         self._site: Final = conditions.sites[role.node.id]
         super().__init__(role, folder, journal, now_us, self._site.timers)
         self._conditions: Final = conditions
@@ -70,7 +70,7 @@ class FaultyDriver(Driver):
         if isinstance(message, Proposal) and self._conditions.director.is_hostile(self._site):
             self._record(Proposed(now_us, self.id, message))
 
-    # A slow machine waits for the rest of what its work should have taken.
+    # Slowdown faults sleep for the extra time that the work should have taken.
 
     async def _step(self, event: Event) -> None:
         if not self._site.slowed_by:  # asking for the CPU time often costs a process its turn
@@ -88,14 +88,14 @@ class FaultyDriver(Driver):
         took_s = trio.current_time() - began_s
         for touched in self._site.fsyncs_slowed_by:
             touched.add(SLOW_FSYNCS)
-        # In steps, so that nothing of the fault is left once it has ended.
+        # Sleep in short steps, so that the delay ends when the fault does.
         while (left_s := took_s * (self._site.fsync_factor_ppm / PPM - 1)) > 0:
             until_s = began_s + took_s + left_s
             await trio.sleep_until(min(until_s, trio.current_time() + 0.05))
             if trio.current_time() >= until_s:
                 break
 
-    # Some faults wait for the disk.
+    # Faults that trigger on disk operations
 
     def _write(self, write: Write) -> None:
         self._die_at("full")

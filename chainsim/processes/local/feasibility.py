@@ -1,4 +1,4 @@
-"""What of a scenario a network of real processes can do."""
+"""Decides which parts of a scenario can run as real processes."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from scenarios.schema import Scenario, ledger_nodes
 from scenarios.validation.fault_budget import is_foreseen
 
 MOST_VALIDATORS: Final = 32
-"""Each is a process of some 60 MB, and all share the cores of one machine."""
-USUAL: Final = (
+"""Each validator is a process of about 60 MB, and all share one machine's cores."""
+FAULT_FREE_EVENTS: Final = (
     "block",
     "checkpoint",
     "pre-prepare-accepted",
@@ -23,7 +23,7 @@ USUAL: Final = (
     "committed",
     "checkpoint-stable",
 )
-"""Of what ``expect.sometimes`` can name: what happens without any fault."""
+"""The ``expect.sometimes`` events that occur without any fault."""
 
 
 class Impossible(Refused):
@@ -31,8 +31,8 @@ class Impossible(Refused):
 
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
-    """The scenario as real processes run it: with real signatures, and without what only a
-    simulated network can have. Raises ``Impossible`` if it has any, unless that is skipped."""
+    """Adapts a scenario to real processes, with real signatures. Simulation-only faults raise
+    ``Impossible``, or are removed if ``skip_faults`` is set."""
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
     count = len(ledger_nodes(scenario))
@@ -49,9 +49,9 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
             f'"{scenario.name}" has faults that only a simulation can have: '
             f"{'; '.join(left_out)}. --skip-faults leaves them out, and what is expected of faults."
         )
-    kept = tuple(fault for fault in scenario.faults if not _obstacle(fault))
+    kept = tuple(fault for fault in scenario.faults if not _unsupported_reason(fault))
     return msgspec.structs.replace(
-        scenario, faults=kept, expect=_undisturbed(scenario.expect, kept)
+        scenario, faults=kept, expect=_without_fault_expectations(scenario.expect, kept)
     )
 
 
@@ -60,11 +60,11 @@ def simulated_only(scenario: Scenario) -> tuple[str, ...]:
     return tuple(
         f"faults[{index}], {fault.kind} ({why})"
         for index, fault in enumerate(scenario.faults)
-        if (why := _obstacle(fault))
+        if (why := _unsupported_reason(fault))
     )
 
 
-def _obstacle(fault: Fault) -> str:
+def _unsupported_reason(fault: Fault) -> str:
     is_unforeseen = "primary" in fault.selectors() and fault.begins_us() != 0
     if fault.makes_hostile() and is_unforeseen and not is_foreseen(fault):
         return 'checks must know beforehand who is hostile: name a validator, not "primary"'
@@ -76,14 +76,14 @@ def _obstacle(fault: Fault) -> str:
     return ""
 
 
-def _undisturbed(expect: Expect, kept: tuple[Fault, ...]) -> Expect:
-    """Without what only faults bring about. Whether those that are ``kept`` do isn't known."""
+def _without_fault_expectations(expect: Expect, kept: tuple[Fault, ...]) -> Expect:
+    """Removes the expectations that may depend on skipped faults; ``kept`` are the others."""
     safety, liveness = expect.safety, expect.liveness
     if safety == "violated":
         safety = "ignore" if any(fault.makes_hostile() for fault in kept) else "holds"
     if liveness == "stalls":
         liveness = "ignore" if kept else "recovers"
-    sometimes = tuple(name for name in expect.sometimes if name in USUAL)
+    sometimes = tuple(name for name in expect.sometimes if name in FAULT_FREE_EVENTS)
     return msgspec.structs.replace(
         expect, safety=safety, liveness=liveness, sometimes=sometimes, culprits=None
     )

@@ -1,4 +1,4 @@
-"""A node in another process, as the director sees it: faults become signals."""
+"""The parent's proxy for a node in a child process; it turns faults into signals."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ BOOTING: Final = Standing(
 
 
 class Remote:
-    """Answers what a world asks of a running node, from the node's last report."""
+    """Answers status queries about a node in another process, from its latest report."""
 
     def __init__(self, id_: NodeId, standing: Standing, committee: Committee) -> None:
         self.id: Final = id_
@@ -55,7 +55,7 @@ class Remote:
 
 
 class Machine(Host):
-    """One node's process, files and user."""
+    """A host that controls one node's process, files and pending transactions."""
 
     REMOTE = True
     node: Remote | None
@@ -67,15 +67,15 @@ class Machine(Host):
         self.disk = RealDisk(world.folder / spec.id, spec.id, spec.formats)
         self.busy_until_us = 0
         self.orders: Final[dict[int, Order]] = {}
-        """By ticket: what its client hasn't signed yet, of the whole plan."""
+        """Transactions that the client hasn't signed yet, by ticket."""
         self.planned = 0
-        """Tickets of the plan."""
+        """Number of tickets in the planned workload."""
         self._offered = 0
 
     # The process
 
     def _start(self, now_us: int, contents: Found) -> None:
-        """The process records that it is up, once it is."""
+        """Marks the node as booting. The child records ``up`` itself."""
         self.node = Remote(self.id, BOOTING, self._real.first)
 
     def kill(self, now_us: int, survival: Survival) -> None:
@@ -100,7 +100,7 @@ class Machine(Host):
         self._real.recorder.record(NodeChanged(self._real.processes.now_us, self.id, state))
 
     def reports(self, standing: Standing) -> None:
-        """Its process tells where it stands."""
+        """Updates the proxy from a status report of the child."""
         assert self.node is not None
         committee = self.node.committee
         if standing.members and standing.status.epoch != committee.epoch:
@@ -109,11 +109,11 @@ class Machine(Host):
         self.ingress.waiting = standing.events
         self.disk.appended = self.disk.synced + standing.writes
 
-    # The user of a client, who outlives its process
+    # Client transactions, tracked across restarts
 
     def submit(self, now_us: int, event_id: int, order: user.Order) -> None:
-        """The process knows the plan, so that no order waits for this one; only what comes up
-        during the run is passed on."""
+        """Records an offered transaction. Only unplanned ones are forwarded: the child has the
+        planned workload in advance, so that it never waits for the parent."""
         ticket = self._offered = self._offered + 1
         self._real.recorder.note(Offered(now_us, self.id, ticket))
         if ticket > self.planned:
@@ -123,7 +123,7 @@ class Machine(Host):
                 child.tell(Orders((self.orders[ticket],)))
 
     def follow(self, record: Record) -> None:
-        """Takes a record of its process."""
+        """Updates pending requests and disk counters from a record of the child."""
         match record:
             case Submitted():
                 del self.orders[next(iter(self.orders))]

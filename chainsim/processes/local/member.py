@@ -1,7 +1,6 @@
-"""One process of a local network: it runs its nodes as the parent says.
+"""A child process of a local network, which runs its nodes on the parent's commands.
 
-It also ends when its standard input does, which is when the parent is gone, however that died. Then
-it removes the network's files.
+If the parent dies, standard input closes; the child then removes the network's files and exits.
 """
 
 from __future__ import annotations
@@ -45,7 +44,7 @@ from nodes.validator import Validator
 
 
 async def serve() -> None:
-    """Lives as the parent says. Raises ``OSError`` of a disk."""
+    """Executes the parent's commands until the pipe closes. Raises ``OSError`` if a disk fails."""
     pipe = trio.lowlevel.FdStream(os.dup(0))
     parent = os.getppid()
     prepare = await _next(pipe)
@@ -67,7 +66,7 @@ async def serve() -> None:
 
 
 async def _next(pipe: trio.abc.ReceiveStream) -> Command | None:
-    """None: the parent is gone."""
+    """Reads the next command; None if the parent has closed the pipe."""
     try:
         command: Command = pickle.loads(await receive_one(pipe, MOST_ENTRY_BYTES))
     except trio.BrokenResourceError:
@@ -76,7 +75,7 @@ async def _next(pipe: trio.abc.ReceiveStream) -> Command | None:
 
 
 class Member:
-    """The nodes of this process."""
+    """Runs the drivers of all nodes in this child process."""
 
     def __init__(self, prepare: Prepare, setup: Setup, opening: Open) -> None:
         assert isinstance(setup.world, Conditions)
@@ -86,7 +85,7 @@ class Member:
         self._journal: Final = Journal(opening.journal)
         self._origin_ns: int | None = None
         self._sleep = trio.CancelScope()
-        """Of the task that runs the lines."""
+        """Cancel scope whose deadline wakes the delivery loop."""
         peers = {id_: self._signers(id_)[0].public_key for id_ in self._conditions.sites}
         self._drivers: Final[dict[NodeId, FaultyDriver]] = {}
         for id_ in prepare.nodes:
@@ -118,13 +117,13 @@ class Member:
         return max(0, wall_clock.common_ns() - self._origin_ns) // 1000
 
     async def run(self, pipe: trio.abc.ReceiveStream) -> None:
-        """Until it is told to stop, or the parent is gone."""
+        """Executes commands until the last ``Read``, or until the parent exits."""
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._connecting, nursery)
+            nursery.start_soon(self._connect, nursery)
             while (command := await _next(pipe)) is not None:
                 if isinstance(command, Read) and command.last:
                     break
-                await self._obey(command, nursery)
+                await self._execute(command, nursery)
             nursery.cancel_scope.cancel()
         if command is not None:
             self._conditions.follow(self._now_us(), ())
@@ -132,7 +131,7 @@ class Member:
                 driver.stop()
             self._read()
 
-    async def _obey(self, command: Command, nursery: trio.Nursery) -> None:
+    async def _execute(self, command: Command, nursery: trio.Nursery) -> None:
         match command:
             case Start(origin_ns=origin_ns, again=again):
                 self._origin_ns = origin_ns
@@ -140,14 +139,14 @@ class Member:
                 for driver in self._drivers.values():
                     driver.boot(self._now_us() if again else 0)
                     nursery.start_soon(driver.run)
-                nursery.start_soon(self._carrying)
-                nursery.start_soon(self._reporting)
+                nursery.start_soon(self._delivery_loop)
+                nursery.start_soon(self._report_loop)
                 self._booted.set()
             case Orders(orders=orders):
                 for order in orders:
                     wanted = self._drivers[order.client].user.wanted
                     wanted[order.ticket] = order.operation, order.cosigners
-                nursery.start_soon(self._submitting, orders)
+                nursery.start_soon(self._submit_orders, orders)
             case Faults(active=active):
                 self._conditions.follow(self._now_us(), active)
                 self._scheduled()
@@ -156,7 +155,7 @@ class Member:
             case _:
                 self._read()
 
-    async def _connecting(self, nursery: trio.Nursery) -> None:
+    async def _connect(self, nursery: trio.Nursery) -> None:
         drivers = self._drivers.values()
         for driver in drivers:
             if self._prepare.listener is not None:
@@ -172,8 +171,8 @@ class Member:
                 return
             await trio.sleep(0.01)
 
-    async def _submitting(self, orders: tuple[Order, ...]) -> None:
-        """Users want things when the plan says so."""
+    async def _submit_orders(self, orders: tuple[Order, ...]) -> None:
+        """Submits each transaction at its scheduled time."""
         await self._booted.wait()
         for order in orders:
             while (wait_us := order.at_us - self._now_us()) > 0:
@@ -182,8 +181,8 @@ class Member:
             if order.ticket in driver.user.wanted:  # else the client found it on its disk
                 await driver.submit(order.operation, order.cosigners, order.ticket)
 
-    async def _carrying(self) -> None:
-        """Lets messages arrive when their lines say so."""
+    async def _delivery_loop(self) -> None:
+        """Delivers messages when their simulated link delay has passed."""
         while True:
             self._conditions.scheduler.catch_up(self._now_us())
             with trio.CancelScope() as self._sleep:
@@ -195,7 +194,7 @@ class Member:
         wait_s = (heap[0][0] - self._now_us()) / 1e6 if heap else inf
         self._sleep.deadline = trio.current_time() + wait_s
 
-    async def _reporting(self) -> None:
+    async def _report_loop(self) -> None:
         while True:
             self._report()
             await trio.sleep(REPORT_US / 1e6)

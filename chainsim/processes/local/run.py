@@ -1,7 +1,7 @@
-"""Runs a scenario as processes of this machine, and has the usual checks judge what they record.
+"""Runs a scenario as processes of this machine, and checks their merged trace.
 
-Nothing of it can be repeated: the operating system decides who runs when. So such a run has a
-digest, by which its folder is named, and no other run will have the same.
+The operating system schedules the processes, so a run can't be replayed. Its digest only names the
+run folder.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 
 POLL_S: Final = 0.01
-"""Between two looks at the processes. A fault may be so much later than planned."""
+"""Interval for polling the children; a fault may start this much later than planned."""
 
 T = TypeVar("T")
 Steps = Generator[None, None, T]
@@ -38,8 +38,8 @@ Steps = Generator[None, None, T]
 
 @contextmanager
 def started(scenario: Scenario, recorder: Recorder) -> Iterator[RealRun]:
-    """A network for a scenario that is ``possible``. When this is left, nothing is left of its
-    processes, sockets and files. Raises ``ProcessFailed``."""
+    """Launches a network for a scenario that ``possible`` returned, and removes its processes,
+    sockets and files on exit. Raises ``ProcessFailed``."""
     with tempfile.TemporaryDirectory(prefix="chainsim-", ignore_cleanup_errors=True) as folder:
         run = RealRun(scenario, recorder, Path(folder))
         try:
@@ -50,22 +50,22 @@ def started(scenario: Scenario, recorder: Recorder) -> Iterator[RealRun]:
 
 
 class RealRun:
-    """One run. Whoever has it calls ``step`` often, or lets it ``finish``."""
+    """A run of real processes. Drive it by calling ``step`` repeatedly, or ``finish`` once."""
 
     def __init__(self, scenario: Scenario, recorder: Recorder, folder: Path) -> None:
         world = partial(RealWorld, scenario, folder)
         self.simulation: Final = Simulation(scenario, recorder, world=world)
-        """The director, the checks and the measures."""
+        """Provides the fault scheduler, the checks and the measurements."""
         assert isinstance(self.simulation.world, RealWorld)
         self.world: Final = self.simulation.world
         self.result: RunResult | None = None
         self._interrupted = False
         self._calm_us = 0
-        """When the checks have certainly heard of the last fault and boot."""
+        """The time by which the checks have seen the last fault and boot."""
         self._steps: Final = self._play()
 
     def step(self) -> None:
-        """Does what is due, without waiting."""
+        """Advances the run by one poll, without blocking."""
         next(self._steps, None)
 
     def finish(self, progress: Callable[[Progress], None] = lambda _: None) -> RunResult:
@@ -81,7 +81,7 @@ class RealRun:
         return self.result
 
     def leave(self) -> RunResult:
-        """The result; of a run that isn't over, of what was done so far."""
+        """Interrupts the run if it is still going, and returns the result so far."""
         self._interrupted = True
         return self.finish()
 
@@ -91,7 +91,7 @@ class RealRun:
         self.world.processes.close()
 
     def _play(self) -> Steps[None]:
-        """As ``Simulation.run``: to the end, then on until what is open is decided."""
+        """Like ``Simulation.run``: runs for the duration, then until the checks reach a verdict."""
         simulation, world = self.simulation, self.world
         duration_us = simulation.scenario.duration
         yield from self._connect()
@@ -144,7 +144,7 @@ class RealRun:
         return known_us > self._calm_us and self.simulation.suite.is_decided(known_us)
 
     def _read(self, *, last: bool) -> Steps[Reading]:
-        """Where everything stands, with all that was recorded by then."""
+        """Collects the state of all running nodes, and merges their records up to that time."""
         world, processes = self.world, self.world.processes
         asked = world.running()
         for child in asked:
@@ -161,8 +161,8 @@ class RealRun:
             at_us=now_us,
             nodes=nodes,
             committee=world.committee(),
-            ledgers={i: held for r in readings for i, held in r.ledgers.items() if i in honest},
-            clients={id_: words for r in readings for id_, words in r.clients.items()},
+            ledgers={i: ledger for r in readings for i, ledger in r.ledgers.items() if i in honest},
+            clients={id_: pending for r in readings for id_, pending in r.clients.items()},
         )
         if last:
             processes.merge.sources.clear()
@@ -174,7 +174,7 @@ class RealRun:
         return Reading(now_us, end, world.messages())
 
     def _baseline(self) -> Steps[Baseline | None]:
-        """The same scenario without faults, if it asks for that."""
+        """Runs the scenario without faults if ``expect.beside`` asks for a baseline."""
         scenario = self.simulation.scenario
         if scenario.expect.beside is None:
             return None

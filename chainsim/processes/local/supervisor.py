@@ -24,34 +24,33 @@ from consensus.types import NodeId
 from scenarios.schema import Scenario, ledger_nodes
 
 SILENT_US: Final = 300_000_000
-"""A process that says nothing for so long never will, however busy the machine is."""
-MOST_UNTOLD_US: Final = 1_000_000
-"""A shorter standstill that nobody ordered isn't recorded, because on a busy machine each process
-waits for its turn. The limit is half a time-out if that is less: after a whole one others may
-rightly give up on the process."""
+"""A child that reports nothing for this long has failed, however busy the machine is."""
+PAUSE_THRESHOLD_US: Final = 1_000_000
+"""Shorter unplanned pauses aren't recorded, because they are normal on a busy machine. The
+threshold is at most half a protocol time-out: after a full one, peers may suspect the node."""
 
 
 class Supervisor:
     """The processes of one run, and their records in order of time."""
 
-    def __init__(self, scenario: Scenario, folder: Path, hear: Callable[[Entry], None]) -> None:
-        """``hear`` is told each entry of a journal as soon as it is read."""
+    def __init__(self, scenario: Scenario, folder: Path, on_entry: Callable[[Entry], None]) -> None:
+        """``on_entry`` is called with each journal entry as soon as it is read."""
         self._scenario: Final = scenario
         self._folder: Final = folder
-        self._hear: Final = hear
+        self._on_entry: Final = on_entry
         self._sockets: Final[dict[NodeId, socket.socket]] = {}
         self._children: Final[dict[NodeId, Child]] = {}
-        self._lives = 0
+        self._spawned = 0
         self.merge: Final = Merge()
         self.origin_ns: int | None = None
-        """Time 0; None: the network hasn't begun."""
+        """The run's time 0 on the monotonic clock; None before the start."""
         self._past = Traffic()
-        """Of processes that are gone."""
+        """Message counts of terminated processes."""
         timeout_us = min(scenario.consensus.request_timeout, scenario.consensus.view_change_timeout)
-        self._untold_us: Final = min(MOST_UNTOLD_US, timeout_us // 2)
+        self._pause_threshold_us: Final = min(PAUSE_THRESHOLD_US, timeout_us // 2)
         self._polled_us = 0
         self.stood_us = 0
-        """The longest standstill that no fault ordered."""
+        """The longest pause of a process that no fault caused."""
 
     @property
     def now_us(self) -> int:
@@ -62,7 +61,6 @@ class Supervisor:
 
     @property
     def children(self) -> list[Child]:
-        """All processes."""
         return list(dict.fromkeys(self._children.values()))
 
     def of(self, node: NodeId) -> Child:
@@ -71,7 +69,7 @@ class Supervisor:
 
     @property
     def traffic(self) -> Traffic:
-        """The messages of all."""
+        """Message counts of all current and terminated processes."""
         return sum((_traffic(child) for child in self.children), self._past)
 
     def launch(self, groups: Iterable[tuple[NodeId, ...]]) -> None:
@@ -84,21 +82,21 @@ class Supervisor:
     def _spawn(self, nodes: tuple[NodeId, ...]) -> None:
         ports = {id_: each.getsockname()[1] for id_, each in self._sockets.items()}
         listener = self._sockets[nodes[0]].fileno() if nodes[0] in ports else None
-        self._lives += 1
+        self._spawned += 1
         prepare = Prepare(self._scenario, nodes, self._folder, ports, listener)
-        child = Child(prepare, self._folder / f"_{self._lives}.journal")
+        child = Child(prepare, self._folder / f"_{self._spawned}.journal")
         self._children.update(dict.fromkeys(nodes, child))
 
     def start(self, child: Child) -> None:
-        """Has a process boot."""
+        """Commands a child to boot its nodes."""
         assert self.origin_ns is not None
         child.started = True
         self.merge.reaches(child, self.now_us)
         child.tell(Start(self.origin_ns, again=self.now_us > 0))
 
     def kill(self, node: NodeId) -> None:
-        """SIGKILL. Returns once everything is heard that the process has recorded."""
-        child = self._alone(node)
+        """Kills a node's process, reads the rest of its journal, and spawns an idle replacement."""
+        child = self._dedicated_child(node)
         if child.opened:
             if child.process.poll() not in (None, -signal.SIGKILL):
                 raise child.failure()
@@ -110,29 +108,31 @@ class Supervisor:
             self._spawn(child.nodes)
 
     def pause(self, node: NodeId) -> None:
-        """SIGSTOP."""
-        child = self._alone(node)
+        """Suspends a node's process with SIGSTOP."""
+        child = self._dedicated_child(node)
         if child.started:  # else it boots when the pause is over
             child.process.send_signal(signal.SIGSTOP)
         self._read(child)
         self.merge.leaves(child)
 
     def resume(self, node: NodeId) -> None:
-        """SIGCONT."""
-        child = self._alone(node)
+        """Resumes a node's process with SIGCONT."""
+        child = self._dedicated_child(node)
         if child.started:
             self.merge.reaches(child, self.now_us)
         child.process.send_signal(signal.SIGCONT)
 
-    def _alone(self, node: NodeId) -> Child:
+    def _dedicated_child(self, node: NodeId) -> Child:
         child = self._children[node]
         assert child.nodes == (node,), "whom a fault may hit has a process of its own"
         return child
 
     def poll(self) -> None:
-        """Reads what is new. Raises ``ProcessFailed``."""
+        """Reads new journal entries and checks that all children live. Raises ``ProcessFailed``."""
         before_us, self._polled_us = self._polled_us, self.now_us
-        if self._polled_us - before_us >= MOST_UNTOLD_US:  # this one stood still: faults are late
+        if (
+            self._polled_us - before_us >= PAUSE_THRESHOLD_US
+        ):  # this one stood still: faults are late
             self.stood_us = max(self.stood_us, self._polled_us - before_us)
         for child in self.children:
             is_gone = child.process.poll() is not None
@@ -150,7 +150,7 @@ class Supervisor:
                     self.merge.tell(entry)
                 case Report():
                     if child in self.merge.sources:
-                        self._note_standstill(child, entry)
+                        self._record_unplanned_pause(child, entry)
                         self.merge.reaches(child, entry.at_us)
                     child.report = entry
                 case Connected():
@@ -160,16 +160,16 @@ class Supervisor:
                     child.questions -= 1
                 case Struck():
                     child.struck = entry
-            self._hear(entry)
+            self._on_entry(entry)
 
-    def _note_standstill(self, child: Child, report: Report) -> None:
-        """A report that is late, although the process did no work, shows that it stood still: it
-        slept with its machine, or got no CPU. The checks must know, as of a ``pause``."""
+    def _record_unplanned_pause(self, child: Child, report: Report) -> None:
+        """Records a pause if a report is later than the child's CPU time explains: the machine
+        slept, or the child got no CPU. The checks treat it like a ``pause`` fault."""
         if child.report is None:
             return
         since_us = self.merge.sources[child]
         stood_us = report.at_us - since_us - REPORT_US - (report.cpu_us - child.report.cpu_us)
-        if stood_us >= self._untold_us:
+        if stood_us >= self._pause_threshold_us:
             self.stood_us = max(self.stood_us, stood_us)
             for node in child.nodes:
                 self.merge.tell(NodeChanged(since_us, node, "paused"))

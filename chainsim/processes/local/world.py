@@ -1,4 +1,4 @@
-"""A world whose machines are real processes, and whose director follows the real clock."""
+"""A world whose hosts are real processes, and whose faults follow the real clock."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ from scenarios.faults.primitives import Down, Freeze, FullDisk, HostileClient, P
 from scenarios.schema import Scenario
 
 LEAD_NS: Final = 100_000_000
-"""From the order to start to time 0."""
-_OWN: Final = (
+"""Delay from the start command to time 0."""
+_PARENT_RECORDS: Final = (
     records.FaultChanged,
     records.FaultTouched,
     records.Hindered,
@@ -42,11 +42,11 @@ _OWN: Final = (
     records.Offered,
     records.Reached,
 )
-"""What the director and its machines record."""
+"""Record types that the parent emits itself."""
 
 
 class RealWorld(World):
-    """``launch`` it, ``poll`` it until it ``is_ready``, ``begin``, and go on polling."""
+    """The parent's world. Call ``launch``, poll until ``is_ready``, ``begin``, and keep polling."""
 
     KIND = "processes"
     first: Committee
@@ -59,16 +59,16 @@ class RealWorld(World):
         _recorder: Recorder,
         protocol: Declaration,
     ) -> None:
-        """The run's recorder gets nothing from here: all records go through the merge."""
+        """Ignores the run's recorder, because all records must pass through the merge."""
         super().__init__(settings, Recorder(), protocol)
         self.folder: Final = folder
         self.machines: Final[dict[NodeId, Machine]] = {}
-        self.processes: Final = Supervisor(scenario, folder, self._hear)
+        self.processes: Final = Supervisor(scenario, folder, self._on_entry)
         self._windows: Final[dict[tuple[int, int], Window]] = {}
-        """All that processes were told of."""
-        self._news: Final[deque[Record]] = deque()
-        """What faults may have waited for."""
-        for kind in _OWN:
+        """Every fault window that was announced to the children."""
+        self._triggers: Final[deque[Record]] = deque()
+        """Unprocessed records that may trigger faults."""
+        for kind in _PARENT_RECORDS:
             self.recorder.subscribe(kind, self.processes.merge.tell)
 
     def _host(self, spec: NodeSpec) -> Host:
@@ -88,8 +88,8 @@ class RealWorld(World):
             self._open(child)
 
     def _groups(self, scenario: Scenario) -> Iterator[tuple[NodeId, ...]]:
-        """Each validator is a process, and each client that may die, stand still or attack. The
-        other clients share one."""
+        """Groups nodes into processes. Each validator gets its own, as does each client that may
+        crash, pause or attack; the other clients share one."""
         names = [
             name
             for fault in scenario.faults
@@ -103,31 +103,31 @@ class RealWorld(World):
             yield others
 
     def is_ready(self) -> bool:
-        """Whether all are connected."""
+        """Whether all children have connected to their peers."""
         return all(child.connected for child in self.processes.children)
 
     def begin(self) -> None:
-        """Does what happens at time 0, and lets that time come."""
+        """Applies the faults due at time 0, and starts the clock and the nodes."""
         self._start()
         self.scheduler.catch_up(0)
         for machine in self.machines.values():
             if not machine.up:
                 self.processes.kill(machine.id)
         self.processes.origin_ns = wall_clock.common_ns() + LEAD_NS
-        self._direct()
+        self._update_children()
 
     def poll(self) -> None:
-        """Hears the processes, and does what is due. Raises ``ProcessFailed``."""
+        """Reads the children's journals and applies due faults. Raises ``ProcessFailed``."""
         self.processes.poll()
         for child in self.processes.children:
             if child.struck is not None and self.processes.of(child.struck.node) is child:
                 self._strike(child.struck)
-        while self._news:
-            self._react(self._news.popleft())
+        while self._triggers:
+            self._react(self._triggers.popleft())
         self.scheduler.catch_up(self.processes.now_us)
-        self._direct()
+        self._update_children()
 
-    # What processes are told
+    # Commands to children
 
     def _open(self, child: Child) -> None:
         keys = self.machines[child.nodes[0]].keys
@@ -135,8 +135,8 @@ class RealWorld(World):
         child.opened = True
         child.tell(Open(child.journal, () if keys is None else keys.generations, requests))
 
-    def _direct(self) -> None:
-        """Tells each process the faults that act now, and boots those that are to be up."""
+    def _update_children(self) -> None:
+        """Sends the active faults to each child, and boots those that should be up."""
         self._windows.update((window.order, window) for window in self.director.active)
         faults = tuple(map(self._active, self.director.active))
         for child in self.processes.children:
@@ -161,13 +161,13 @@ class RealWorld(World):
             window.order, fault, window.planned.name, window.began_us, primary, struck
         )
 
-    # What they tell
+    # Journal entries from children
 
-    def _hear(self, entry: Entry) -> None:
+    def _on_entry(self, entry: Entry) -> None:
         match entry:
             case Record():
                 self.machines[entry.node].follow(entry)
-                self._news.append(entry)
+                self._triggers.append(entry)
             case Report():
                 for id_, standing in entry.nodes.items():
                     self.machines[id_].reports(standing)
@@ -185,7 +185,7 @@ class RealWorld(World):
                     self.network.transmission.struck(self.processes.now_us)
 
     def _strike(self, struck: Struck) -> None:
-        """A process has killed itself for a fault, which may take others along."""
+        """Applies the disk fault for which a child killed itself; it may crash other nodes, too."""
         machine, now_us = self.machines[struck.node], self.processes.now_us
         if struck.boundary == "full":
             self.director.processes.fills(now_us, machine)
@@ -213,14 +213,14 @@ class RealWorld(World):
             case records.Accused(evidence=evidence) if evidence is not None:
                 self.accused(now_us, evidence)
 
-    # Reading
+    # Status
 
     def running(self) -> list[Child]:
-        """The processes that were told to boot, and that no fault has stopped."""
+        """The children that have been started and are not paused."""
         return [child for child in self.processes.children if child in self.processes.merge.sources]
 
     def standings(self) -> dict[NodeId, NodeStatus]:
-        """Where everybody stands that keeps the ledger."""
+        """The latest reported status of each ledger node."""
         down = NodeStatus(up=False, view=0, active=False, executed=0)
         return {
             id_: msgspec.structs.replace(

@@ -25,7 +25,7 @@ consensus = { checkpoint_interval = 2, window = 4 }
 """
 VALIDATORS = ("v0", "v1", "v2", "v3")
 parsed = cache(load_text)
-"""Every folder of every test holds the same scenario."""
+"""Cached, because all folders of a deployment contain the same scenario."""
 
 
 class Network:

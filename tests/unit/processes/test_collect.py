@@ -1,4 +1,4 @@
-"""Traces of several machines: wrong clocks and old copies are no verdict on the network."""
+"""``chainsim collect`` finds violations, and doesn't mistake skew or stale copies for one."""
 
 from __future__ import annotations
 
@@ -66,7 +66,9 @@ def rewrite(network, name: str, change) -> None:
     journal.close()
 
 
-async def test_kills_and_a_call_that_timed_out_are_no_violation(network, autojump_clock) -> None:
+async def test_collect_passes_after_killed_validators_and_a_timed_out_submit(
+    network, autojump_clock
+) -> None:
     await network.start()
     await trade(network)
     await network.kill("v0", "v1")
@@ -81,7 +83,9 @@ async def test_kills_and_a_call_that_timed_out_are_no_violation(network, autojum
 
 
 @pytest.mark.parametrize("wait_s", [0.5, 60])
-async def test_an_open_request_is_no_success(network, autojump_clock, wait_s: float) -> None:
+async def test_collect_fails_liveness_if_a_request_has_no_result(
+    network, autojump_clock, wait_s: float
+) -> None:
     await network.start("v0", "v1")
     await network.pay(wait_s=wait_s)
     assert judged(network.root).exit_code == 4
@@ -89,7 +93,7 @@ async def test_an_open_request_is_no_success(network, autojump_clock, wait_s: fl
 
 @pytest.mark.parametrize("name", ["v0", "v2", "dealer-a"])
 @pytest.mark.parametrize("by_s", [-0.4, 0.4])
-async def test_order_counts_only_beyond_the_error_of_clocks(
+async def test_collect_accepts_skew_within_the_clock_error_and_refuses_more(
     network, autojump_clock, name, by_s
 ) -> None:
     network.set_clock(name, by_s)
@@ -100,7 +104,7 @@ async def test_order_counts_only_beyond_the_error_of_clocks(
         judged(network.root, error_ms=100)
 
 
-async def test_a_clock_that_is_set_back_disorders_nothing(network, autojump_clock) -> None:
+async def test_collect_passes_when_a_clock_is_set_back(network, autojump_clock) -> None:
     await network.start()
     network.set_clock("v2", -3600)
     await trade(network)
@@ -111,7 +115,7 @@ async def test_a_clock_that_is_set_back_disorders_nothing(network, autojump_cloc
     ("kind", "field", "check"),
     [(Executed, "header_hash", "agreement"), (Signed, "digest", "true-votes")],
 )
-async def test_what_is_wrong_is_found(
+async def test_collect_fails_safety_on_an_altered_block_hash_or_vote(
     network, autojump_clock, kind, field: str, check: str
 ) -> None:
     await network.start("v0", "v1", "v2")
@@ -135,7 +139,9 @@ async def test_what_is_wrong_is_found(
         ("v0 v1 v2 v3", "no whole trace has block 5"),
     ],
 )
-def test_old_copies(copies: Path, old: str, refusal: str) -> None:
+def test_collect_refuses_stale_copies_only_if_too_few_have_a_block(
+    copies: Path, old: str, refusal: str
+) -> None:
     paths = [copies / ("old" if name in old.split() else "new") / name for name in ACTORS]
     if refusal:
         with pytest.raises(Unusable, match=refusal):
@@ -144,7 +150,7 @@ def test_old_copies(copies: Path, old: str, refusal: str) -> None:
         assert broken(judged(*paths)) == []
 
 
-def test_missing_folders_are_named_and_not_blamed(copies: Path) -> None:
+def test_collect_names_missing_folders_without_failing_a_check(copies: Path) -> None:
     paths = [copies / "old" / name for name in ("v2", "v3", "dealer-b")]
     found = Collection(paths, 0)
     assert (found.absent, found.unknown) == (["v0", "v1"], ["dealer-a"])
@@ -166,7 +172,9 @@ def test_a_torn_journal_is_read_and_a_damaged_one_refused(copies: Path, tmp_path
 
 
 @pytest.mark.parametrize("pattern", ["trace/*/*", "**/*.[jl]o*"], ids=["journals", "and the count"])
-async def test_a_trace_that_was_deleted_is_not_judged(network, autojump_clock, pattern) -> None:
+async def test_collect_treats_a_validator_with_a_deleted_trace_as_absent(
+    network, autojump_clock, pattern
+) -> None:
     await network.start("v0", "v1", "v2")
     await trade(network)
     await network.kill("v2")

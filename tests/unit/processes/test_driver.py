@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from chainsim.processes import driver
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.keys import renew, save
-from chainsim.processes.deployed.monitoring import troubles
+from chainsim.processes.deployed.monitoring import health_problems
 from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.submit import Desk, client_of, operation_of
 from chainsim.trace.records import Persisted, Signed, Submitted
@@ -32,16 +32,16 @@ async def test_validators_that_are_killed_in_turn_catch_up(network, autojump_clo
     assert await network.heights() == [2] * 4
 
 
-async def test_nothing_is_told_or_sent_before_it_is_durable(network, autojump_clock) -> None:
+async def test_a_client_persists_a_request_before_recording_or_sending_it(
+    network, autojump_clock
+) -> None:
     await network.start()
     await network.pay()
-    told = [type(record) for record in network.records("dealer-a")]
-    assert told.index(Persisted) < told.index(Submitted) < told.index(Signed)
+    kinds = [type(record) for record in network.records("dealer-a")]
+    assert kinds.index(Persisted) < kinds.index(Submitted) < kinds.index(Signed)
 
 
-async def test_the_journal_has_a_vote_before_it_leaves(
-    network, autojump_clock, monkeypatch
-) -> None:
+async def test_a_vote_is_journalled_before_it_is_sent(network, autojump_clock, monkeypatch) -> None:
     await network.start()
     endpoint, known = network.services["v1"].endpoint, []
     send = endpoint.send
@@ -55,7 +55,7 @@ async def test_the_journal_has_a_vote_before_it_leaves(
     assert set(known) == {True}
 
 
-async def test_who_sends_more_than_is_handled_has_to_wait(
+async def test_backpressure_blocks_only_the_peer_with_too_many_unhandled_bytes(
     network, autojump_clock, monkeypatch
 ) -> None:
     monkeypatch.setattr(driver, "MOST_HELD_BYTES", 10_000)
@@ -70,7 +70,9 @@ async def test_who_sends_more_than_is_handled_has_to_wait(
             await idle.take("v2", payload)  # nobody else does
 
 
-async def test_no_fsync_waits_for_the_mark_of_another(network, autojump_clock, monkeypatch) -> None:
+async def test_slow_superblock_updates_do_not_delay_a_payment(
+    network, autojump_clock, monkeypatch
+) -> None:
     async def slow_marks(work) -> None:
         await trio.sleep(60 if work.__name__ == "mark" else 0.002)
         work()
@@ -80,7 +82,7 @@ async def test_no_fsync_waits_for_the_mark_of_another(network, autojump_clock, m
     assert (await network.pay()).latency_us < 500_000
 
 
-async def test_a_full_disk_silences_a_validator_until_there_is_room(
+async def test_a_full_disk_silences_a_validator_until_space_is_freed(
     network, autojump_clock, monkeypatch, logged
 ) -> None:
     await network.start("v0", "v1", "v2")
@@ -94,7 +96,7 @@ async def test_a_full_disk_silences_a_validator_until_there_is_room(
 
     monkeypatch.setattr(os, "pwrite", half)
     assert (await network.pay(wait_s=1.5)).code is None, "a vote left that isn't on the disk"
-    assert troubles(network.services["v1"]) == ["the disk is full"]
+    assert health_problems(network.services["v1"]) == ["the disk is full"]
     full = 0
     assert (await network.submit("dealer-a", None)).code == "OK"
     assert [logged.getvalue().count(f" disk-{state}") for state in ("full", "writable")] == [1, 1]
@@ -105,7 +107,7 @@ async def test_a_full_disk_silences_a_validator_until_there_is_room(
 
 
 @pytest.mark.parametrize("name", ["v0", "v2"], ids=["primary", "backup"])
-async def test_a_clock_that_is_set_back_stops_nobody(
+async def test_payments_continue_when_a_validator_clock_is_set_back(
     network, autojump_clock, logged, name: str
 ) -> None:
     await network.start()
@@ -128,7 +130,9 @@ async def rotate(network, name: str) -> None:
     await trio.sleep(3)
 
 
-async def test_a_member_returns_when_it_knows_no_key_any_more(network, autojump_clock) -> None:
+async def test_an_offline_member_rejoins_after_all_other_keys_rotated(
+    network, autojump_clock
+) -> None:
     await network.start("v0", "v1", "v2")
     for name in ("v0", "v1", "v2"):
         await rotate(network, name)
@@ -142,7 +146,7 @@ async def test_a_member_returns_when_it_knows_no_key_any_more(network, autojump_
     assert network.services["v3"].validator.committee.epoch == 3
 
 
-async def test_a_key_that_was_replaced_opens_nothing(network, autojump_clock) -> None:
+async def test_a_validator_cannot_connect_with_a_rotated_out_key(network, autojump_clock) -> None:
     file = network.root / "v3/node.key"
     old = file.read_text()
     await network.start()
@@ -153,7 +157,9 @@ async def test_a_key_that_was_replaced_opens_nothing(network, autojump_clock) ->
     assert not network.services["v3"].endpoint.connected
 
 
-async def test_a_lost_disk_takes_a_new_key(network, autojump_clock) -> None:
+async def test_a_validator_that_lost_its_disk_votes_again_with_a_new_key(
+    network, autojump_clock
+) -> None:
     await network.start()
     await network.pay()
     await trio.sleep(1)
@@ -165,7 +171,7 @@ async def test_a_lost_disk_takes_a_new_key(network, autojump_clock) -> None:
     assert (await network.pay()).code == "OK", "it votes again"
 
 
-async def test_a_call_that_is_repeated_pays_once(network, autojump_clock) -> None:
+async def test_repeating_a_timed_out_submit_pays_only_once(network, autojump_clock) -> None:
     assert (await network.pay(wait_s=2)).number is None, "nothing is signed while nobody listens"
     await network.start("v0", "v1")
     waiting = await network.pay(wait_s=1)
@@ -179,7 +185,9 @@ async def test_a_call_that_is_repeated_pays_once(network, autojump_clock) -> Non
     assert await network.heights() == [1] * 3
 
 
-async def test_an_old_copy_of_a_party_is_not_told_an_old_result(network, autojump_clock) -> None:
+async def test_a_client_that_lost_its_data_does_not_reuse_a_request_number(
+    network, autojump_clock
+) -> None:
     await network.start()
     await network.pay()
     shutil.rmtree(network.root / "dealer-a/data")
@@ -187,7 +195,7 @@ async def test_an_old_copy_of_a_party_is_not_told_an_old_result(network, autojum
 
 
 @pytest.mark.parametrize("loses_its_disk", [False, True])
-async def test_an_open_request_is_given_up_only_on_purpose(
+async def test_an_open_request_blocks_new_ones_until_it_is_abandoned(
     network, autojump_clock, loses_its_disk: bool
 ) -> None:
     folder = network.folders["dealer-a"]

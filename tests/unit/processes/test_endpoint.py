@@ -1,4 +1,4 @@
-"""Strangers, nonsense, floods and slow readers: each ends its own connection, and nothing else."""
+"""Unknown peers, invalid frames, floods and slow readers affect only their own connection."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ STRANGER = Ed25519Scheme().signer(b"s" * 32)
 REQUEST = encode(Request(b"", 0, "dealer-b", 1, b"", b""))
 
 
-async def visit(network, signer=None, name="dealer-b", wanted="v0", **how) -> Endpoint:
-    """Somebody who calls v0, and reads only the first message."""
+async def connect_peer(network, signer=None, name="dealer-b", wanted="v0", **how) -> Endpoint:
+    """Connects a peer to v0 that reads only its first message."""
     role = client_of(network.folders["dealer-b"], ())
     gate = Gate(role.node, role.spec, role.peers, lambda: 0)
     identity = Identity(name, [signer] if signer else role.signers)
     endpoint = Endpoint(identity, gate, lambda *_: trio.sleep_forever(), lambda *_: None)
     if how:  # it doesn't give up first
-        endpoint._watching = lambda _: trio.sleep_forever()
+        endpoint._watchdog = lambda _: trio.sleep_forever()
     network.nursery.start_soon(endpoint.call, wanted, partial(network.connect, "v0", **how))
     await trio.sleep(0.01)
     return endpoint
@@ -46,11 +46,13 @@ async def v0(network):
 
 
 @pytest.mark.parametrize("how", ["own name", "a member's name", "a member's public key"])
-async def test_a_stranger_is_refused(network, autojump_clock, v0, how: str) -> None:
+async def test_a_peer_without_an_admitted_key_is_refused(
+    network, autojump_clock, v0, how: str
+) -> None:
     signer = STRANGER
     if how.endswith("key"):
         signer = SimpleNamespace(public_key=v0.folder.peers["v1"], sign=STRANGER.sign)
-    stranger = await visit(network, signer, "somebody" if how == "own name" else "v1")
+    stranger = await connect_peer(network, signer, "somebody" if how == "own name" else "v1")
     stranger.send("v0", "request", REQUEST)
     await trio.sleep(10)
     assert 1 < v0.endpoint.refused["stranger"] < 20, "it waits longer from call to call"
@@ -58,7 +60,7 @@ async def test_a_stranger_is_refused(network, autojump_clock, v0, how: str) -> N
     assert (await network.pay()).code == "OK"
 
 
-async def test_a_committee_that_nobody_signed_admits_nobody(network, autojump_clock, v0) -> None:
+async def test_a_forged_epoch_proof_does_not_admit_its_keys(network, autojump_clock, v0) -> None:
     for _ in range(2):
         await network.pay()
     await trio.sleep(1)
@@ -66,30 +68,30 @@ async def test_a_committee_that_nobody_signed_admits_nobody(network, autojump_cl
     replace = msgspec.structs.replace
     members = tuple(replace(m, public_key=STRANGER.public_key) for m in stable.state.members)
     forged = replace(stable, state=replace(stable.state, epoch=1, members=members))
-    stranger = await visit(network, STRANGER, "v3")
+    stranger = await connect_peer(network, STRANGER, "v3")
     stranger._gate._ends = lambda _: (forged,)
     await trio.sleep(3)
     assert sorted(v0.endpoint.connected) == ["v1", "v2"]
 
 
-async def test_who_answers_in_anothers_place_is_refused(
+async def test_a_connection_answered_by_the_wrong_node_is_refused(
     network, autojump_clock, v0, logged
 ) -> None:
-    assert not (await visit(network, wanted="v1")).connected
+    assert not (await connect_peer(network, wanted="v1")).connected
     assert "v0 answers in the place of v1" in logged.getvalue()
 
 
-async def test_what_is_no_tls_is_refused(network, autojump_clock, v0) -> None:
+async def test_a_connection_without_tls_is_refused(network, autojump_clock, v0) -> None:
     await (await network.connect("v0")).send_all(b"GET / HTTP/1.1\r\n\r\n")
     assert (await network.pay()).code == "OK"
     assert v0.endpoint.refused == {"tls": 1}
 
 
 @pytest.mark.parametrize("size", [8, (1 << 23) + 1], ids=["nonsense", "too long"])
-async def test_a_wrong_frame_ends_the_connection_and_no_more(
+async def test_an_invalid_frame_closes_only_its_connection(
     network, autojump_clock, v0, size: int
 ) -> None:
-    peer = await visit(network)
+    peer = await connect_peer(network)
     peer.send("v0", "request", b"x" * size)
     await trio.sleep(1)
     peer.send("v0", "request", REQUEST)
@@ -98,7 +100,9 @@ async def test_a_wrong_frame_ends_the_connection_and_no_more(
     assert (await network.pay()).code == "OK"
 
 
-async def test_a_thousand_connections_keep_nobody_out(network, autojump_clock, v0, logged) -> None:
+async def test_a_thousand_idle_connections_do_not_block_a_client(
+    network, autojump_clock, v0, logged
+) -> None:
     for _ in range(1000):
         await network.connect("v0")
     await trio.sleep(0.1)
@@ -110,7 +114,7 @@ async def test_a_thousand_connections_keep_nobody_out(network, autojump_clock, v
 
 
 async def test_a_flood_of_one_peer_delays_no_other(network, autojump_clock, v0) -> None:
-    flooder = await visit(network)
+    flooder = await connect_peer(network)
     for _ in range(20_000):
         flooder.send("v0", "request", REQUEST)
     assert (await network.pay()).latency_us < 500_000
@@ -121,7 +125,9 @@ async def test_a_peer_that_reads_nothing_costs_bounded_memory(
     network, autojump_clock, v0, monkeypatch
 ) -> None:
     monkeypatch.setattr(module, "MOST_WAITING_BYTES", 100_000)
-    await visit(network, pair=trio.testing.lockstep_stream_pair)  # holds nothing that is unread
+    await connect_peer(
+        network, pair=trio.testing.lockstep_stream_pair
+    )  # holds nothing that is unread
     for _ in range(1000):
         v0.endpoint.send("dealer-b", "commit", bytes(3000))
         await trio.sleep(0.001)
@@ -131,24 +137,24 @@ async def test_a_peer_that_reads_nothing_costs_bounded_memory(
     assert v0.endpoint.refused == {"too-slow": 1}
 
 
-async def test_a_quiet_connection_stays(network, autojump_clock, logged) -> None:
+async def test_an_idle_connection_stays_open(network, autojump_clock, logged) -> None:
     await network.start("v0")
-    await visit(network)
+    await connect_peer(network)
     await trio.sleep(2 * STALLED_S)
     assert logged.getvalue().count("peer-connected") == 2
 
 
-async def test_a_full_line_drops_the_oldest_votes_before_any_reply(monkeypatch) -> None:
+async def test_a_full_send_queue_drops_the_oldest_votes_before_any_reply(monkeypatch) -> None:
     monkeypatch.setattr(module, "MOST_WAITING_BYTES", 15)
     lost = []
-    line = Line(lambda *what: lost.append(what))
+    queue = Line(lambda *what: lost.append(what))
     for kind in ("reply", "prepare", "commit", "status"):
-        line.put(kind, kind[:1].encode())
+        queue.put(kind, kind[:1].encode())
     assert lost == [("prepare", "overflow")]
-    assert Frames(1).feed(await line.take()) == [b"c", b"s", b"r"]
+    assert Frames(1).feed(await queue.take()) == [b"c", b"s", b"r"]
 
 
-def test_frames_are_cut_wherever_the_stream_was() -> None:
+def test_frames_are_reassembled_from_chunks_of_any_size() -> None:
     sent = [b"", b"a", b"b" * 1000]
     stream = b"".join(map(frame, sent))
     for size in (1, 3, 4, 5, 999, len(stream)):
@@ -157,6 +163,6 @@ def test_frames_are_cut_wherever_the_stream_was() -> None:
         assert [payload for piece in pieces for payload in frames.feed(piece)] == sent
 
 
-def test_a_frame_that_is_too_long_is_refused_before_it_has_come() -> None:
+def test_an_oversized_frame_is_refused_from_its_length_prefix() -> None:
     with pytest.raises(WrongFrame, match="1,001 bytes"):
         Frames(1000).feed(struct.pack(">I", 1001))

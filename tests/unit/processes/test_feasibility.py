@@ -1,4 +1,4 @@
-"""What real processes refuse, and what they leave out when they are told to."""
+"""``run --real`` refuses simulation-only faults, or skips them on request."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ sometimes = ["lost-fsync", "view-change", "checkpoint"]
 
 
 @pytest.mark.parametrize("name", ["quick", "lossy-wan", "all-restart", "sovereign-day"])
-def test_what_can_happen_to_processes_is_left_as_it_is(name: str) -> None:
+def test_a_scenario_that_real_processes_support_is_unchanged(name: str) -> None:
     assert possible(load(name), skip_faults=False) == load(name)
 
 
-def test_without_its_faults_a_scenario_expects_nothing_of_them() -> None:
+def test_skipping_faults_drops_the_expectations_that_depend_on_them() -> None:
     quiet = possible(load_text(FORK), skip_faults=True)
     assert [type(fault) for fault in quiet.faults] == [Crash]
     assert quiet.consensus.signatures == "ed25519"
@@ -57,7 +57,7 @@ def test_without_its_faults_a_scenario_expects_nothing_of_them() -> None:
         ('kind="mangle", from="sbp", nth=3, drop=true', "all lines"),
     ],
 )
-def test_what_needs_a_simulation_is_named_by_show_and_run(fault: str, why: str, capsys) -> None:
+def test_show_and_run_real_name_a_simulation_only_fault(fault: str, why: str, capsys) -> None:
     for command, code in ((["show"], 0), (["run", "--real"], 2)):
         with pytest.raises(SystemExit) as end:
             main([*command, "quick", "--set", f'faults=[{{{fault}, at="1s"}}]'])
@@ -65,6 +65,6 @@ def test_what_needs_a_simulation_is_named_by_show_and_run(fault: str, why: str, 
         assert (end.value.code, why in output, "faults[0]" in output) == (code, True, True), output
 
 
-def test_one_machine_takes_no_hundred_validators() -> None:
+def test_a_real_run_with_a_hundred_validators_is_refused() -> None:
     with pytest.raises(Impossible, match="at most 32"):
         possible(load("lossy-100-validators"), skip_faults=True)

@@ -1,4 +1,4 @@
-"""A node's real files: what was synced is found again, in the format of the simulated disk."""
+"""A node's real files keep synced records, in the format of the simulated disk."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ WRITES = (
 )
 
 
-def test_what_was_synced_is_found_again(tmp_path) -> None:
+def test_reopening_files_recovers_only_synced_records(tmp_path) -> None:
     files = fresh(tmp_path)
     for write in WRITES:
         files.append(write)
@@ -68,7 +68,7 @@ def test_several_writes_may_share_an_fsync(tmp_path) -> None:
     assert found(tmp_path) == (record(2), record(3))
 
 
-def test_the_bytes_are_those_of_the_simulated_disk(tmp_path) -> None:
+def test_real_files_have_the_same_bytes_as_the_simulated_disk(tmp_path) -> None:
     files, simulated = fresh(tmp_path), Disk("c", CLIENT_FORMATS)
     simulated.open()
     for write in WRITES:
@@ -79,7 +79,7 @@ def test_the_bytes_are_those_of_the_simulated_disk(tmp_path) -> None:
     assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == simulated.image()
 
 
-def test_a_torn_tail_is_cut_off_and_writing_goes_on(tmp_path) -> None:
+def test_a_torn_tail_is_truncated_and_later_writes_survive(tmp_path) -> None:
     files = fresh(tmp_path)
     files.append(WRITES[0])
     sync(files)
@@ -91,7 +91,7 @@ def test_a_torn_tail_is_cut_off_and_writing_goes_on(tmp_path) -> None:
     assert found(tmp_path) == (record(1), record(2))
 
 
-def test_a_lost_vote_is_amnesia(tmp_path) -> None:
+def test_a_log_that_lost_a_synced_record_is_reported_as_damaged(tmp_path) -> None:
     files = fresh(tmp_path)
     for write in WRITES[:2]:
         files.append(write)
@@ -114,12 +114,14 @@ def half_synced(folder: Path) -> RealDisk:
 
 
 @pytest.mark.parametrize(("survival", "kept"), [("written", 2), ("synced", 1), ("unnoticed", 0)])
-def test_what_a_crash_leaves(tmp_path, survival: str, kept: int) -> None:
+def test_a_crash_keeps_the_records_that_its_survival_mode_allows(
+    tmp_path, survival: str, kept: int
+) -> None:
     half_synced(tmp_path).crash(survival)
     assert found(tmp_path) == (record(1), record(2))[:kept]
 
 
-def test_a_power_cut_leaves_a_file_whole_that_replaced_another(tmp_path) -> None:
+def test_a_power_cut_does_not_truncate_a_freshly_compacted_file(tmp_path) -> None:
     disk, files = half_synced(tmp_path), opened(tmp_path)
     files.append(Compact((record(7), record(8), record(9))))
     files.flush().sync()
@@ -127,7 +129,7 @@ def test_a_power_cut_leaves_a_file_whole_that_replaced_another(tmp_path) -> None
     assert len(found(tmp_path)) == 3
 
 
-def test_a_torn_write_leaves_a_piece(tmp_path) -> None:
+def test_a_torn_write_leaves_a_partial_record_that_boot_repairs(tmp_path) -> None:
     disk = half_synced(tmp_path)
     disk.tears = Stream(1, "tear")
     disk.crash("synced")
@@ -135,7 +137,7 @@ def test_a_torn_write_leaves_a_piece(tmp_path) -> None:
     assert disk.tearer.counts == {"files torn": 1}
 
 
-def test_rot_counts_when_it_is_read(tmp_path) -> None:
+def test_bit_rot_counts_as_an_effect_only_once_the_record_is_read(tmp_path) -> None:
     disk, touched = half_synced(tmp_path), Touched()
     disk.rot("log", 2, Stream(1, "rot"), touched)
     assert touched.counts == {}

@@ -1,4 +1,4 @@
-"""One trace from several: in order of time, and nothing too early."""
+"""Merging several processes' records in time order."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def take(merge: Merge, source: str, until_us: int, *times_us: int) -> None:
     merge.reaches(source, until_us)
 
 
-def test_records_wait_until_everybody_has_told_of_that_time() -> None:
+def test_records_are_released_only_up_to_the_lowest_watermark() -> None:
     merge = Merge()
     take(merge, "a", 100, 10, 90)
     take(merge, "b", 50, 20)
@@ -26,7 +26,7 @@ def test_records_wait_until_everybody_has_told_of_that_time() -> None:
     assert list(merge.ready(1000)) == at(95)
 
 
-def test_nobody_waits_for_a_stopped_process_and_its_late_records_keep_the_order() -> None:
+def test_merge_skips_a_stopped_process_and_redates_its_late_records() -> None:
     merge = Merge()
     take(merge, "a", 50, 10)
     merge.leaves("a")

@@ -1,4 +1,4 @@
-"""What operators see: folders, refusals, the log, health and metrics, and calibration."""
+"""The operator's interface: folders, error messages, logs, health, metrics and calibration."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from scenarios.loader import load, load_text
 
 @pytest.fixture
 def chainsim(tmp_path, monkeypatch, capsys, logged):
-    """Runs a command beside a deployed ``net``: (exit code, what it said)."""
+    """Runs a command next to a deployment in ``net``; returns (exit code, output)."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("os.fsync", lambda _: None)
 
@@ -42,7 +42,7 @@ def edit(path: str, old: str, new: str) -> None:
     Path(path).write_text(Path(path).read_text().replace(old, new))
 
 
-def test_keys_are_new_and_private_and_nodes_listen_on_loopback(chainsim) -> None:
+def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -> None:
     assert chainsim("deploy", "quick", "--out", "a #2", "--hosts", "a, b:9,[::1],d.example")[0] == 0
     keys = list(Path().rglob("*.key"))
     assert len({path.read_text() for path in keys}) == 2 * 12
@@ -74,7 +74,9 @@ def test_keys_are_new_and_private_and_nodes_listen_on_loopback(chainsim) -> None
         ("submit net/mof REGULATIONS_COMMENCE --cosigner net/mof", "leave it out"),
     ],
 )
-def test_a_wrong_command_is_told_its_remedy(chainsim, command: str, words: str) -> None:
+def test_an_invalid_deployment_command_exits_2_with_a_remedy(
+    chainsim, command: str, words: str
+) -> None:
     code, output = chainsim(*command.split())
     assert (code, words in output) == (2, True), output
 
@@ -91,13 +93,13 @@ def test_a_wrong_command_is_told_its_remedy(chainsim, command: str, words: str) 
         (lambda: edit("net/mof/scenario.toml", "\nwindow = 20", "\nwindow = 40"), "fixed it at 20"),
     ],
 )
-def test_a_wrong_folder_is_told_its_remedy(chainsim, spoil, words: str) -> None:
+def test_node_exits_2_with_a_remedy_for_a_damaged_folder(chainsim, spoil, words: str) -> None:
     spoil()
     code, output = chainsim("node", "net/mof")
     assert (code, words in output) == (2, True), output
 
 
-def test_a_folder_or_port_that_is_taken(chainsim) -> None:
+def test_node_refuses_a_folder_or_port_that_is_in_use(chainsim) -> None:
     with Folder(Path("net/mof")).occupied("mof"):
         assert "another process runs mof" in chainsim("node", "net/mof")[1]
     with socket.create_server(("127.0.0.1", 0)) as taken:
@@ -105,13 +107,13 @@ def test_a_folder_or_port_that_is_taken(chainsim) -> None:
         assert "listen: can't use 127.0.0.1" in chainsim("node", "net/mof")[1]
 
 
-def test_a_body_is_toml_or_json() -> None:
+def test_toml_and_json_bodies_encode_the_same_transaction() -> None:
     fields = 'source = "a/b", target = "c/d", amount = "1.50 PKR"'
     as_json = '{"source": "a/b", "target": "c/d", "amount": "1.50 PKR"}'
     assert len({operation_of("transfer", each) for each in (fields, f"{{{fields}}}", as_json)}) == 1
 
 
-def test_an_event_is_one_line_whatever_a_peer_says(logged) -> None:
+def test_a_log_event_is_one_line_even_with_control_characters(logged) -> None:
     log.event(logging.DEBUG, "detail")
     log.warning("refused", peer="a\nb\x1b[2J", count=3)
     assert logged.getvalue().partition("Z ")[2] == (
@@ -132,7 +134,7 @@ async def get(service, path: str) -> str:
     return (await here.receive_some()).decode()
 
 
-async def test_health_and_metrics(network, autojump_clock) -> None:
+async def test_health_and_metrics_report_the_loss_of_a_quorum(network, autojump_clock) -> None:
     await network.start()
     await network.pay()
     v0 = network.services["v0"]
@@ -152,7 +154,9 @@ async def test_health_and_metrics(network, autojump_clock) -> None:
     assert values["messages_sent_total", "pre-prepare"] == 3
 
 
-def test_calibration_sees_a_slow_disk_and_fits_into_a_scenario(chainsim, monkeypatch) -> None:
+def test_calibrate_measures_a_slow_disk_and_prints_a_loadable_scenario(
+    chainsim, monkeypatch
+) -> None:
     monkeypatch.setattr(calibration, "SAMPLES", 10)
     monkeypatch.setattr(calibration, "TRIAL_S", 1)
     monkeypatch.setattr("os.fsync", lambda _: calibration.wall_clock.sleep(0.015))
@@ -163,7 +167,7 @@ def test_calibration_sees_a_slow_disk_and_fits_into_a_scenario(chainsim, monkeyp
     assert whole.network == load("quick").network != tables.network
 
 
-def test_a_log_that_nobody_reads_is_not_waited_for(logged, capsys) -> None:
+def test_logging_to_a_full_pipe_does_not_block(logged, capsys) -> None:
     reading, writing = os.pipe()
     os.set_blocking(writing, False)  # so that a write too many is an error, not a hang
     with os.fdopen(reading), os.fdopen(writing, "w") as pipe:
@@ -174,7 +178,9 @@ def test_a_log_that_nobody_reads_is_not_waited_for(logged, capsys) -> None:
 
 
 @pytest.mark.parametrize(("code", "told"), [("OK", (0, "OK: ")), (None, (70, "may take effect"))])
-def test_a_disk_that_fails_hides_no_payment(chainsim, monkeypatch, code, told) -> None:
+def test_submit_reports_the_payment_status_even_if_the_disk_fails(
+    chainsim, monkeypatch, code, told
+) -> None:
     async def serve(desk, *_) -> None:
         desk.result = Result(number=1, code=code)
         raise OSError(5, "Input/output error", "log")

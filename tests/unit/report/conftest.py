@@ -1,4 +1,4 @@
-"""One recorded run with faults, executed again once for all tests of its pictures."""
+"""One recorded run with faults, replayed once for all report tests."""
 
 from __future__ import annotations
 
@@ -52,41 +52,41 @@ safety = "holds"
 min_height = 1000
 beside = "undisturbed"
 """
-"""The last expectation fails: a report has to say so."""
+"""``min_height`` fails, so that the report has a failure to show."""
 
 
 def scenario_text() -> str:
-    """The run's scenario."""
+    """The TOML text of the shared scenario."""
     return BASE.format(n=4).replace('name = "small"', f'name = "small"{STORY}') + FAULTS
 
 
 def recorded(runs: Path, scenario: Scenario | None = None) -> Path:
-    """Runs it, or another one, and leaves its folder in ``runs``."""
+    """Records ``scenario``, or the shared one, in ``runs``; returns the run folder."""
     scenario = scenario or load_text(scenario_text())
     return Path(run_recorded(scenario, runs, "milestones").run_dir)
 
 
 @pytest.fixture(scope="session")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A milestone run's folder; nobody writes into it."""
+    """The shared run's folder, traced at milestone level. Tests must not write to it."""
     return recorded(tmp_path_factory.mktemp("runs"))
 
 
 @pytest.fixture(scope="session")
 def summary(folder: Path) -> Any:
-    """``summary.json`` as anybody would read it."""
+    """The shared run's ``summary.json`` as plain JSON values."""
     return json.loads((folder / "summary.json").read_text("utf-8"))
 
 
 @pytest.fixture(scope="session")
 def observed(folder: Path) -> Observed:
-    """What pictures are drawn from."""
+    """The report data of the shared run."""
     return observe(load(str(folder / "scenario.toml")), folder, slices=True)
 
 
 @pytest.fixture(scope="session")
 def html(observed: Observed) -> str:
-    """The report."""
+    """The HTML report of the shared run."""
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     from chainsim.report.page import page
 

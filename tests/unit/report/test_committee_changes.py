@@ -1,4 +1,4 @@
-"""A run whose committee changes: the pictures follow the seats, as the summary does."""
+"""The report follows changes of the validator set."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from scenarios.loader import load
 
 @pytest.fixture(scope="module")
 def changing(tmp_path_factory: pytest.TempPathFactory) -> Observed:
-    """Exchange-b joins, v0 crashes while it leads, and v1, which led then, loses its seat."""
+    """A run in which exchange-b joins, the leader v0 crashes, and its successor v1 is removed."""
     changes = ['faults[1].node="v0"', 'faults[2].node="v1"']
     scenario = load("add-and-remove-validator", changes)
     runs = tmp_path_factory.mktemp("runs")
     return observe(scenario, Path(run_recorded(scenario, runs, "off").run_dir))
 
 
-def test_views_begin_anew_with_each_epoch(changing: Observed) -> None:
+def test_timeline_views_restart_at_zero_in_each_epoch(changing: Observed) -> None:
     leads = [(lead.epoch, lead.view, lead.node) for lead in changing.timeline.leads]
     assert leads == [(0, 0, "v0"), (1, 0, "v0"), (1, 1, "v1"), (2, 0, "v0")]
     assert changing.validators == ("v0", "v1", "v2", "v3", "exchange-b")
@@ -28,7 +28,7 @@ def test_views_begin_anew_with_each_epoch(changing: Observed) -> None:
         assert changing.timeline.views[node.id][-1][1:] == (node.view, node.active)
 
 
-def test_the_yellow_band_is_on_the_lane_of_who_proposes(changing: Observed) -> None:
+def test_the_leader_band_is_on_the_lane_of_the_proposer(changing: Observed) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     from chainsim.report.backdrop import lanes_of
     from chainsim.report.spacetime import diagram
@@ -48,7 +48,7 @@ def test_the_yellow_band_is_on_the_lane_of_who_proposes(changing: Observed) -> N
 
 
 @pytest.mark.usefixtures("no_figures")
-def test_the_page_says_who_came_and_went(changing: Observed) -> None:
+def test_the_page_shows_when_validators_joined_and_left(changing: Observed) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     from chainsim.report.page import page
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from chainsim.export.tables import TABLES, write_tables
 
 
-def test_only_a_table_with_accents_has_the_mark(tmp_path: Path) -> None:
+def test_only_csv_tables_with_non_ascii_text_get_a_byte_order_mark(tmp_path: Path) -> None:
     with closing(sqlite3.connect(tmp_path / "chain.sqlite")) as connection, connection:
         for name in TABLES:
             connection.execute(f"CREATE TABLE {name} (what TEXT)")

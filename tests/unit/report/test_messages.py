@@ -1,4 +1,4 @@
-"""Which messages are drawn, and how their content is told."""
+"""Sampling messages for the diagram, and formatting their content."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def slots(log: MessageLog, count: int, each: int, step_us: int = 1000) -> None:
         log.on_message(sent(number + 1, slot, slot * step_us))
 
 
-def test_a_small_run_is_drawn_whole() -> None:
+def test_all_messages_of_a_small_run_are_drawn() -> None:
     log = MessageLog(60, [])
     slots(log, 10, 6)
     assert len(log.flights) == 60
@@ -29,7 +29,7 @@ def test_a_small_run_is_drawn_whole() -> None:
     assert len(log.contents) == 10, "what was said is kept once for all receivers"
 
 
-def test_a_large_one_keeps_whole_slots_and_what_is_near_a_moment() -> None:
+def test_a_large_run_keeps_complete_slots_and_messages_near_notable_events() -> None:
     log = MessageLog(60_000, [5_000_000], budget=600)
     slots(log, 10_000, 6)
     kept: dict[int, list[int]] = {}
@@ -45,7 +45,7 @@ def test_a_large_one_keeps_whole_slots_and_what_is_near_a_moment() -> None:
     assert f"{len(log.flights):,} of 60,000 messages" in log.thinning
 
 
-def test_moments_that_come_up_are_near_too() -> None:
+def test_messages_just_after_an_unplanned_event_are_kept() -> None:
     log = MessageLog(60_000, [], budget=600)
     log.moment(3_000_000)
     before = len(log.flights)
@@ -54,20 +54,20 @@ def test_moments_that_come_up_are_near_too() -> None:
     assert len(log.flights) == before + 1
 
 
-def test_messages_without_a_slot_are_sampled_alike() -> None:
+def test_messages_without_a_slot_are_sampled_by_count() -> None:
     log = MessageLog(600_000, [], budget=600)
     for number in range(6_000):
         log.on_message(sent(number + 1, 0, kind="status"))
     assert 2 <= len(log.flights) <= 6
 
 
-def test_no_run_draws_more_than_its_budget() -> None:
+def test_drawn_messages_never_exceed_the_budget() -> None:
     log = MessageLog(BUDGET * 3, [0], budget=90)
     slots(log, 30, 40, step_us=1)
     assert len(log.flights) <= 90
 
 
-def test_a_flight_ends_once_and_its_copies_are_kept() -> None:
+def test_a_flight_records_its_first_arrival_duplicates_and_loss() -> None:
     log = MessageLog(2, [])
     log.on_message(sent(7, 1, 10))
     for at_us in (30, 45):
@@ -79,25 +79,25 @@ def test_a_flight_ends_once_and_its_copies_are_kept() -> None:
     assert (log.flights[8].ended_us, log.flights[8].lost) == (50, "loss")
 
 
-def test_content_is_told_for_people() -> None:
-    told = shown(VOTE)
-    assert told["sender"] == "a"
-    assert told["digest"] == "64" * 8 + "…"
-    assert "chain" not in told
+def test_displayed_content_truncates_digests_and_omits_the_chain_id() -> None:
+    content = shown(VOTE)
+    assert content["sender"] == "a"
+    assert content["digest"] == "64" * 8 + "…"
+    assert "chain" not in content
 
 
-def test_a_client_s_wish_is_unpacked() -> None:
-    wish = b"\x81\xa4type\xa3PAY"
-    request = Request(b"chain", 0, "pd-1", 4, wish, b"k" * 32)
+def test_displayed_requests_have_their_operation_decoded() -> None:
+    operation = b"\x81\xa4type\xa3PAY"
+    request = Request(b"chain", 0, "pd-1", 4, operation, b"k" * 32)
     assert shown(request)["operation"] == {"type": "PAY"}
     assert shown(Request(b"chain", 0, "x", 4, b"\xc1", b""))["operation"] == "c1"
     batch = Batch(1, (request,) * 30)
-    told = shown(PrePrepare(b"chain", 0, "a", 0, 1, b"d", b"", batch))
-    assert told["batch"]["requests"][0]["operation"] == {"type": "PAY"}
-    assert told["batch"]["requests"][-1] == "… and 18 more"
+    content = shown(PrePrepare(b"chain", 0, "a", 0, 1, b"d", b"", batch))
+    assert content["batch"]["requests"][0]["operation"] == {"type": "PAY"}
+    assert content["batch"]["requests"][-1] == "… and 18 more"
 
 
-def test_certificates_are_summed_up() -> None:
+def test_displayed_certificates_have_one_line_per_vote() -> None:
     votes = tuple(Commit(b"chain", 0, name, 3, 9, b"d") for name in "abc")
-    told = shown({"certificate": CommitCertificate(0, 3, 9, b"d", votes)})
-    assert told["certificate"]["commits"][0] == "commit by a, view 3, sequence 9"
+    content = shown({"certificate": CommitCertificate(0, 3, 9, b"d", votes)})
+    assert content["certificate"]["commits"][0] == "commit by a, view 3, sequence 9"

@@ -1,4 +1,4 @@
-"""The opening paragraph of a report says rightly what happened, in words that everybody knows."""
+"""The report's opening paragraph is accurate and free of consensus terms."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def outcome(name: str, wanted: str, got: str) -> ExpectationLine:
     return ExpectationLine(name=name, ok=wanted in (got, "ignore"), wanted=wanted, got=got)
 
 
-HELD = (
+PASSED = (
     check("agreement", "safety"),
     check("conservation", "money"),
     check("delivery-versus-payment", "money"),
@@ -64,7 +64,7 @@ QUIET = RunSummary(
     messages=Messages(sent=9, delivered=9, dropped=0, by_type={}),
     transactions=Transactions(submitted=40, offered=40, final=40, failed=0, by_code={"OK": 40}),
     finality_us=Finality(p50=120_000, p99=180_000, max=240_000),
-    checks=HELD,
+    checks=PASSED,
     expectations=(outcome("safety", "holds", "holds"), outcome("liveness", "recovers", "recovers")),
     misbehaviour=(),
     state_root="",
@@ -87,8 +87,8 @@ STUCK = replace(
         submitted=40, offered=40, open=28, final=12, failed=0, by_code={"OK": 12}
     ),
     checks=(
-        *HELD[:3],
-        replace(HELD[3], ok=False, categories=("laggard", "no-quorum")),
+        *PASSED[:3],
+        replace(PASSED[3], ok=False, categories=("laggard", "no-quorum")),
     ),
     expectations=(outcome("safety", "holds", "holds"), outcome("liveness", "recovers", "stalls")),
     faults=(FaultLine(kind="crash", nodes=("mof", "sbp"), from_us=5_000_000),),
@@ -100,7 +100,7 @@ FORKED = replace(
     QUIET,
     ok=False,
     exit_code=3,
-    checks=(replace(HELD[0], ok=False), check("durability", "safety", ok=False), *HELD[1:]),
+    checks=(replace(PASSED[0], ok=False), check("durability", "safety", ok=False), *PASSED[1:]),
     expectations=(outcome("safety", "holds", "violated"),),
     faults=(
         FaultLine(
@@ -119,7 +119,7 @@ FORKED = replace(
 )
 
 
-def test_all_holds() -> None:
+def test_narrative_of_a_passing_run_reports_answers_waits_and_correct_money() -> None:
     assert str(narrative(QUIET)) == (
         "In this simulation a network of 4 members kept a common ledger for 61 seconds. Nothing "
         "was made to go wrong. All 40 transactions got a final answer. Half of the answers came "
@@ -129,43 +129,43 @@ def test_all_holds() -> None:
     )
 
 
-def test_a_real_network_is_called_no_simulation() -> None:
-    told = narrative(replace(QUIET, world="processes"))
-    assert told.tried.startswith("In a real trial a network of 4 members kept a common ledger")
-    assert "assumed" not in told.assumed
-    assert "connections that were used" in told.assumed.lower()
+def test_narrative_calls_a_run_of_processes_a_real_trial() -> None:
+    story = narrative(replace(QUIET, world="processes"))
+    assert story.tried.startswith("In a real trial a network of 4 members kept a common ledger")
+    assert "assumed" not in story.assumed
+    assert "connections that were used" in story.assumed.lower()
 
 
-def test_bad_lines_are_not_called_nothing() -> None:
+def test_narrative_mentions_message_loss_without_injected_faults() -> None:
     lossy = replace(QUIET, messages=Messages(sent=9, delivered=7, dropped=2, by_type={}))
     assert "wrong, but connections lost some messages." in narrative(lossy).tried
 
 
-def test_a_stall_says_who_waits_and_why() -> None:
-    told = narrative(STUCK)
-    assert "the finance ministry and the central bank were down until the end" in told.tried
-    assert "12 of 40 transactions got a final answer; 28 were still waiting" in told.happened
-    assert "stood still, as too few members could work together" in told.happened
-    assert told.affected == (
+def test_narrative_of_a_stall_names_the_cause_and_the_waiting_users() -> None:
+    story = narrative(STUCK)
+    assert "the finance ministry and the central bank were down until the end" in story.tried
+    assert "12 of 40 transactions got a final answer; 28 were still waiting" in story.happened
+    assert "stood still, as too few members could work together" in story.happened
+    assert story.affected == (
         "Still waiting at the end: the central bank, for up to 50 seconds. The longest time "
         "without service was more than 48 seconds. Out of service when it ended: "
         "the finance ministry."
     )
 
 
-def test_nothing_became_final() -> None:
+def test_narrative_gives_no_latency_if_nothing_became_final() -> None:
     nothing = Transactions(submitted=40, offered=40, open=40, final=0, failed=0, by_code={})
-    told = str(narrative(replace(STUCK, transactions=nothing, finality_us=Finality())))
-    assert "None of 40 transactions got a final answer; 40 were still waiting" in told
-    assert "answers came within" not in told
+    story = str(narrative(replace(STUCK, transactions=nothing, finality_us=Finality())))
+    assert "None of 40 transactions got a final answer; 40 were still waiting" in story
+    assert "answers came within" not in story
 
 
-def test_a_fork_leaves_nobody_sure_of_money() -> None:
-    told = narrative(FORKED)
-    assert "exchange-a and exchange-b cheated all the time" in told.tried
-    assert "there are two ledgers now. There is proof that exchange-a cheated." in told.happened
-    assert told.money == "So nobody can be sure who owns what."
-    assert told.assumed.startswith(
+def test_narrative_of_a_fork_calls_ownership_uncertain() -> None:
+    story = narrative(FORKED)
+    assert "exchange-a and exchange-b cheated all the time" in story.tried
+    assert "there are two ledgers now. There is proof that exchange-a cheated." in story.happened
+    assert story.money == "So nobody can be sure who owns what."
+    assert story.assumed.startswith(
         "Of 4 members such a network can bear 1 acting against its rules; here it was 2."
     )
 
@@ -177,58 +177,60 @@ def test_a_fork_leaves_nobody_sure_of_money() -> None:
         ("ignore", "Nobody had demanded more of this run, but it is a failure."),
     ],
 )
-def test_a_failure_that_passes_is_still_told_as_one(wanted: str, words: str) -> None:
+def test_narrative_reports_a_failure_even_if_the_scenario_allows_it(
+    wanted: str, words: str
+) -> None:
     passed = replace(
         FORKED, ok=True, exit_code=0, expectations=(outcome("safety", wanted, "violated"),)
     )
-    told = narrative(passed)
-    assert "there are two ledgers now" in told.happened
-    assert words in told.happened
-    assert "Nobody's money was wrong" not in told.money
+    story = narrative(passed)
+    assert "there are two ledgers now" in story.happened
+    assert words in story.happened
+    assert "Nobody's money was wrong" not in story.money
 
 
-def test_a_failure_that_should_have_come_and_did_not() -> None:
+def test_narrative_reports_an_expected_failure_that_did_not_occur() -> None:
     tame = replace(QUIET, exit_code=1, expectations=(outcome("safety", "violated", "holds"),))
     assert "the failure that it is there to show did not happen" in narrative(tame).happened
 
 
-def test_an_expectation_fails() -> None:
+def test_narrative_explains_an_unmet_expectation() -> None:
     late = ExpectationLine(name="finality_p99", ok=False, wanted="at most 1s", got="2.4 s")
-    told = narrative(replace(QUIET, exit_code=1, expectations=(late,)))
-    assert "All 40 transactions got a final answer." in told.happened
+    story = narrative(replace(QUIET, exit_code=1, expectations=(late,)))
+    assert "All 40 transactions got a final answer." in story.happened
     assert "misses what was demanded of it: answers took too long (2.4 s; wanted: at most 1s)" in (
-        told.happened
+        story.happened
     )
-    assert told.money.startswith("Nobody's money was wrong")
+    assert story.money.startswith("Nobody's money was wrong")
 
 
-def test_nothing_judged_proves_nothing() -> None:
+def test_narrative_claims_nothing_if_no_check_was_judged() -> None:
     idle = replace(
         QUIET,
         transactions=Transactions(submitted=0, final=0, failed=0, by_code={}),
         finality_us=Finality(),
-        checks=tuple(replace(line, judged=False) for line in HELD),
+        checks=tuple(replace(line, judged=False) for line in PASSED),
         expectations=(),
     )
-    told = str(narrative(idle))
-    assert "Nobody asked the network for a transaction. Nothing could be judged" in told
-    assert "Whether anybody's money was wrong could not be judged." in told
-    assert "Nobody's money was wrong" not in told
+    story = str(narrative(idle))
+    assert "Nobody asked the network for a transaction. Nothing could be judged" in story
+    assert "Whether anybody's money was wrong could not be judged." in story
+    assert "Nobody's money was wrong" not in story
 
 
-def test_faults_that_did_nothing_are_not_told_as_survived() -> None:
+def test_narrative_does_not_present_ineffective_faults_as_survived() -> None:
     fault = FaultLine(kind="crash", nodes=("mof",), from_us=1, nothing="it was down already")
     never = replace(fault, index=1, began=False)
-    told = narrative(replace(QUIET, faults=(fault, never))).tried
-    assert "planned had no effect: this is a run without any" in told
-    assert "down" not in told
+    story = narrative(replace(QUIET, faults=(fault, never))).tried
+    assert "planned had no effect: this is a run without any" in story
+    assert "down" not in story
     acted = replace(fault, index=2, nothing="", until_us=10_000_001)
-    told = narrative(replace(QUIET, faults=(fault, acted))).tried
-    assert "the finance ministry was down for 10 seconds" in told
-    assert "One more was planned and had no effect" in told
+    story = narrative(replace(QUIET, faults=(fault, acted))).tried
+    assert "the finance ministry was down for 10 seconds" in story
+    assert "One more was planned and had no effect" in story
 
 
-def test_who_waited_longest_has_a_name() -> None:
+def test_narrative_names_the_client_with_the_longest_wait() -> None:
     slow = replace(
         QUIET,
         finality_us=Finality(p50=120_000, p99=9_000_000, max=14_200_000),
@@ -237,14 +239,16 @@ def test_who_waited_longest_has_a_name() -> None:
     assert "the longest wait was 14 seconds (by exchange-b)" in narrative(slow).affected
 
 
-def test_money_that_is_wrong() -> None:
-    broken = replace(QUIET, exit_code=3, checks=(*HELD[:2], replace(HELD[2], ok=False), *HELD[3:]))
-    told = narrative(broken)
-    assert "Somebody delivered or paid and did not get the other side." in told.happened
-    assert told.money == "So somebody's money or securities were wrong."
+def test_narrative_reports_wrong_holdings_if_a_money_check_fails() -> None:
+    broken = replace(
+        QUIET, exit_code=3, checks=(*PASSED[:2], replace(PASSED[2], ok=False), *PASSED[3:])
+    )
+    story = narrative(broken)
+    assert "Somebody delivered or paid and did not get the other side." in story.happened
+    assert story.money == "So somebody's money or securities were wrong."
 
 
-def test_an_interrupted_run_speaks_of_what_was_seen() -> None:
+def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None:
     cut = replace(
         QUIET,
         exit_code=130,
@@ -252,29 +256,29 @@ def test_an_interrupted_run_speaks_of_what_was_seen() -> None:
         transactions=Transactions(submitted=40, offered=40, open=1, final=39, failed=0, by_code={}),
         expectations=(ExpectationLine(name="min_height", ok=False, wanted="9", got="1"),),
     )
-    told = narrative(cut)
-    assert told.happened.startswith("Somebody stopped the run before its end")
-    assert "39 of 40 transactions got a final answer; 1 was still waiting" in told.happened
-    assert "demanded" not in told.happened
-    assert told.money.startswith("Nobody's money was wrong until then")
+    story = narrative(cut)
+    assert story.happened.startswith("Somebody stopped the run before its end")
+    assert "39 of 40 transactions got a final answer; 1 was still waiting" in story.happened
+    assert "demanded" not in story.happened
+    assert story.money.startswith("Nobody's money was wrong until then")
 
 
-def test_the_summary_of_an_older_version_makes_no_false_claims() -> None:
+def test_narrative_of_an_older_summary_omits_unrecorded_figures() -> None:
     bare = replace(
         STUCK,
         transactions=Transactions(submitted=40, final=12, failed=0, by_code={"OK": 12}),
-        checks=(*HELD[:3], replace(HELD[3], ok=False)),
+        checks=(*PASSED[:3], replace(PASSED[3], ok=False)),
         clients=(),
         nodes=(),
         views={"a": 0, "b": 0},
     )
-    told = str(narrative(bare))
-    assert "a network of 2 members" in told
-    assert "28 were still waiting at the end. The network did not serve everybody in time" in told
-    assert "answers came within" not in told
+    story = str(narrative(bare))
+    assert "a network of 2 members" in story
+    assert "28 were still waiting at the end. The network did not serve everybody in time" in story
+    assert "answers came within" not in story
 
 
-def test_every_kind_has_words_that_everybody_knows() -> None:
+def test_every_fault_and_check_has_a_phrase_without_jargon() -> None:
     assert FAULTS.keys() == LASTING.keys() | SUDDEN.keys() | {"partition"}
     by_category = {"liveness", "participation", "no-needless-view-change", "sometimes"}
     assert CHECKS.keys() | ON_REQUEST.keys() == BROKEN.keys() | by_category
@@ -298,5 +302,5 @@ def test_every_kind_has_words_that_everybody_knows() -> None:
         (172_800_000_000, "2 days"),
     ],
 )
-def test_durations(us: int, words: str) -> None:
+def test_spoken_durations_round_half_up_to_a_readable_unit(us: int, words: str) -> None:
     assert spoken(us) == words

@@ -1,4 +1,4 @@
-"""What is collected when a run is executed again: it agrees with what was recorded."""
+"""The data collected by a replay agrees with the recorded run."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from scenarios.loader import load, load_text
 from tests.unit.report.conftest import scenario_text
 
 
-def test_messages_are_those_of_the_summary(observed: Observed, summary: Any) -> None:
+def test_collected_message_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     messages = summary["messages"]
     assert observed.messages.sent == len(observed.messages.flights) == messages["sent"]
     by_type = {kind: sum(bins) for kind, bins in observed.workload.sent.items()}
@@ -33,7 +33,7 @@ def test_messages_are_those_of_the_summary(observed: Observed, summary: Any) -> 
     assert {flight.lost for flight in lost} >= {"down", "link"}
 
 
-def test_long_work_is_spread_over_the_time_that_it_takes() -> None:
+def test_a_long_cpu_task_is_spread_over_its_time_bins() -> None:
     workload = Workload(240 * 10, (1, 1, 1))  # pieces of 10 us
     workload.on_work(Worked(5, "a", 22, 22, 0, 0))
     workload.on_work(Worked(2395, "a", 9, 9, 0, 0))
@@ -41,38 +41,42 @@ def test_long_work_is_spread_over_the_time_that_it_takes() -> None:
     assert workload.busy["a"][-1] == 9
 
 
-def test_requests_are_those_of_the_summary(observed: Observed, summary: Any) -> None:
+def test_collected_request_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     work = summary["transactions"]
     assert sum(observed.workload.submitted) == work["submitted"]
     assert sum(observed.workload.final) == work["final"] == len(observed.workload.finality)
     assert max(took for _, took, _ in observed.workload.finality) == summary["finality_us"]["max"]
 
 
-def test_heights_and_views_end_where_validators_stand(observed: Observed, summary: Any) -> None:
+def test_timeline_ends_at_the_final_height_and_view_of_each_validator(
+    observed: Observed, summary: Any
+) -> None:
     for node in summary["nodes"]:
         assert observed.timeline.heights[node["id"]][-1][1] == node["height"]
         view, active = observed.timeline.views[node["id"]][-1][1:]
         assert (view, active) == (node["view"], node["active"])
 
 
-def test_what_stands_out(observed: Observed) -> None:
-    told = [(moment.kind, moment.node, moment.text) for moment in observed.timeline.moments]
-    assert ("fault", "", "crash begins (v0)") in told
-    assert ("process", "v0", "went down") in told
-    assert any(kind == "view change" and "wants view 1" in text for kind, _, text in told)
-    assert any(kind == "evidence" and "against v1" in text for kind, _, text in told)
+def test_timeline_lists_faults_outages_view_changes_and_evidence(observed: Observed) -> None:
+    events = [(moment.kind, moment.node, moment.text) for moment in observed.timeline.moments]
+    assert ("fault", "", "crash begins (v0)") in events
+    assert ("process", "v0", "went down") in events
+    assert any(kind == "view change" and "wants view 1" in text for kind, _, text in events)
+    assert any(kind == "evidence" and "against v1" in text for kind, _, text in events)
     (outage,) = observed.timeline.outages
     assert (outage.node, outage.from_us, outage.until_us) == ("v0", 1_000_000, 3_000_000)
 
 
-def test_cpu_work_is_divided_and_nothing_is_lost(observed: Observed) -> None:
+def test_cpu_time_by_kind_adds_up_to_busy_time(observed: Observed) -> None:
     for node, work in observed.workload.work.items():
         busy = sum(observed.workload.busy[node])
         assert 0 <= busy - sum(work) <= busy // 1000
         assert work[1] > 0
 
 
-def test_ledger_measures_are_the_chains(observed: Observed, summary: Any) -> None:
+def test_ledger_measures_cover_the_receipts_in_the_summary(
+    observed: Observed, summary: Any
+) -> None:
     found = ledger.measures(observed.folder)
     assert found is not None
     codes: dict[str, int] = {}
@@ -88,11 +92,11 @@ def test_ledger_measures_are_the_chains(observed: Observed, summary: Any) -> Non
     ("asset", "minor", "text"),
     [("PKR", 152_115_000_000, "1,521,150,000.00"), ("PKR", -5, "-0.05"), ("PIB", 1234, "1,234")],
 )
-def test_amounts_are_exact(asset: str, minor: int, text: str) -> None:
+def test_amounts_are_formatted_without_rounding(asset: str, minor: int, text: str) -> None:
     assert ledger.readable(asset, minor) == text
 
 
-def test_a_run_that_diverges_is_not_drawn(folder: Path, tmp_path: Path) -> None:
+def test_observe_refuses_a_summary_with_a_wrong_digest(folder: Path, tmp_path: Path) -> None:
     copy = tmp_path / "copy"
     shutil.copytree(folder, copy)
     changed = json.loads((copy / "summary.json").read_text("utf-8"))
@@ -102,7 +106,7 @@ def test_a_run_that_diverges_is_not_drawn(folder: Path, tmp_path: Path) -> None:
         observe(load(str(copy / "scenario.toml")), copy)
 
 
-def test_a_run_that_died_has_no_report(folder: Path, tmp_path: Path) -> None:
+def test_observe_refuses_a_missing_or_unreadable_summary(folder: Path, tmp_path: Path) -> None:
     copy = tmp_path / "copy"
     shutil.copytree(folder, copy)
     (copy / "summary.json").write_text("{")
@@ -121,7 +125,7 @@ def stop_after(us: int) -> Any:
     return progress
 
 
-def test_a_run_that_was_cut_short_is_drawn_as_far_as_it_got(tmp_path: Path) -> None:
+def test_an_interrupted_run_is_replayed_only_up_to_the_interruption(tmp_path: Path) -> None:
     scenario = load_text(scenario_text())
     summary = run_recorded(scenario, tmp_path, "milestones", stop_after(2_000_000))
     assert summary.ended == "interrupted"
@@ -132,6 +136,6 @@ def test_a_run_that_was_cut_short_is_drawn_as_far_as_it_got(tmp_path: Path) -> N
     assert heights[-1][1] == next(node.height for node in summary.nodes if node.id == "v2")
 
 
-def test_ctrl_c_ends_it(folder: Path) -> None:
+def test_ctrl_c_during_the_replay_raises_stopped(folder: Path) -> None:
     with pytest.raises(Stopped):
         observe(load(str(folder / "scenario.toml")), folder, stop_after(1_000_000))

@@ -1,4 +1,4 @@
-"""What the opening paragraph must not leave out: unsettled auctions, dark cities, late answers."""
+"""The opening paragraph mentions unsettled auctions, client outages and late answers."""
 
 from __future__ import annotations
 
@@ -8,27 +8,27 @@ from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
 from chainsim.results.demand import wait_of
 from chainsim.results.summary import Auction, AuctionRow, ClientLine, Settlement
-from tests.unit.report.test_narrative import FORKED, HELD, QUIET, STUCK
+from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK
 
 
-def test_auctions_that_went_wrong() -> None:
+def test_narrative_mentions_unsettled_auctions_and_lapsed_bids() -> None:
     row = AuctionRow(bid="1", bidder="a", price="", amount="", allotted="", figures={})
     unsettled = Auction(series="PIB", title="", state="ALLOTTED", source="", rows=(row,))
     unpaid = replace(unsettled, state="SETTLED", rows=(row, replace(row, outcome="lapsed")))
-    told = narrative(replace(QUIET, settlement=Settlement(auctions=(unsettled, unpaid))))
-    assert "An auction of PIB was not settled" in told.happened
-    assert "1 winning bid lapsed" in told.happened
+    story = narrative(replace(QUIET, settlement=Settlement(auctions=(unsettled, unpaid))))
+    assert "An auction of PIB was not settled" in story.happened
+    assert "1 winning bid lapsed" in story.happened
 
 
-def test_users_whose_own_machines_were_down() -> None:
+def test_narrative_mentions_waits_caused_by_client_outages() -> None:
     load = replace(QUIET.load, waits_us={"client-down": wait_of([21_600_000_000] * 15)})
     assert "15 transactions waited up to 6 hours" in narrative(replace(QUIET, load=load)).affected
     down = (ClientLine(id="bank", offered=3, open=3, longest_us=0),)
     assert "at the end: bank. " in narrative(replace(STUCK, load=load, clients=down)).affected
 
 
-def test_answers_that_came_after_the_end() -> None:
-    late = replace(STUCK, checks=HELD, settling_us=30_000_000)
+def test_narrative_mentions_answers_after_the_end_only_if_liveness_passed() -> None:
+    late = replace(STUCK, checks=PASSED, settling_us=30_000_000)
     assert "within another 30 seconds" in narrative(late).happened
     assert "another" not in narrative(replace(late, checks=STUCK.checks)).happened
 

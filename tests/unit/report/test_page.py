@@ -1,4 +1,4 @@
-"""The HTML report: its numbers are the summary's, and it needs nothing from anywhere."""
+"""The HTML report matches the summary and is self-contained."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from tests.unit.report.conftest import recorded, scenario_text
 
 
 class Reader(HTMLParser):
-    """What a person (or a tool) can read in the page."""
+    """Extracts the numbers, verdicts, links and texts of a report page."""
 
     def __init__(self, html: str) -> None:
         super().__init__()
@@ -56,7 +56,7 @@ class Reader(HTMLParser):
             self.unlabelled.append(named.get("id", tag))
 
     def handle_startendtag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Closes itself: ``<line/>``."""
+        """Ignores self-closing tags such as ``<line/>``."""
 
     def handle_endtag(self, tag: str) -> None:
         opened = self._open.pop()
@@ -78,13 +78,13 @@ def reader(html: str) -> Reader:
 
 
 def at(summary: Any, path: str) -> Any:
-    """What stands at ``finality_us.p50`` or ``nodes.0.height``; codes may contain no dot."""
+    """Looks up a dotted path, such as ``nodes.0.height``, in the summary."""
     for name in path.split("."):
         summary = summary[int(name)] if isinstance(summary, list) else summary[name]
     return summary
 
 
-def test_every_number_is_the_summarys(reader: Reader, summary: Any) -> None:
+def test_every_number_on_the_page_equals_its_summary_value(reader: Reader, summary: Any) -> None:
     for path, found in reader.numbers.items():
         for value, _ in found:
             assert value == str(at(summary, path)), path
@@ -97,12 +97,14 @@ def test_every_number_is_the_summarys(reader: Reader, summary: Any) -> None:
     assert by_type <= reader.numbers.keys()
 
 
-def test_counts_are_shown_in_full(reader: Reader, summary: Any) -> None:
+def test_the_page_shows_counts_without_rounding(reader: Reader, summary: Any) -> None:
     ((_, text),) = reader.numbers["messages.sent"]
     assert text.replace(",", "") == str(summary["messages"]["sent"])
 
 
-def test_the_verdict_and_each_line_of_it(reader: Reader, summary: Any) -> None:
+def test_the_page_shows_the_verdict_of_every_check_and_expectation(
+    reader: Reader, summary: Any
+) -> None:
     for line in summary["checks"]:
         assert reader.rows.pop(("check", line["name"])) is line["ok"]
     for line in summary["expectations"]:
@@ -112,7 +114,7 @@ def test_the_verdict_and_each_line_of_it(reader: Reader, summary: Any) -> None:
     assert reader.ids["verdict"].index("✗") < reader.ids["verdict"].index("height")
 
 
-def test_it_opens_in_plain_words(reader: Reader, observed: Observed) -> None:
+def test_the_page_opens_with_a_narrative_without_jargon(reader: Reader, observed: Observed) -> None:
     opening = reader.ids["answer"]
     assert narrative(observed.summary).happened in opening
     for term in ("digest", "height", "view", "p50", "✗", observed.summary.digest[:8]):
@@ -120,7 +122,9 @@ def test_it_opens_in_plain_words(reader: Reader, observed: Observed) -> None:
     assert "transactions.final" in reader.numbers
 
 
-def test_the_scenario_runs_again_as_it_stands_there(reader: Reader, observed: Observed) -> None:
+def test_the_embedded_scenario_loads_as_the_one_that_ran(
+    reader: Reader, observed: Observed
+) -> None:
     shown = reader.ids["scenario-text"]
     assert resolved_toml(load_text(shown)) == resolved_toml(observed.scenario)
     assert reader.ids["command"] == "chainsim run ./small.toml"
@@ -137,29 +141,29 @@ def test_evidence_is_shown_with_its_proof(html: str, folder: Path, summary: Any)
         assert signature[1] in html
 
 
-def test_nothing_is_loaded_from_anywhere(reader: Reader, html: str) -> None:
+def test_the_page_loads_no_external_resource(reader: Reader, html: str) -> None:
     assert "default-src 'none'" in html
     assert [link for link in reader.links if not link.startswith(("#", "data:"))] == []
     assert not re.search(r"@import|url\((?!\s*[\"']?data:)", html.split("<script", 1)[0])
 
 
-def test_a_scenarios_words_are_text_and_nothing_else(html: str) -> None:
+def test_html_in_a_scenario_title_is_escaped(html: str) -> None:
     assert "<script>alert(1)" not in html
     assert "&lt;script&gt;alert(1)" in html
 
 
-def test_figures_say_what_they_are(reader: Reader) -> None:
+def test_every_figure_has_an_accessible_label(reader: Reader) -> None:
     assert reader.unlabelled == []
     for name in ("diagram", "heights", "finality", "throughput", "traffic", "cpu"):
         assert f"figure-{name}" in reader.ids
 
 
-def test_it_stays_small(html: str) -> None:
+def test_the_page_of_a_small_run_is_below_2500_kb(html: str) -> None:
     assert len(html.encode()) < 2_500_000
 
 
 def test_the_largest_page_stays_below_its_limit(observed: Observed) -> None:
-    """As many messages as are ever drawn, all different, with much to tell and hard to pack."""
+    """Uses the maximum number of messages, all distinct and incompressible."""
     from chainsim.report.page import page
 
     log = MessageLog(BUDGET, [])
@@ -175,7 +179,7 @@ def test_the_largest_page_stays_below_its_limit(observed: Observed) -> None:
 
 
 @pytest.mark.usefixtures("no_figures")
-def test_what_cannot_be_held_is_left_out_and_said(
+def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from chainsim.report import page as pages
@@ -187,14 +191,14 @@ def test_what_cannot_be_held_is_left_out_and_said(
     packed = Reader(html).ids["message-contents"]
     assert len(packed) <= 20_000
     contents = json.loads(gzip.decompress(base64.b64decode(packed)))
-    told = [one for one in contents if one["content"] != "left out"]
-    assert f"{len(told):,}" == found[1]
+    kept = [one for one in contents if one["content"] != "left out"]
+    assert f"{len(kept):,}" == found[1]
     assert f"{len(contents):,}" == found[2]
     assert all(one["bytes"] for one in contents)
 
 
 @pytest.mark.usefixtures("no_figures")
-def test_it_speaks_as_the_protocol_does(tmp_path: Path) -> None:
+def test_a_qbft_page_uses_qbft_terms(tmp_path: Path) -> None:
     pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
     settings = ("consensus.protocol=qbft", "title=Nobody leads for long", "expect.min_height=1")
     scenario = load_text(scenario_text(), overrides=settings)

@@ -1,4 +1,4 @@
-"""The trace for Perfetto: its structure is the format's, and its content the run's."""
+"""The Perfetto trace follows the Trace Event Format and matches the run."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ NEEDED = {
     "b": {"pid", "ts", "cat", "id", "name"},
     "e": {"pid", "ts", "cat", "id", "name"},
 }
-"""Phase -> what the Trace Event Format asks of its events."""
+"""The fields that the Trace Event Format requires, by phase."""
 
 
 @pytest.fixture(scope="module")
@@ -34,7 +34,9 @@ def of(events: list[dict[str, Any]], phase: str, tid: int = 0) -> list[dict[str,
     return [e for e in events if e["ph"] == phase and (not tid or e["tid"] == tid)]
 
 
-def test_every_event_has_what_its_phase_needs(events: list[dict[str, Any]]) -> None:
+def test_every_trace_event_has_the_fields_that_its_phase_requires(
+    events: list[dict[str, Any]],
+) -> None:
     assert {event["ph"] for event in events} == NEEDED.keys()
     for event in events:
         assert NEEDED[event["ph"]] <= event.keys()
@@ -55,7 +57,7 @@ def test_every_track_is_named(events: list[dict[str, Any]], observed: Observed) 
     assert {f"{node} (other)" for node in observed.validators} <= names
 
 
-def test_slices_of_a_track_nest_or_follow(events: list[dict[str, Any]]) -> None:
+def test_slices_of_a_track_overlap_only_by_nesting(events: list[dict[str, Any]]) -> None:
     tracks: dict[tuple[int, int], list[tuple[int, int]]] = {}
     for event in of(events, "X"):
         span = (event["ts"], event["ts"] + event["dur"])
@@ -85,7 +87,9 @@ def test_messages_flow_from_sender_to_receivers(
     assert "content" in next(iter(out.values()))["args"]
 
 
-def test_cpu_slices_are_the_work(events: list[dict[str, Any]], observed: Observed) -> None:
+def test_cpu_slices_add_up_to_the_busy_time_of_each_node(
+    events: list[dict[str, Any]], observed: Observed
+) -> None:
     busy: Counter[int] = Counter()
     for event in of(events, "X", CPU):
         busy[event["pid"]] += event["dur"]
@@ -97,7 +101,9 @@ def test_cpu_slices_are_the_work(events: list[dict[str, Any]], observed: Observe
     assert {pid: busy[pid] for pid in expected} == expected
 
 
-def test_faults_views_and_heights(events: list[dict[str, Any]], observed: Observed) -> None:
+def test_the_trace_contains_the_faults_views_and_heights_of_the_run(
+    events: list[dict[str, Any]], observed: Observed
+) -> None:
     begins, ends = of(events, "b"), of(events, "e")
     assert [e["id"] for e in begins] == [e["id"] for e in ends]
     assert [e["ts"] for e in begins] == [fault.from_us for fault in observed.summary.faults]

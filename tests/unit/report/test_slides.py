@@ -1,4 +1,4 @@
-"""Charts for slides: their sentences are the run's figures, and files come out as wanted."""
+"""Slide charts: their captions and their output files."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def run(folder: Path) -> Service:
     return service(folder, "small")
 
 
-def test_what_is_drawn_is_what_the_summary_counts(run: Service) -> None:
+def test_slide_captions_match_the_summary(run: Service) -> None:
     work, took = run.summary.transactions, run.summary.finality_us
     assert (len(run.orders), run.answered) == (work.offered, work.final)
     assert max(one.waited_us for one in run.orders) == took.max
@@ -32,7 +32,7 @@ def test_what_is_drawn_is_what_the_summary_counts(run: Service) -> None:
     assert {"v0 was down", "v1 cheated", "answered", "wanted"} <= labels
 
 
-def test_who_has_no_answer_isnt_left_out(run: Service) -> None:
+def test_slide_captions_account_for_unanswered_transactions(run: Service) -> None:
     orders = tuple(Order(at_us, 5_000_000, None) for at_us in range(3)) + run.orders[:1]
     waits, shares = slides.charts([msgspec.structs.replace(run, orders=orders)])[1:]
     assert "5 seconds, and had no answer when the run ended" in waits.sentence
@@ -41,7 +41,9 @@ def test_who_has_no_answer_isnt_left_out(run: Service) -> None:
     assert nothing[1].sentence == "Nobody asked for anything."
 
 
-def test_files(run: Service, tmp_path: Path) -> None:
+def test_slides_are_saved_as_one_pdf_or_as_reproducible_images(
+    run: Service, tmp_path: Path
+) -> None:
     assert slides.write([run], tmp_path / "a.pdf") == [tmp_path / "a.pdf"]
     assert (tmp_path / "a.pdf").read_bytes().count(b"/Type /Page ") == 3
     for kind, start in (("png", b"\x89PNG"), ("svg", b"<?xml")):
