@@ -84,6 +84,8 @@ MOVED: Final = {
     "explore.strategies": "explore.generate.strategies",
     "explore.twice": "explore.sweep.determinism",
     "explore.twin_rounds": "explore.generate.twin_rounds",
+    "processes.deployed.station": "processes.deployed.driver",
+    "processes.standing": "processes.driver",
     "simulation.director": "simulation.faults.scheduler",
     "simulation.hindrance": "simulation.faults.impairments",
     "simulation.idle": "simulation.faults.idle",

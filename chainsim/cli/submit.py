@@ -14,7 +14,7 @@ from chainsim.exit_codes import ExitCode, Refused
 from chainsim.text.quantities import seconds
 
 if TYPE_CHECKING:
-    from chainsim.processes.deployed.submit import Desk, Result
+    from chainsim.processes.deployed.submit import OperatorClient, Result
 
 
 @click.command("submit")
@@ -60,7 +60,7 @@ def command(
     """
 
     from chainsim.processes.deployed.folder import Folder
-    from chainsim.processes.deployed.submit import Desk, client_of, operation_of, submit
+    from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of, submit
 
     if transaction is None and (body or cosigners):
         raise Refused("name the transaction's type after the folder, like TRANSFER")
@@ -70,13 +70,13 @@ def command(
         operation = None if transaction is None else operation_of(transaction, body)
         sender, others = Folder(folder), [Folder(other) for other in cosigners]
         if abandon:
-            with Desk.opened(sender, client_of(sender, ())) as desk:
-                desk.abandon()
+            with OperatorClient.opened(sender, client_of(sender, ())) as client:
+                client.abandon()
         else:
-            desk = submit(sender, operation, others, timeout_us)
-    result = desk.result
-    if desk.failure is not None:
-        output.note(f"Can't write in {folder}: {desk.failure.strerror}.")
+            client = submit(sender, operation, others, timeout_us)
+    result = client.result
+    if client.failure is not None:
+        output.note(f"Can't write in {folder}: {client.failure.strerror}.")
         if result.code is None:
             again = f"{output.invocation()} submit {sender.quoted}"
             output.note(f"The request may take effect. Fix the disk, then run: {again}")
@@ -86,22 +86,22 @@ def command(
     elif abandon or (result.number is None and operation is None):
         code = ExitCode.OK
     else:
-        code = ExitCode.INTERRUPTED if desk.interrupted else ExitCode.LIVENESS
+        code = ExitCode.INTERRUPTED if client.interrupted else ExitCode.LIVENESS
     if as_json:
         fields = {"party": sender.id, **msgspec.structs.asdict(result), "exit_code": int(code)}
         output.write_json(fields)
     elif result.number is None and operation is None:
         output.write(f"{sender.quoted} has no record of a request.\n")
     else:
-        output.write(_result_text(desk, result) + "\n")
+        output.write(_result_text(client, result) + "\n")
     return code
 
 
-def _result_text(desk: Desk, result: Result) -> str:
-    folder = desk.folder
+def _result_text(client: OperatorClient, result: Result) -> str:
+    folder = client.folder
     request = f"request {result.number} of {folder.id}"
     if result.number is None:
-        if desk.endpoint.refused["stranger"]:
+        if client.endpoint.refused["stranger"]:
             return "Nothing was sent: the validators there don't know this party's key."
         places = ", ".join(map(str, folder.addresses.values()))
         return f"Nothing was sent: no validator answered at {places}."
@@ -111,9 +111,9 @@ def _result_text(desk: Desk, result: Result) -> str:
         return f"{result.code}: {request} {what} in {took}" + f": {result.detail}".rstrip(": ")
     if result.detail:
         return f"No result for {request}: {result.detail}, and may have taken effect."
-    if not desk.user.signed_us:
+    if not client.user.signed_us:
         return f"No result for {request}: its file is lost. Check the chain, then use --abandon."
     return (
-        f"No result yet for {request}; reached {', '.join(desk.reached) or 'no validator'}.\n"
+        f"No result yet for {request}; reached {', '.join(client.reached) or 'no validator'}.\n"
         f"It may still take effect. Wait for it: {output.invocation()} submit {folder.quoted}"
     )

@@ -16,11 +16,11 @@ from chainsim.export.chain import opened
 from chainsim.export.tables import tables
 from chainsim.text.foreign import harmless
 
-MOST_ROWS: Final = 1 << 20
+MAX_ROWS: Final = 1 << 20
 """Rows per sheet, including the header. Longer tables continue on another sheet."""
 MAX_TEXT_LENGTH: Final = 32_767
 """Characters in a cell; longer text is cut and ends with three dots."""
-MOST_EXACT: Final = 10**15
+MAX_EXACT: Final = 10**15
 """Spreadsheets round numbers from this size on, so these are written as text."""
 
 _OPEN: Final = "http://schemas.openxmlformats.org"
@@ -48,9 +48,9 @@ def write_workbook(source: Path, path: Path) -> list[Path]:
 
 def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object, ...]]]:
     """Splits rows into sheet-sized pages; yields at least one page."""
-    yield islice(rows, MOST_ROWS - 1)
+    yield islice(rows, MAX_ROWS - 1)
     for first in rows:
-        yield chain([first], islice(rows, MOST_ROWS - 2))
+        yield chain([first], islice(rows, MAX_ROWS - 2))
 
 
 def _write_sheet(book: zipfile.ZipFile, number: int, rows: Iterable[tuple[object, ...]]) -> None:
@@ -64,7 +64,7 @@ def _write_sheet(book: zipfile.ZipFile, number: int, rows: Iterable[tuple[object
 def _cell(value: object) -> str:
     if value is None:
         return "<c/>"
-    if isinstance(value, int | float) and abs(value) < MOST_EXACT:
+    if isinstance(value, int | float) and abs(value) < MAX_EXACT:
         return f"<c><v>{value}</v></c>"
     text = harmless(str(value))
     if len(text) > MAX_TEXT_LENGTH:

@@ -52,7 +52,7 @@ network = {{ latency = {{ kind = "uniform", low = "10ms", high = "20ms" }} }}
 workload = [{{ kind = "transfers", rate = "6/s", start = "0s", stop = "{seconds}s" }}]
 """
 TRIAL_S: Final = 8
-MOST_PERCENT: Final = 2000
+MAX_PERCENT: Final = 2000
 """Upper bound of the factor, in percent, by which contention for cores scales CPU costs."""
 
 
@@ -90,7 +90,7 @@ def calibrated(scenario: Scenario, costs: Costs) -> Scenario:
     if real_us is None:
         raise ProcessFailed(f"{size} validators decided nothing on this machine: it is too busy")
     trial = replace(trial, consensus=replace(trial.consensus, signatures="fast"))
-    low, high = 100, MOST_PERCENT
+    low, high = 100, MAX_PERCENT
     while high * 100 > low * 105:
         middle = isqrt(low * high)
         simulated_us = build(_with_costs(trial, costs, middle)).run().measures.finality.p50

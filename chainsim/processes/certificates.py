@@ -28,7 +28,7 @@ from consensus.encoding import digest_of, encode
 from consensus.limits import MAX_NAME
 from consensus.types import NodeId
 
-MOST_KEYS: Final = 64
+MAX_KEYS: Final = 64
 """Limit on node keys per certificate."""
 VALIDITY: Final = (
     datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC),
@@ -40,7 +40,7 @@ _CLAIM: Final = x509.ObjectIdentifier("2.999.1")
 _ISSUER: Final = Ed25519PrivateKey.from_private_bytes(bytes(32))
 
 
-class Stranger(Exception):
+class PeerRejected(Exception):
     """A peer failed authentication or admission; the message gives the reason."""
 
 
@@ -53,7 +53,7 @@ class Peer(NamedTuple):
 
 class _Claim(msgspec.Struct, array_like=True):
     id: Annotated[str, msgspec.Meta(max_length=MAX_NAME)]
-    signatures: Annotated[list[tuple[bytes, bytes]], msgspec.Meta(max_length=MOST_KEYS)]
+    signatures: Annotated[list[tuple[bytes, bytes]], msgspec.Meta(max_length=MAX_KEYS)]
     """(public key, signature)"""
 
 
@@ -64,7 +64,7 @@ class Identity:
         """``scratch`` is a folder for a temporary key file, because ``ssl`` loads only files."""
         key = Ed25519PrivateKey.generate()
         payload = _claimed(id_, key.public_key())
-        claim = _Claim(id_, [(s.public_key, s.sign(payload)) for s in signers[-MOST_KEYS:]])
+        claim = _Claim(id_, [(s.public_key, s.sign(payload)) for s in signers[-MAX_KEYS:]])
         own = _issued("node", key.public_key(), x509.UnrecognizedExtension(_CLAIM, encode(claim)))
         with tempfile.NamedTemporaryFile(prefix=".tls-", dir=scratch) as file:
             file.write(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + own)
@@ -76,7 +76,7 @@ class Identity:
 
 
 def peer_of(der: bytes | None) -> Peer:
-    """Verifies the claim in a DER certificate and returns its peer. Raises ``Stranger``."""
+    """Verifies the claim in a DER certificate and returns its peer. Raises ``PeerRejected``."""
     try:
         shown = x509.load_der_x509_certificate(der or b"")
         tls_key = shown.public_key()
@@ -87,9 +87,9 @@ def peer_of(der: bytes | None) -> Peer:
         for key, signature in claim.signatures:
             Ed25519PublicKey.from_public_bytes(key).verify(signature, _claimed(claim.id, tls_key))
     except InvalidSignature:
-        raise Stranger("its certificate isn't signed by the key that it names") from None
-    except Exception:  # anybody chooses these bytes, and the parser's errors have no common base
-        raise Stranger("its certificate is not that of a node") from None
+        raise PeerRejected("its certificate isn't signed by the key that it names") from None
+    except Exception:  # untrusted bytes, and the parser's errors have no common base
+        raise PeerRejected("its certificate is not that of a node") from None
     return Peer(claim.id, tuple(key for key, _ in claim.signatures))
 
 
@@ -122,5 +122,5 @@ def _context(side: int, file: str) -> ssl.SSLContext:
     anchor = _issued("anybody", _ISSUER.public_key(), x509.BasicConstraints(True, 0))
     context.load_verify_locations(cadata=anchor.decode())
     if side == ssl.PROTOCOL_TLS_SERVER:
-        context.num_tickets = 0  # every connection proves the keys anew
+        context.num_tickets = 0  # every connection proves the keys again
     return context

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from math import inf
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -11,12 +11,14 @@ from typing import Final, NamedTuple
 import msgspec
 import trio
 
+from chainsim.checks.context import NodeStatus
 from chainsim.processes.certificates import Identity
 from chainsim.processes.endpoint import Endpoint
 from chainsim.processes.files import Files, Flush
-from chainsim.processes.frames import WrongFrame
+from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.gate import Gate
-from chainsim.processes.journal import Journal, Traffic, add
+from chainsim.processes.journal import Journal, NodeReport, Snapshot, Traffic, add
+from chainsim.results.final_state import ledger_status, node_status
 from chainsim.simulation.cpu import CLIENTS, CONSENSUS, OWN, SENDER_LIMIT, Ingress
 from chainsim.simulation.effect_records import RECORDS, SignedMessages
 from chainsim.simulation.inbox import OF_CLIENTS
@@ -38,9 +40,9 @@ from nodes.observer import Observer
 from nodes.validator import Validator
 from scenarios.schema import client_id
 
-MOST_HELD_BYTES: Final = MAX_MESSAGE_BYTES
+MAX_BUFFERED_BYTES: Final = MAX_MESSAGE_BYTES
 """Limit on one peer's unhandled messages. Beyond it, reading from only that peer pauses."""
-MOST_UNSYNCED: Final = SENDER_LIMIT
+MAX_UNSYNCED: Final = SENDER_LIMIT
 """Limit on events handled during one fsync. Beyond it, the node waits for the disk."""
 SLICE_US: Final = 10_000
 """Time for which the node handles events before it yields to socket and disk tasks."""
@@ -104,7 +106,7 @@ class Driver:
         self._host: Final = Host(self._files, timers)
         self._ingress: Final = Ingress()
         self._senders: Final[dict[NodeId, int]] = {}
-        self._held: Final[Counter[NodeId]] = Counter()
+        self._buffered: Final[Counter[NodeId]] = Counter()
         """Bytes of unhandled messages, by peer."""
         self._outgoing: Final[list[tuple[NodeId, str, bytes]]] = []
         """Messages whose records aren't in the journal's file yet."""
@@ -147,7 +149,7 @@ class Driver:
                     self._unsynced += self._files.appended != self._files.synced
                     if self.now_us() >= until_us:
                         break
-                if self._unsynced > MOST_UNSYNCED:
+                if self._unsynced > MAX_UNSYNCED:
                     await self._synced.park()
 
     async def _step(self, event: Event) -> None:
@@ -159,12 +161,12 @@ class Driver:
     # Incoming events
 
     async def take(self, sender: NodeId, payload: bytes) -> None:
-        """Decodes and queues a message, with backpressure per sender. Raises ``WrongFrame``."""
+        """Decodes and queues a message, with backpressure per sender. Raises ``InvalidFrame``."""
         try:
             message = read(payload, self._protocol.decoder)
         except msgspec.DecodeError as error:
-            raise WrongFrame(f"no message: {error}") from None
-        while self._held[sender] > MOST_HELD_BYTES:
+            raise InvalidFrame(f"invalid message: {error}") from None
+        while self._buffered[sender] > MAX_BUFFERED_BYTES:
             await self._queue_space.park()
         self._received(sender, message, len(payload))
 
@@ -179,7 +181,7 @@ class Driver:
             self.traffic.drop(message.TYPE, "overflow")
             return
         add(self.traffic.delivered, message.TYPE)
-        self._held[sender] += size
+        self._buffered[sender] += size
         self.wake()
 
     async def submit(self, operation: bytes, cosigners: tuple[str, ...], ticket: int = 0) -> None:
@@ -216,7 +218,7 @@ class Driver:
         if kind is Submit:
             return Submit(self.clock_us(now_us), *item)
         sender, message = item
-        self._held[sender] -= size
+        self._buffered[sender] -= size
         return Receive(self.clock_us(now_us), message)
 
     # Effects
@@ -228,8 +230,8 @@ class Driver:
                     self._write(effect)
                 case Send() | Broadcast():
                     self._send(effect)
-                case RequestFinal() | SubmissionRefused():  # no crash undoes what the user is told
-                    self._tell(effect)
+                case RequestFinal() | SubmissionRefused():  # a crash can't undo a result
+                    self._emit(effect)
                 case _:
                     self._emit_when_durable(effect)
 
@@ -290,7 +292,7 @@ class Driver:
     def _complete(self, mark: int, flush: Flush) -> None:
         self._record(Persisted(self.now_us(), self.id, self._files.complete(mark)))
         for item in self._host.disclose():
-            self._tell(item)
+            self._emit(item)
 
     async def _mark_loop(self) -> None:
         """Updates the superblock in the background, because an update costs as much as an fsync."""
@@ -316,7 +318,7 @@ class Driver:
     def _emit_when_durable(self, item: Effect | TimerKey) -> None:
         """Records an effect or timer once earlier writes are durable, so no crash can undo it."""
         if not self._host.withhold(item):
-            self._tell(item)
+            self._emit(item)
 
     def _announce(self, now_us: int, message: Message) -> None:
         self._record(self._messages.record(now_us, self.id, message))
@@ -324,7 +326,7 @@ class Driver:
         if shown is not None:
             self._record(shown)
 
-    def _tell(self, item: Effect | TimerKey) -> None:
+    def _emit(self, item: Effect | TimerKey) -> None:
         if not isinstance(item, Answer):
             self._record(RECORDS[type(item)](self.now_us(), self.id, item))
         elif record := self.user.record(self.now_us(), self.id, item):
@@ -337,3 +339,27 @@ class Driver:
     def backlog(self) -> tuple[int, int]:
         """(unhandled events, writes that wait for an fsync)"""
         return self._ingress.waiting, self._files.appended - self._files.synced
+
+
+def node_reports(drivers: Iterable[Driver]) -> dict[NodeId, NodeReport]:
+    """The current state of each validator and observer among ``drivers``."""
+    found = {}
+    for driver in drivers:
+        node = driver.node
+        if isinstance(node, Validator):
+            status, members = node_status(node, node.held()), node.committee.members
+            found[node.id] = NodeReport(
+                status, members, node.changing, node.halted, *driver.backlog
+            )
+        elif isinstance(node, Observer):
+            status = NodeStatus(up=True, view=0, active=True, executed=node.height)
+            found[node.id] = NodeReport(status, halted=node.stopped)
+    return found
+
+
+def snapshot(drivers: Collection[Driver]) -> Snapshot:
+    """Captures the balances of validators and the pending requests of clients."""
+    return Snapshot(
+        {d.id: ledger_status(d.node) for d in drivers if isinstance(d.node, Validator)},
+        {d.id: d.node.waits_for() for d in drivers if isinstance(d.node, Client)},
+    )

@@ -18,8 +18,8 @@ import trio
 
 from chainsim import event_loop
 from chainsim.processes import log
-from chainsim.processes.certificates import Identity, Peer, Stranger, peer_of
-from chainsim.processes.frames import Frames, WrongFrame, frame, receive_one
+from chainsim.processes.certificates import Identity, Peer, PeerRejected, peer_of
+from chainsim.processes.frames import Frames, InvalidFrame, frame, receive_one
 from chainsim.processes.gate import Gate, Greeting
 from consensus.encoding import encode
 from consensus.limits import MAX_MESSAGE_BYTES
@@ -33,7 +33,7 @@ HANDSHAKE_S: Final = 20
 HANDSHAKES: Final = 64
 """Limit on pending inbound handshakes, plus one for each known peer. Beyond it the oldest is
 closed, so that idle connections can't block peers."""
-MOST_GREETING_BYTES: Final = 1 << 20
+MAX_GREETING_BYTES: Final = 1 << 20
 STALLED_S: Final = 60
 """A peer that reads or sends nothing for this long is disconnected."""
 IDLE_S: Final = 5
@@ -41,7 +41,7 @@ IDLE_S: Final = 5
 MIN_BACKOFF_S: Final = 0.05
 """Initial delay before reconnecting; it doubles with each failure."""
 MAX_BACKOFF_S: Final = 1.0
-MOST_WAITING_BYTES: Final = 2 * MAX_MESSAGE_BYTES
+MAX_WAITING_BYTES: Final = 2 * MAX_MESSAGE_BYTES
 """Size limit of one peer's send queue. On overflow the oldest consensus messages are dropped first,
 because they are retransmitted; then requests and replies."""
 STALE_S: Final = 1.0
@@ -57,8 +57,8 @@ _CONNECTION_ERRORS: Final = (
     trio.BrokenResourceError,
     trio.ClosedResourceError,
     trio.TooSlowError,
-    Stranger,
-    WrongFrame,
+    PeerRejected,
+    InvalidFrame,
 )
 """Errors that close one connection without stopping the node."""
 _GREETINGS: Final = msgspec.msgpack.Decoder(Greeting)
@@ -67,7 +67,7 @@ _Queue = deque[tuple[float, str, bytes]]
 """Entries are (time queued, message type, frame)."""
 
 
-class Line:
+class SendQueue:
     """Outgoing messages for one peer; the queue survives reconnections."""
 
     def __init__(self, lost: Lost) -> None:
@@ -82,7 +82,7 @@ class Line:
         data = frame(payload)
         self._queues[kind in (Request.TYPE, Reply.TYPE)].append((trio.current_time(), kind, data))
         self.bytes += len(data)
-        while self.bytes > MOST_WAITING_BYTES:
+        while self.bytes > MAX_WAITING_BYTES:
             self._drop(self._queues[0] or self._queues[1], "overflow")
         self._more.set()
 
@@ -133,12 +133,12 @@ class Endpoint:
         lost: Lost,
     ) -> None:
         """``take(sender, payload)`` receives each message; reading from that peer pauses until it
-        returns. It raises ``WrongFrame`` for an invalid payload."""
+        returns. It raises ``InvalidFrame`` for an invalid payload."""
         self._identity: Final = identity
         self._gate: Final = gate
         self._take: Final = take
         self._lost: Final = lost
-        self._send_queues: Final[dict[NodeId, Line]] = defaultdict(lambda: Line(lost))
+        self._send_queues: Final[dict[NodeId, SendQueue]] = defaultdict(lambda: SendQueue(lost))
         self._current: Final[dict[NodeId, trio.CancelScope]] = {}
         """The cancel scope of each peer's current connection."""
         self._handshakes: Final[list[trio.CancelScope]] = []
@@ -207,12 +207,12 @@ class Endpoint:
             await trio.aclose_forcefully(stream)
 
     async def _admit(self, stream: trio.SSLStream[Any], wanted: NodeId | None) -> Peer:
-        waiting = self._handshakes if wanted is None else []  # nobody displaces a call from here
+        waiting = self._handshakes if wanted is None else []  # outbound handshakes aren't evicted
         with event_loop.limited(HANDSHAKE_S, waiting, HANDSHAKES + len(self._gate.keys)):
             await stream.do_handshake()
             peer = peer_of(stream.getpeercert(binary_form=True))
             if wanted not in (None, peer.id):
-                raise Stranger(f"{peer.id} answers in the place of {wanted}")
+                raise PeerRejected(f"{peer.id} answered instead of {wanted}")
             await self._greet(peer, stream, calls=wanted is not None)
             return peer
         raise trio.TooSlowError
@@ -224,17 +224,17 @@ class Endpoint:
             if speaks:
                 await stream.send_all(frame(encode(self._gate.greeting(peer, heard))))
                 continue
-            heard = decoded(await receive_one(stream, MOST_GREETING_BYTES), _GREETINGS)
+            heard = decoded(await receive_one(stream, MAX_GREETING_BYTES), _GREETINGS)
             if heard is None:
-                raise WrongFrame("no greeting")
-            self._gate.hear(peer, heard)
+                raise InvalidFrame("invalid greeting")
+            self._gate.on_greeting(peer, heard)
         self._check(peer)
         if heard is None or not heard.admits:
-            raise Stranger(f"{peer.id} doesn't know this node's key")
+            raise PeerRejected(f"{peer.id} doesn't know this node's key")
 
     def _check(self, peer: Peer) -> None:
         if not self._gate.admits(peer):
-            raise Stranger(f"this key of {peer.id} isn't in force")
+            raise PeerRejected(f"this key of {peer.id} isn't in force")
 
     async def _exchange(self, peer: Peer, stream: trio.abc.Stream) -> None:
         """Sends and receives until the stream closes or a newer connection replaces it."""
@@ -290,9 +290,9 @@ class Endpoint:
 
 def _cause(error: Exception) -> str:
     """The reason for which this node closed a connection; empty if the connection broke."""
-    if isinstance(error, Stranger):
+    if isinstance(error, PeerRejected):
         return "stranger"
-    if isinstance(error, WrongFrame):
+    if isinstance(error, InvalidFrame):
         return "wrong-frame"
     if isinstance(error, trio.TooSlowError):
         return "too-slow"

@@ -69,7 +69,7 @@ class Flush:
     def sync(self) -> None:
         """Writes and fsyncs the data. Raises ``OSError``; a retry is safe, because it rewrites all
         bytes."""
-        for area, data, offset in self._parts:  # the vote log first: blocks rest on it
+        for area, data, offset in self._parts:  # the vote log first: blocks depend on it
             if offset:
                 _write(self._folder / area, data, offset, 0, sync=True)
             else:

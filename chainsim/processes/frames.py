@@ -10,7 +10,7 @@ import trio
 _LENGTH: Final = struct.Struct(">I")
 
 
-class WrongFrame(Exception):
+class InvalidFrame(Exception):
     """A frame is oversized or undecodable, so the stream must be closed."""
 
 
@@ -27,8 +27,8 @@ class Frames:
         self._data: Final = bytearray()
 
     def feed(self, data: bytes | bytearray) -> list[bytes]:
-        """The payloads that ``data`` completes. Raises ``WrongFrame`` for one that is too long, as
-        soon as its length is known."""
+        """The payloads that ``data`` completes. Raises ``InvalidFrame`` as soon as a length
+        prefix exceeds the limit."""
         buffer = self._data
         buffer += data
         found = []
@@ -36,7 +36,7 @@ class Frames:
         while len(buffer) - start >= _LENGTH.size:
             (length,) = _LENGTH.unpack_from(buffer, start)
             if length > self._max_bytes:
-                raise WrongFrame(f"{length:,} bytes, and {self._max_bytes:,} are allowed")
+                raise InvalidFrame(f"{length:,} bytes, and {self._max_bytes:,} are allowed")
             end = start + _LENGTH.size + length
             if end > len(buffer):
                 break
@@ -47,10 +47,10 @@ class Frames:
 
 
 async def receive_one(stream: trio.abc.ReceiveStream, max_bytes: int) -> bytes:
-    """Reads exactly one frame's payload. Raises ``WrongFrame`` and the stream's errors."""
+    """Reads exactly one frame's payload. Raises ``InvalidFrame`` and the stream's errors."""
     (length,) = _LENGTH.unpack(await _exactly(stream, _LENGTH.size))
     if length > max_bytes:
-        raise WrongFrame(f"{length:,} bytes, and {max_bytes:,} are allowed")
+        raise InvalidFrame(f"{length:,} bytes, and {max_bytes:,} are allowed")
     return await _exactly(stream, length)
 
 

@@ -15,7 +15,7 @@ from typing import Annotated, Final
 import msgspec
 
 from chainsim.processes import log
-from chainsim.processes.certificates import Peer, Stranger
+from chainsim.processes.certificates import Peer, PeerRejected
 from consensus.configurations import Configurations
 from consensus.messages import CertifiedState
 from consensus.types import Committee, NodeId
@@ -25,7 +25,7 @@ from nodes.observer import Observer
 from nodes.validator import Validator
 from scenarios.schema import client_id
 
-MOST_EPOCHS: Final = 16
+MAX_EPOCHS: Final = 16
 """Epoch proofs per greeting. A node that is further behind gets the rest on reconnecting."""
 
 
@@ -36,7 +36,7 @@ class Greeting(msgspec.Struct, frozen=True):
     clock_us: int
     epoch: int
     """The newest epoch for which the sender has a proof."""
-    ends: Annotated[tuple[CertifiedState, ...], msgspec.Meta(max_length=MOST_EPOCHS)]
+    ends: Annotated[tuple[CertifiedState, ...], msgspec.Meta(max_length=MAX_EPOCHS)]
     """Certified final states of the epochs from the receiver's epoch on."""
     admits: bool
     """Whether the sender knows the receiver's key."""
@@ -70,7 +70,7 @@ class Gate:
         node = self._node
         if node.committee.epoch > self._committee.epoch:
             while self._learn(self._ends(self._proven.newest.epoch)):
-                pass  # for the last keys of those who have left since
+                pass  # learns the last keys of former members
             self._adopt(node.committee)
         if peer.id not in self._committee and peer.id not in self._listed:
             name = peer.id.partition(".")[0]
@@ -86,10 +86,10 @@ class Gate:
         ends = () if heard is None else self._ends(heard.epoch)
         return Greeting(self._chain, self._clock_us(), self._proven.newest.epoch, ends, admits)
 
-    def hear(self, peer: Peer, greeting: Greeting) -> None:
-        """Learns the committees that a peer's greeting proves. Raises ``Stranger``."""
+    def on_greeting(self, peer: Peer, greeting: Greeting) -> None:
+        """Learns the committees that a peer's greeting proves. Raises ``PeerRejected``."""
         if greeting.chain != self._chain:
-            raise Stranger(f"{peer.id} belongs to another network: its genesis differs")
+            raise PeerRejected(f"{peer.id} belongs to another network: its genesis differs")
         self._learn(greeting.ends)
         ahead_us = greeting.clock_us - self._clock_us()
         if ahead_us > self._drift_us and self.admits(peer):
@@ -99,7 +99,7 @@ class Gate:
         if not isinstance(self._node, Validator):
             return ()
         states = self._node.full.states_since(max(0, epoch))
-        return tuple(each for each in states if each.state.epoch > epoch)[:MOST_EPOCHS]
+        return tuple(each for each in states if each.state.epoch > epoch)[:MAX_EPOCHS]
 
     def _learn(self, ends: tuple[CertifiedState, ...]) -> bool:
         """Verifies and adopts epoch proofs; returns whether the known epoch advanced."""

@@ -14,7 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.checks.context import LedgerStatus, NodeStatus
-from chainsim.processes.frames import Frames, WrongFrame, frame
+from chainsim.processes.frames import Frames, InvalidFrame, frame
 from chainsim.simulation.standing import MessageCounts
 from chainsim.trace.recorder import shared_field
 from chainsim.trace.records import (
@@ -32,7 +32,7 @@ from consensus.types import Member, NodeId
 from nodes.block import Block, Header
 from nodes.wal import Mark, decoded
 
-MOST_ENTRY_BYTES: Final = 1 << 30
+MAX_ENTRY_BYTES: Final = 1 << 30
 _READ_BYTES: Final = 1 << 16
 _encode: Final = msgspec.msgpack.Encoder().encode
 
@@ -70,7 +70,7 @@ def add(counts: dict[str, int], name: str, more: int = 1) -> None:
     counts[name] = counts.get(name, 0) + more
 
 
-class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
+class NodeReport(msgspec.Struct, frozen=True, omit_defaults=True):
     """The reported state of a validator or an observer."""
 
     status: NodeStatus
@@ -94,12 +94,12 @@ class Report(msgspec.Struct, frozen=True, tag="report"):
     """Wall-clock time of the report."""
     cpu_us: int
     """CPU time used so far."""
-    nodes: dict[NodeId, Standing] = {}
+    nodes: dict[NodeId, NodeReport] = {}
     traffic: Traffic | None = None
     """None if traffic and ``nodes`` are omitted because no node's state changed."""
 
 
-class Reading(msgspec.Struct, frozen=True, tag="reading"):
+class Snapshot(msgspec.Struct, frozen=True, tag="reading"):
     """Ledger balances and pending client requests, written on request and at shutdown."""
 
     ledgers: dict[NodeId, LedgerStatus]
@@ -117,7 +117,7 @@ class Synced(msgspec.Struct, frozen=True, tag="synced"):
     marks: dict[str, Mark]
 
 
-class Struck(msgspec.Struct, frozen=True, tag="struck"):
+class DiskFaultTriggered(msgspec.Struct, frozen=True, tag="struck"):
     """Journal entry: a disk fault has triggered, and the process is about to kill itself."""
 
     node: NodeId
@@ -125,7 +125,7 @@ class Struck(msgspec.Struct, frozen=True, tag="struck"):
     """The point at which the fault triggered: ``full``, ``written`` or ``synced``."""
 
 
-class Effects(msgspec.Struct, frozen=True, tag="effects"):
+class FaultEffects(msgspec.Struct, frozen=True, tag="effects"):
     """Journal entry: a fault's effects in this process since its last entry (``nodes.touched``)."""
 
     window: tuple[int, int]
@@ -135,7 +135,7 @@ class Effects(msgspec.Struct, frozen=True, tag="effects"):
     why: str
 
 
-Note = Report | Reading | Connected | Synced | Struck | Effects
+Note = Report | Snapshot | Connected | Synced | DiskFaultTriggered | FaultEffects
 Entry = Record | Note
 
 
@@ -193,7 +193,7 @@ class Reader:
         self._offset = 0
         self._is_torn = False
         """Whether an entry had a wrong checksum, which is tolerated only at the end."""
-        self._frames: Final = Frames(MOST_ENTRY_BYTES)
+        self._frames: Final = Frames(MAX_ENTRY_BYTES)
         self._entries: Final = msgspec.msgpack.Decoder(_Packed | Note)
         self._records: Final = msgspec.msgpack.Decoder(AnyRecord | CertificatesShown | _Proposed)
         certificate: Any = protocol.certificate
@@ -207,7 +207,7 @@ class Reader:
 
     def more(self, size: int | None = None) -> Iterator[Entry]:
         """The entries that weren't read yet, within the first ``size`` bytes. Raises ``OSError``,
-        and ``WrongFrame`` at a damaged one."""
+        and ``InvalidFrame`` at a damaged one."""
         if size is None:
             size = self._path.stat().st_size
         if size <= self._offset:
@@ -218,7 +218,7 @@ class Reader:
                 self._offset += len(data)
                 for payload in filter(None, self._frames.feed(data)):  # a power cut leaves zeros
                     if self._is_torn:
-                        raise WrongFrame("an entry has a wrong checksum")
+                        raise InvalidFrame("an entry has a wrong checksum")
                     if payload[:4] != _checksum(payload[4:]):
                         self._is_torn = True
                         continue
@@ -238,5 +238,5 @@ class Reader:
 def _read(payload: Any, decoder: msgspec.msgpack.Decoder[Any]) -> Any:
     found = decoded(payload, decoder)
     if found is None:
-        raise WrongFrame("an entry can't be read")
+        raise InvalidFrame("an entry can't be read")
     return found

@@ -73,7 +73,9 @@ def _answered(summary: RunSummary) -> str:
 def _waited(summary: RunSummary) -> str:
     longest_us = summary.finality_us.max
     return (
-        "nobody had an answer" if longest_us is None else f"users waited up to {within(longest_us)}"
+        "no user got an answer"
+        if longest_us is None
+        else f"users waited up to {within(longest_us)}"
     )
 
 

@@ -82,7 +82,7 @@ class MessageLog:
         if drawn == self.sent:
             return f"All {self.sent:,} messages are drawn."
         return (
-            f"Thinned: {drawn:,} of {self.sent:,} messages are drawn, so that the page stays "
+            f"Sampled: {drawn:,} of {self.sent:,} messages are drawn, so that the page stays "
             f"small: one slot in {self._every:,} (with requests, replies and status alike), and "
             f"what was sent just before or within {NEAR_US // 1000} ms after a fault changed or a "
             f"view change began, as far as the limit of {BUDGET:,} allows. Every figure and every "
@@ -172,7 +172,7 @@ def shown(value: Any, depth: int = 0) -> Any:
     if isinstance(value, list | tuple):
         return _list(value, depth)
     if isinstance(value, int) and abs(value) > 1 << 53:
-        return str(value)  # a browser's numbers end there
+        return str(value)  # JavaScript would round it
     return value
 
 

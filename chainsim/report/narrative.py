@@ -77,15 +77,15 @@ def _tried(summary: RunSummary) -> Iterator[str]:
     acted = [fault for fault in summary.faults if fault.began and not fault.nothing]
     idle = {fault.index for fault in summary.faults} - {fault.index for fault in acted}
     if acted:
-        yield f"troubles were put in on purpose: {_describe_faults(summary, acted)}"
+        yield f"faults were injected on purpose: {_describe_faults(summary, acted)}"
     if idle and acted:
         count = "One more was" if len(idle) == 1 else f"{len(idle)} more were"
         yield f"{count} planned and had no effect, so the run doesn't test that"
     elif idle:
-        yield "the troubles that were planned had no effect: this is a run without any"
+        yield "the planned faults had no effect, so the run tests none"
     elif not acted:
         lossy = ", but connections lost some messages" if summary.messages.dropped else ""
-        yield f"nothing was made to go wrong{lossy}"
+        yield f"no faults were injected{lossy}"
 
 
 def _describe_faults(summary: RunSummary, acted: list[FaultLine]) -> str:
@@ -153,7 +153,9 @@ def _institutions(summary: RunSummary, nodes: Iterable[str]) -> tuple[str, bool]
         members = {node.id for node in summary.nodes}.issuperset(parties)
         return f"{len(parties)} {'members' if members else 'institutions'}", True
     named = {n.id: ROLES[n.role] for n in summary.nodes if n.role in ROLES and roles[n.role] == 1}
-    return listed([named.get(party, party) for party in parties]) or "somebody", len(parties) > 1
+    return listed([named.get(party, party) for party in parties]) or "a participant", len(
+        parties
+    ) > 1
 
 
 # Outcome
@@ -161,9 +163,9 @@ def _institutions(summary: RunSummary, nodes: Iterable[str]) -> tuple[str, bool]
 
 def _happened(summary: RunSummary) -> Iterator[str]:
     if summary.ended == "interrupted":
-        yield "somebody stopped the run before its end: what follows is what was seen until then"
+        yield "the run was interrupted, so this report covers only the part that ran"
     elif summary.ended == "failed":
-        yield "the simulator failed before the end: what follows is what was seen until then"
+        yield "the simulator failed before the end, so this report covers only the part that ran"
     yield from _work(summary)
     yield from _auctions(summary)
     broken = _broken(summary)
@@ -188,7 +190,7 @@ def _work(summary: RunSummary) -> Iterator[str]:
     work = summary.transactions
     offered, lost, waiting = _orders(summary)
     if not offered:
-        yield "nobody asked the network for a transaction"
+        yield "no transaction was requested"
         return
     asked = "the only transaction" if offered == 1 else f"all {offered:,} transactions"
     if work.final == offered:
@@ -234,7 +236,7 @@ def _broken(summary: RunSummary) -> list[str]:
 def _stall(failed: Iterable[CheckLine]) -> str:
     categories = {category for check in failed for category in check.categories}
     grave = [words for category, words in STALLS.items() if category in categories]
-    return grave[0] if grave else "the network did not serve everybody in time"
+    return grave[0] if grave else "the network did not serve all users in time"
 
 
 def _expected(summary: RunSummary, *, failed: bool) -> Iterator[str]:
@@ -245,21 +247,21 @@ def _expected(summary: RunSummary, *, failed: bool) -> Iterator[str]:
     if failed and summary.exit_code == 0:
         wanted = any(line.asked and line.got in FAILED for line in outcomes)
         yield (
-            "the run is there to show this failure"
+            "the scenario is designed to show this failure"
             if wanted
-            else "nobody had demanded more of this run, but it is a failure"
+            else "the scenario permits this outcome, but it is a failure"
         )
     missed = [line for line in summary.expectations if not line.ok]
     words = list(dict.fromkeys(_missed(line) for line in missed if line.got not in FAILED))
     if words:
         more = len(words) - MAX_NAMED
         words = [*words[:MAX_NAMED], f"{more} more"] if more > 0 else words
-        yield f"the run misses what was demanded of it: {'; '.join(words)}"
+        yield f"the run misses its expectations: {'; '.join(words)}"
 
 
 def _missed(line: ExpectationLine) -> str:
     if line.name in ("safety", "liveness"):
-        return "the failure that it is there to show did not happen"
+        return "the expected failure did not happen"
     words = next((words for name, words in MISSED if line.name.startswith(name)), line.name)
     return words.format(got=line.got, wanted=line.wanted)
 
@@ -308,11 +310,11 @@ def _money(summary: RunSummary) -> Iterator[str]:
     wrong = {check.name for check in money if not check.ok}
     so_far = " until then" if summary.ended in ("interrupted", "failed") else ""
     if wrong - FORMAL:
-        yield "so somebody's money or securities were wrong"
+        yield "so some holdings of money or securities were wrong"
     elif any(not check.ok and check.name in DOUBTFUL for check in summary.checks):
-        yield "so nobody can be sure who owns what"
+        yield "so ownership is uncertain"
     elif "conservation" not in passed:
-        yield "whether anybody's money was wrong could not be judged"
+        yield "whether holdings are correct could not be judged"
     elif wrong:
         yield "all holdings add up, though this rule for them was broken"
     else:
@@ -321,7 +323,7 @@ def _money(summary: RunSummary) -> Iterator[str]:
             reasons.append("every delivery was paid for")
         if "entitlements" in passed:
             reasons.append("interest went to those entitled to it")
-        yield f"nobody's money was wrong{so_far}: {listed(reasons)}"
+        yield f"no money was misplaced{so_far}: {listed(reasons)}"
     late = summary.settlement.market.get("late_coupon_days", 0)
     if late:
         yield f"interest came late, by {late} business {'day' if late == 1 else 'days'} in all"
@@ -331,18 +333,18 @@ def _money(summary: RunSummary) -> Iterator[str]:
 
 
 def _assumed(summary: RunSummary) -> Iterator[str]:
-    hostile = {
+    byzantine = {
         _party(node)
         for fault in summary.faults
         if (fault.hostile or fault.behaviour) and fault.began and not fault.nothing
         for node in fault.nodes
     } & {node.id for node in summary.nodes}
     steady = all(not node.came_and_went for node in summary.nodes)
-    if hostile and steady:
+    if byzantine and steady:
         tolerated = (len(summary.nodes) - 1) // 3
         yield (
-            f"of {len(summary.nodes)} members such a network can bear {tolerated} acting against "
-            f"its rules; here it was {len(hostile)}"
+            f"of {len(summary.nodes)} members such a network tolerates {tolerated} acting against "
+            f"its rules; here it was {len(byzantine)}"
         )
     if summary.world == "processes":
         yield (

@@ -122,11 +122,11 @@ def observe(
 def _from_recording(played: Observed, recording: Recording) -> Observed:
     """Collects the data from the recording, keeping replayed messages up to the divergence."""
     observed = _prepared(played.scenario, played.folder, played.summary)
-    recording.tell(observed.timeline, observed.workload, observed.messages)
+    recording.feed(observed.timeline, observed.workload, observed.messages)
     messages = observed.messages
     if not recording.traced:
         messages = played.messages
-        messages.keep_before(recording.parts_us)
+        messages.keep_before(recording.diverges_us)
     return msgspec.structs.replace(observed, messages=messages, recording=recording)
 
 

@@ -145,8 +145,8 @@ def _diagram_note(observed: Observed) -> str:
         return observed.messages.thinning
     words = "The recording has no messages: a dot marks what a node signed."
     if observed.messages.flights:
-        until = seconds(recording.parts_us)
-        words += f" Lines are messages up to {until}, since until then the run plays as recorded."
+        until = seconds(recording.diverges_us)
+        words += f" Lines are messages up to {until}, where the replay diverges from the recording."
     return words
 
 
@@ -237,7 +237,9 @@ def _contents(observed: Observed) -> tuple[str, list[str]]:
         packed = _packed([*contents[:count], *bare])
     if count == len(contents):
         return packed, []
-    return packed, [f"The fields of the first {count:,} of {len(contents):,} are there to read."]
+    return packed, [
+        f"The fields of the first {count:,} of {len(contents):,} messages are included."
+    ]
 
 
 def _packed(value: Any) -> str:
@@ -257,7 +259,7 @@ def _evidence(observed: Observed) -> list[dict[str, str]]:
             except (OSError, UnicodeDecodeError):
                 text = ""
         if len(text) > EVIDENCE_BYTES:
-            text = f"{text[:EVIDENCE_BYTES]}\n… (the file {line.evidence} is whole)"
+            text = f"{text[:EVIDENCE_BYTES]}\n… (the file {line.evidence} is complete)"
         found.append({"node": line.node, "kind": line.kind, "file": line.evidence, "text": text})
     return found
 

@@ -24,7 +24,7 @@ MAX_MARKS: Final = 20_000
 
 def recording_of(trace: Path, replayed: Replayed) -> Recording:
     """Builds the ``Recording`` of a run whose replay diverged, with the reason and the time."""
-    why = f"{replayed.by_another or CHANGED}; played again, it comes out differently"
+    why = f"{replayed.by_another or CHANGED}; a replay diverges"
     difference = replayed.difference
     if difference is None:
         return Recording(trace, why)
@@ -37,11 +37,11 @@ def recording_of(trace: Path, replayed: Replayed) -> Recording:
 class Recording:
     """A trace file as the source of a report's data."""
 
-    def __init__(self, trace: Path, why: str, parts_us: int = 0) -> None:
+    def __init__(self, trace: Path, why: str, diverges_us: int = 0) -> None:
         self._trace: Final = trace
         self.why: Final = why
         """The reason why the report can't use a replay."""
-        self.parts_us: Final = parts_us
+        self.diverges_us: Final = diverges_us
         """Time at which the replay diverges from the recording."""
         self.signed: dict[str, list[Signed]] = {}
         """Signature records by message type, in trace order."""
@@ -51,7 +51,7 @@ class Recording:
         self.damage = ""
         """The error that stopped reading the trace; empty if it is intact."""
 
-    def tell(self, timeline: Timeline, workload: Workload, messages: MessageLog) -> None:
+    def feed(self, timeline: Timeline, workload: Workload, messages: MessageLog) -> None:
         """Reads the trace, and passes each record to the collectors that subscribe to it."""
         try:
             for record in read_trace(self._trace):
@@ -74,7 +74,7 @@ class Recording:
                 workload.on_signed(record)
 
     def marks(self) -> dict[str, list[Signed]]:
-        """The signatures to draw, sampled by sequence in long runs; none if messages were traced."""
+        """The signatures to draw, sampled in long runs; none if messages were traced."""
         if self.traced:
             return {}
         every = -(-sum(map(len, self.signed.values())) // MAX_MARKS) or 1
@@ -89,8 +89,8 @@ class Recording:
         if self.damage:
             return f"everything after {self.records:,} records: the trace is damaged there"
         if not self.records:
-            return "everything over time: no trace was recorded"
+            return "all timelines: no trace was recorded"
         if self.traced:
-            return "what messages said, and the work of CPUs"
-        after = f" after {seconds(self.parts_us)}" if self.parts_us else ""
-        return f"single messages{after}, their sizes and losses, and the work of CPUs"
+            return "message contents and CPU work"
+        after = f" after {seconds(self.diverges_us)}" if self.diverges_us else ""
+        return f"single messages{after}, their sizes and losses, and CPU work"

@@ -118,7 +118,7 @@ def _rates(axes: Any, runs: Sequence[Service]) -> None:
         axes.step(*_step_points(bin_us, answered), where="post", **look)
         if len(runs) == 1:
             axes.step(
-                *_step_points(bin_us, wanted), where="post", label="wanted", color="0.4", ls=":"
+                *_step_points(bin_us, wanted), where="post", label="requested", color="0.4", ls=":"
             )
     axes.set_ylabel("transactions answered per second")
 
@@ -131,7 +131,7 @@ def _waits(axes: Any, runs: Sequence[Service]) -> None:
             place = min(one.at_us // bin_us, BINS - 1)
             longest[place] = max(longest[place], one.waited_us / SECOND_US)
         axes.step(*_step_points(bin_us, longest), where="post", **look)
-    axes.set_ylabel("seconds that a user waited\nwho asked at this time")
+    axes.set_ylabel("longest wait, in seconds,\nof the requests made at this time")
 
 
 def _shares(axes: Any, runs: Sequence[Service]) -> None:
@@ -158,7 +158,7 @@ def _say_rates(run: Service) -> str:
 def _say_waits(run: Service) -> str:
     longest = max(run.orders, key=lambda one: one.waited_us, default=None)
     if longest is None:
-        return "nobody asked for anything"
+        return "no transaction was requested"
     over = "" if longest.answered_us is not None else ", and had no answer when the run ended"
     return f"the longest that a user waited was {spoken(longest.waited_us)}{over}"
 

@@ -172,8 +172,8 @@ def _signed(
         )
         what = f"{say('view')} @view, {say('sequence')} @sequence, digest @digest"
         style.hover(main, [dots], [(f"signed {kind}", what), ("at", "@t{0.000000} s")])
-    if recording.parts_us:
-        end = seconds(recording.parts_us)
+    if recording.diverges_us:
+        end = seconds(recording.diverges_us)
         main.add_layout(
             Span(location=end, dimension="height", line_color=style.INK, line_dash="dashed")
         )

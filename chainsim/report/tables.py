@@ -60,7 +60,7 @@ def meanings(summary: RunSummary) -> list[Number]:
     work, market = summary.transactions, summary.settlement.market
     asked = "offered" if work.offered else "submitted"
     rows = [
-        _count("transactions that users wanted", getattr(work, asked), f"transactions.{asked}"),
+        _count("transactions that users requested", getattr(work, asked), f"transactions.{asked}"),
         _count("of them got a final answer", work.final, "transactions.final"),
         _count("of these were refused by the ledger's rules", work.failed, "transactions.failed"),
         _wait("half of the users had their answer within this time", summary, "p50"),

@@ -24,8 +24,8 @@ from consensus.types import Committee, Member
 STATES: Final = {
     "down": "went down",
     "up": "came up",
-    "paused": "stands still",
-    "resumed": "goes on",
+    "paused": "paused",
+    "resumed": "resumed",
 }
 ROUTINE: Final = frozenset(
     ("pre-prepare-accepted", "prepared", "committed", "checkpoint-stable", "disk-repaired")
@@ -187,7 +187,7 @@ class Timeline:
             for outage in reversed(self.outages):
                 if outage.node == record.node and outage.until_us < 0:
                     outage.until_us = record.at_us
-        if record.at_us:  # everybody comes up at 0
+        if record.at_us:  # skip the initial boot
             self._note(record.at_us, "process", record.node, STATES[record.state])
 
     def _note(self, at_us: int, kind: str, node: str, text: str) -> None:

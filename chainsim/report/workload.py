@@ -20,7 +20,7 @@ from chainsim.trace.records import (
 BINS: Final = 240
 """Number of time bins per run."""
 
-MOST_SLICES: Final = 300_000
+MAX_SLICES: Final = 300_000
 """Limit on the CPU tasks in a Perfetto trace, so that browsers can open it."""
 
 
@@ -50,7 +50,7 @@ class Workload:
         self.busy: dict[str, list[int]] = defaultdict(lambda: [0] * self.bins)
         """Busy microseconds in each time bin, by node; the last bin includes any overrun."""
         self.slices: list[Worked] = []
-        """The individual CPU tasks, if ``keeps_slices``; at most ``MOST_SLICES``."""
+        """The individual CPU tasks, if ``keeps_slices``; at most ``MAX_SLICES``."""
         self.keeps_slices = False
         self.work: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
         """Node -> microseconds of signing, verifying and executing."""
@@ -87,7 +87,7 @@ class Workload:
 
     def on_work(self, record: Worked) -> None:
         """Adds a CPU task to its node's totals and time bins."""
-        if self.keeps_slices and len(self.slices) < MOST_SLICES:
+        if self.keeps_slices and len(self.slices) < MAX_SLICES:
             self.slices.append(record)
         work = self.work[record.node]
         self._spread(self.busy[record.node], record.at_us, record.busy_us)

@@ -107,7 +107,7 @@ def test_filters_select_messages_by_type_node_and_loss(visit: Visit, folder: Pat
     assert 0 < some < commits
     visit.page.check("input[name=lost]")
     lost = int(shown.inner_text().split()[0].replace(",", ""))
-    assert 0 < lost < some, "the line from v2 to v3 loses some"
+    assert 0 < lost < some, "the link from v2 to v3 loses some"
 
 
 def test_the_button_of_an_event_moves_the_diagram_to_its_time(visit: Visit) -> None:

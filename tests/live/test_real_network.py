@@ -137,7 +137,7 @@ def test_a_real_run_is_judged_like_any_other_and_leaves_only_its_folder(
     assert (run.returncode, summary["ok"]) == (0, True), errors
     assert summary["world"] == "processes"
     assert summary["ended"] == "settled"
-    assert summary["finality_us"]["p50"] > 5 * 30_000, "five trips over the scenario's lines"
+    assert summary["finality_us"]["p50"] > 5 * 30_000, "five trips over the scenario's links"
     judged = {check["name"] for check in summary["checks"] if check["judged"]}
     assert {"agreement", "durability", "replay-from-genesis", "liveness"} <= judged
     assert left(tmp_path / "tmp") == []
@@ -183,7 +183,7 @@ def test_a_real_run_exits_70_naming_the_folder_if_a_write_fails(begin, tmp_path)
     children(run)[0].rlimit(psutil.RLIMIT_FSIZE, (4_000, 4_000))
     _, errors = run.communicate(timeout=DEADLINE_S)
     assert run.returncode == 70
-    assert f"the process of v0 can't go on: {tmp_path / 'tmp'}/chainsim-" in errors
+    assert f"the process of v0 can't continue: {tmp_path / 'tmp'}/chainsim-" in errors
     assert "File too large. TMPDIR=FOLDER keeps its files in another place\n" in errors
     assert left(tmp_path / "tmp") == []
 

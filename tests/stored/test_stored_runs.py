@@ -98,7 +98,7 @@ def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path
     assert {"prepare", "commit", "view-change", "new-view"} <= recording.marks().keys()
     ended = [flight.ended_us for flight in observed.messages.flights.values()]
     assert ended
-    assert max(ended) < recording.parts_us
+    assert max(ended) < recording.diverges_us
     assert any("enters view 1" in moment.text for moment in observed.timeline.moments)
 
 

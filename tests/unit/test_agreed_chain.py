@@ -16,7 +16,9 @@ def blocks() -> tuple[Block, ...]:
 
 
 @pytest.mark.parametrize("kept", [0, 7, 10**6])
-def test_the_agreed_chain_returns_blocks_unchanged_from_memory_or_disk(blocks: tuple[Block, ...], kept: int) -> None:
+def test_the_agreed_chain_returns_blocks_unchanged_from_memory_or_disk(
+    blocks: tuple[Block, ...], kept: int
+) -> None:
     chain = AgreedChain(kept)
     assert all(chain.add(block.header.height, block) for block in blocks)
     assert not chain.add(3, blocks[0]), "the first one stands"

@@ -69,14 +69,14 @@ class Collection:
         validators = [
             History(each, id_) for id_ in ledger_nodes for each in folders if each.id == id_
         ]
-        complete = [each for each in (*clients, *validators) if each.is_whole]
+        complete = [each for each in (*clients, *validators) if each.is_complete]
         survey = Survey(self.folder.spec, complete)
         if survey.late:
             survey = Survey(self.folder.spec, [h for h in complete if h.node not in survey.late])
         self.clients: Final = [each for each in clients if each.node in survey.first_us]
         self.validators: Final = [each for each in validators if each.node in survey.first_us]
         if not self.validators:
-            raise Unusable("no validator has left a whole trace there: chainsim node runs one")
+            raise Unusable("no validator has left a complete trace there: chainsim node runs one")
         survey.check(error_us)
         self.absent: Final = [id_ for id_ in ledger_nodes if id_ not in survey.first_us]
         """Validators without a complete trace; they are not judged."""
@@ -101,7 +101,7 @@ class Collection:
         for record in _lenient(self._feed(judge.recorder), self._error_us + 1):
             lenient.take(record)
         last = self._final_state(judge)
-        why = "what happened to the lines between the machines isn't known"
+        why = "the state of the links between the machines is unknown"
         instead = [
             *ordered.finish(last.end),
             *(CheckResult(name, "liveness", True, why, judged=False) for name in UNKNOWN),
@@ -136,13 +136,13 @@ class Collection:
         for id_ in self.absent:
             nodes[id_] = NodeStatus(up=False, view=0, active=False, executed=0)
         histories = (*self.validators, *self.clients)
-        readings = [each.reading for each in histories if each.reading is not None]
+        snapshots = [each.snapshot for each in histories if each.snapshot is not None]
         end = RunEnd(
             at_us=at_us,
             nodes=nodes,
             committee=judge.epochs.of(max(node.epoch for node in nodes.values())),
-            ledgers={id_: ledger for each in readings for id_, ledger in each.ledgers.items()},
-            clients={id_: pending for each in readings for id_, pending in each.clients.items()},
+            ledgers={id_: ledger for each in snapshots for id_, ledger in each.ledgers.items()},
+            clients={id_: pending for each in snapshots for id_, pending in each.clients.items()},
         )
         return Reading(at_us, end, sum((each.traffic for each in histories), Traffic()).counts())
 

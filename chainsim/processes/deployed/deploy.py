@@ -93,7 +93,7 @@ def _sites(ids: list[NodeId], hosts: Sequence[str], port: int) -> dict[NodeId, S
     used = [each for site in sites.values() for each in site]
     for each in used:
         if used.count(each) > 1:
-            raise Unusable(f"--hosts: two would listen on {each}; give one another port")
+            raise Unusable(f"--hosts: two servers would listen on {each}; give one another port")
     return sites
 
 
@@ -102,7 +102,7 @@ def _write(scenario: Scenario, root: Path, sites: dict[NodeId, Site]) -> list[st
     genesis = make_genesis(scenario, keys)
     names = list(dict.fromkeys([*sites, *(party.id for party in genesis.parties)]))
     peers = [
-        "# Who keeps the ledger, and where. Once a node has a seat, the committee has its key.\n"
+        "# The ledger nodes. For a member, the committee's key overrides the one listed here.\n"
     ]
     peers += [_peer(i, keys.validator(i)) + f'address = "{s.peers}"\n' for i, s in sites.items()]
     common = {
@@ -138,9 +138,9 @@ def _settings(id_: NodeId, began: datetime.datetime, site: Site | None) -> str:
     ]
     if site is not None:
         lines += [
-            "# Where peers and clients connect.",
+            "# The address that peers and clients connect to.",
             f'listen = "{site.peers}"',
-            '# Where /health and /metrics are served, to anybody who reaches it; "" for nowhere.',
+            '# The address of /health and /metrics, without authentication; "" disables them.',
             f'metrics = "{site.metrics}"',
         ]
     return "\n".join(lines) + "\n"

@@ -144,7 +144,7 @@ class Folder:
         return sorted((self.path / TRACE / node).glob("[0-9]" * 8 + ".journal"))
 
     @contextmanager
-    def occupied(self, node: NodeId) -> Iterator[Path]:
+    def locked(self, node: NodeId) -> Iterator[Path]:
         """Locks a node's data, and yields the path of a new journal. Two processes on one disk
         could sign conflicting messages."""
         with (self.path / f".{node}.lock").open("a+b", buffering=0) as lock:
@@ -152,10 +152,10 @@ class Folder:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise Unusable(
-                    f"another process runs {node} from {self.path}: wait for its end"
+                    f"another process runs {node} from {self.path}: wait until it exits"
                 ) from None
             last = max((int(each.stem) for each in self.journals(node)), default=0)
-            last = max(last, lock.tell())  # its length counts the starts, also if traces go
+            last = max(last, lock.tell())  # its length counts starts, even if traces are deleted
             (self.path / TRACE / node).mkdir(parents=True, exist_ok=True)
             journal = self.path / TRACE / node / f"{last + 1:08}.journal"
             journal.touch()

@@ -9,10 +9,10 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.context import NodeStatus
+from chainsim.processes.deployed.driver import REPORT_US, STEP_US
 from chainsim.processes.deployed.folder import Folder, Unusable
-from chainsim.processes.deployed.station import REPORT_US, STEP_US
-from chainsim.processes.frames import WrongFrame
-from chainsim.processes.journal import Entry, Reader, Reading, Report, Traffic
+from chainsim.processes.frames import InvalidFrame
+from chainsim.processes.journal import Entry, Reader, Report, Snapshot, Traffic
 from chainsim.trace import records
 from chainsim.trace.records import Executed, Installed, NodeChanged, Offered, Record, Submitted
 from consensus.types import NodeId
@@ -30,12 +30,12 @@ class History:
         self.node: Final = node
         sizes = {path: path.stat().st_size for path in folder.journals(node)}
         self.journals: Final = {path: size for path, size in sizes.items() if size}
-        self.is_whole: Final = all(int(path.stem) == n for n, path in enumerate(sizes, 1))
+        self.is_complete: Final = all(int(path.stem) == n for n, path in enumerate(sizes, 1))
         """Whether no journal before the last one is missing."""
         self.last_us = -(1 << 62)
         self.height = 0
         self.status = NodeStatus(up=True, view=0, active=True, executed=0)
-        self.reading: Reading | None = None
+        self.snapshot: Snapshot | None = None
         """The state at the last shutdown; None if the process was killed or still runs."""
         self.traffic = Traffic()
 
@@ -69,10 +69,10 @@ class History:
         """Yields one journal's records. Times follow forward jumps of the wall clock, which may
         mean that the machine slept, and never go back."""
         ahead_us, traffic, is_up = 0, Traffic(), False
-        self.reading, self.height = None, 0
+        self.snapshot, self.height = None, 0
         for entry in self._entries(path):
-            if isinstance(entry, Reading):
-                self.reading = entry
+            if isinstance(entry, Snapshot):
+                self.snapshot = entry
             if isinstance(entry, Report):
                 if entry.clock_us - entry.at_us > ahead_us + STEP_US:
                     ahead_us = entry.clock_us - entry.at_us
@@ -99,7 +99,7 @@ class History:
         try:
             for entry in Reader(path, self.folder.spec.declared).more(self.journals[path]):
                 if isinstance(entry, Record) and entry.node != self.node:
-                    raise WrongFrame(f"it is that of {entry.node}")
+                    raise InvalidFrame(f"it belongs to {entry.node}")
                 yield entry
-        except WrongFrame as error:
+        except InvalidFrame as error:
             raise Unusable(f"{path} is damaged ({error}): copy it again, or remove it") from None

@@ -23,7 +23,7 @@ def renew(folder: Folder) -> tuple[bytes, bool]:
     a new disk and retires the old keys, which must not sign again (rule 25). Raises ``Unusable``
     and ``OSError``."""
     key, file = Ed25519PrivateKey.generate(), folder.path / NODE_KEY
-    with folder.occupied(folder.id) as journal:
+    with folder.locked(folder.id) as journal:
         disk = folder.path / DATA / folder.id
         files = Files(disk, folder.id, formats(folder.spec.declared))
         is_lost = bool(files.open().forgotten)

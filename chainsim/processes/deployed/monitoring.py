@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 REQUEST_TIMEOUT_S: Final = 5
 """Deadline for reading a request and sending its response."""
-MOST_CONNECTIONS: Final = 16
+MAX_CONNECTIONS: Final = 16
 """Beyond this limit, the oldest connection is closed."""
-MOST_REQUEST_BYTES: Final = 1 << 13
+MAX_REQUEST_BYTES: Final = 1 << 13
 OPENMETRICS: Final = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 
 
@@ -91,13 +91,13 @@ class Monitor:
 
     async def answer(self, stream: trio.abc.Stream) -> None:
         """Serves one request. Invalid input only closes this connection."""
-        http = h11.Connection(h11.SERVER, MOST_REQUEST_BYTES)
+        http = h11.Connection(h11.SERVER, MAX_REQUEST_BYTES)
         with (
-            event_loop.limited(REQUEST_TIMEOUT_S, self._open, MOST_CONNECTIONS),
+            event_loop.limited(REQUEST_TIMEOUT_S, self._open, MAX_CONNECTIONS),
             suppress(h11.ProtocolError, trio.BrokenResourceError),
         ):
             while (request := http.next_event()) is h11.NEED_DATA:
-                http.receive_data(bytes(await stream.receive_some(MOST_REQUEST_BYTES)))
+                http.receive_data(bytes(await stream.receive_some(MAX_REQUEST_BYTES)))
             if isinstance(request, h11.Request):
                 status, type_, text = self._page(request.target.partition(b"?")[0])
                 body = text.encode()

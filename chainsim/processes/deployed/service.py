@@ -14,8 +14,8 @@ import trio
 
 from chainsim.processes import log
 from chainsim.processes.deployed import monitoring
+from chainsim.processes.deployed.driver import DeployedDriver
 from chainsim.processes.deployed.folder import NODE_KEY, SETTINGS, Folder, Unusable, address
-from chainsim.processes.deployed.station import Station
 from chainsim.processes.driver import Role
 from chainsim.processes.journal import Journal
 from chainsim.trace.records import Accused, Executed, Installed, Reached, Record
@@ -42,7 +42,7 @@ def role_of(folder: Folder) -> Role:
     return Role(validator, signers, folder.spec, folder.peers)
 
 
-class Service(Station):
+class Service(DeployedDriver):
     """A deployed validator that logs, serves metrics, and retries writes to a full disk."""
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:

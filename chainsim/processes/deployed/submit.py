@@ -15,9 +15,9 @@ import trio
 
 from chainsim import event_loop, wall_clock
 from chainsim.checks.results import outcome_of
+from chainsim.processes.deployed.driver import DeployedDriver
 from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable
 from chainsim.processes.deployed.history import History
-from chainsim.processes.deployed.station import Station
 from chainsim.processes.driver import Role
 from chainsim.processes.files import Files
 from chainsim.processes.journal import Journal
@@ -94,16 +94,16 @@ def _fields(body: str) -> Any:
 
 def submit(
     folder: Folder, operation: bytes | None, cosigners: Sequence[Folder], timeout_us: int
-) -> Desk:
+) -> OperatorClient:
     """Sends ``operation``; None: waits for the last request. Returns when that is final, the time
     is up, the disk fails, or at Ctrl-C. Raises ``Unusable`` or ``OSError`` if nothing was sent."""
     names = tuple(dict.fromkeys(other.id for other in cosigners))
-    with Desk.opened(folder, client_of(folder, cosigners)) as desk:
+    with OperatorClient.opened(folder, client_of(folder, cosigners)) as client:
         try:
-            event_loop.run(lambda: desk.serve(operation, names, timeout_us))
+            event_loop.run(lambda: client.serve(operation, names, timeout_us))
         except OSError as error:
-            desk.failure = error
-    return desk
+            client.failure = error
+    return client
 
 
 def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
@@ -118,7 +118,7 @@ def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
     signers = folder.signers(PARTY_KEY)
     further = {other.id: other.signers(PARTY_KEY)[-1] for other in cosigners}
     signer = signers[-1]
-    if folder.id in further:  # as KEY_ROTATE wants it: with the new key
+    if folder.id in further:  # KEY_ROTATE is cosigned with the new key
         if further[folder.id].public_key == signer.public_key:
             raise Unusable(f"--cosigner: {folder.id} signs as the sender; leave it out")
         signers = (*signers, further[folder.id])
@@ -127,7 +127,7 @@ def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
     return Role(client, signers, folder.spec, folder.peers)
 
 
-class Desk(Station):
+class OperatorClient(DeployedDriver):
     """A client with at most one open request.
 
     It takes request numbers from the clock. If it counted, a copy of its folder would use a number
@@ -190,9 +190,9 @@ class Desk(Station):
         self.interrupted = True
         waiting.cancel()
 
-    def _tell(self, item: Effect | TimerKey) -> None:
+    def _emit(self, item: Effect | TimerKey) -> None:
         """Records signed requests with ticket 0, because no workload assigns tickets here."""
-        super()._tell(RequestSigned(item.request, 0) if isinstance(item, RequestSigned) else item)
+        super()._emit(RequestSigned(item.request, 0) if isinstance(item, RequestSigned) else item)
 
     def _record(self, record: records.Record) -> None:
         super()._record(record)

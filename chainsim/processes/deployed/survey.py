@@ -82,7 +82,7 @@ class Survey:
     def _on_block(self, now: _Moment, block: Block) -> None:
         (at_us, node), height, spec = now, block.header.height, self._spec
         if any(vote.chain != spec.genesis.hash for vote in block.certificate.votes):
-            raise Unusable(f"the trace of {node} is that of another network")
+            raise Unusable(f"the trace of {node} belongs to another network")
         self._executed[height].setdefault(node, at_us)
         if block.system_receipts:
             self._changes[height] = block
@@ -103,7 +103,7 @@ class Survey:
         for height in range(1, max([0, *self._executed, *self._final, *installed]) + 1):
             if height not in self._executed:
                 raise Unusable(
-                    f"no whole trace has block {height}: copy the folders of all validators again"
+                    f"no complete trace has block {height}: copy all validator folders again"
                 )
 
     def _check_results(self) -> None:

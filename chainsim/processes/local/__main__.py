@@ -7,7 +7,7 @@ import signal
 import sys
 
 from chainsim import event_loop
-from chainsim.processes.local.commands import UNABLE
+from chainsim.processes.local.commands import EXIT_IO_ERROR
 from chainsim.processes.local.member import serve
 
 PR_SET_PDEATHSIG = 1
@@ -21,4 +21,4 @@ if __name__ == "__main__":
         event_loop.run(serve)
     except OSError as error:
         sys.stderr.write(error.strerror or str(error))
-        sys.exit(UNABLE)
+        sys.exit(EXIT_IO_ERROR)

@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.processes.frames import frame
-from chainsim.processes.journal import Reader, Reading, Report, Struck
-from chainsim.processes.local.commands import UNABLE, ActiveFault, Command, Prepare
+from chainsim.processes.journal import DiskFaultTriggered, Reader, Report, Snapshot
+from chainsim.processes.local.commands import EXIT_IO_ERROR, ActiveFault, Command, Prepare
 from consensus.protocol import declaration_of
 
 
@@ -58,16 +58,16 @@ class Child:
         """The active faults last sent to the child."""
         self.report: Report | None = None
         """The child's latest status report."""
-        self.reading: Reading | None = None
-        self.questions = 0
+        self.snapshot: Snapshot | None = None
+        self.pending_reads = 0
         """Number of unanswered ``Read`` commands."""
-        self.struck: Struck | None = None
-        self.tell(prepare)
+        self.struck: DiskFaultTriggered | None = None
+        self.send(prepare)
 
     def __str__(self) -> str:
         return f"the process of {', '.join(self.nodes)}"
 
-    def tell(self, *commands: Command) -> None:
+    def send(self, *commands: Command) -> None:
         """Queues commands and writes as much as the pipe accepts; the next call continues."""
         for command in commands:
             self._unsent.extend(frame(pickle.dumps(command)))
@@ -84,9 +84,9 @@ class Child:
     def failure(self) -> ProcessFailed:
         """Builds the error for an exited child from its exit code and output."""
         output, code = self._errors.read_text("utf-8", "replace").strip(), self.process.returncode
-        if code != UNABLE:
+        if code != EXIT_IO_ERROR:
             return ProcessFailed(f"{self} ended with code {code}", output)
         return ProcessFailed(
-            f"{self} can't go on: {self.journal.parent}: {output or 'the disk is full'}. "
+            f"{self} can't continue: {self.journal.parent}: {output or 'the disk is full'}. "
             "TMPDIR=FOLDER keeps its files in another place"
         )

@@ -15,7 +15,7 @@ from scenarios.schema import Scenario
 
 REPORT_US: Final = 100_000
 """Interval between a child's status reports."""
-UNABLE: Final = os.EX_IOERR
+EXIT_IO_ERROR: Final = os.EX_IOERR
 """Exit code of a child after an I/O error; its output is a message for the user."""
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from chainsim.processes.journal import Effects, Traffic
+from chainsim.processes.journal import FaultEffects, Traffic
 from chainsim.processes.local.commands import ActiveFault
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import Host
@@ -91,7 +91,7 @@ class Conditions(World):
             if boundary == (primitive.boundary if isinstance(primitive, PowerCut) else "full")
         )
 
-    def touched(self) -> Iterator[Effects]:
+    def touched(self) -> Iterator[FaultEffects]:
         """Yields each fault's effects in this process since the last call."""
         for window in (*self._ended, *self._active):
             touched, reported = window.touched, self._reported.get(window.order, {})
@@ -99,7 +99,9 @@ class Conditions(World):
                 more = {
                     what: count - reported.get(what, 0) for what, count in touched.counts.items()
                 }
-                yield Effects(window.order, more, touched.chances, touched.covered, touched.why)
+                yield FaultEffects(
+                    window.order, more, touched.chances, touched.covered, touched.why
+                )
                 self._reported[window.order] = dict(touched.counts)
                 touched.chances, touched.covered, touched.why = 0, 0, ""
         self._ended.clear()

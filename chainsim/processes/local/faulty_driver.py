@@ -13,7 +13,7 @@ import trio
 from chainsim import wall_clock
 from chainsim.processes.driver import Driver, Role
 from chainsim.processes.files import Flush
-from chainsim.processes.journal import Journal, Struck, Synced
+from chainsim.processes.journal import DiskFaultTriggered, Journal, Synced
 from chainsim.processes.local.conditions import Conditions
 from chainsim.trace.records import Proposed
 from consensus.effects import Effect
@@ -52,7 +52,7 @@ class FaultyDriver(Driver):
         super().boot(at_us)
         if isinstance(self.node, Client):
             for number in [n for n in self.user.signed_us if n not in self.node.open_numbers]:
-                self._tell(SubmissionRefused(0, number, "disk-lost"))
+                self._emit(SubmissionRefused(0, number, "disk-lost"))
 
     def clock_us(self, now_us: int) -> int:
         return self._site.local(now_us)
@@ -112,6 +112,6 @@ class FaultyDriver(Driver):
             return
         if boundary == "written" and self._syncs is None:
             self._files.flush().write()
-        self.journal.add(Struck(self.id, boundary))
+        self.journal.add(DiskFaultTriggered(self.id, boundary))
         self.journal.flush()
         os.kill(os.getpid(), signal.SIGKILL)

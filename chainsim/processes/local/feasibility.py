@@ -13,7 +13,7 @@ from scenarios.faults.primitives import LyingDisk, Mangle, Priorities
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.validation.fault_budget import is_foreseen
 
-MOST_VALIDATORS: Final = 32
+MAX_VALIDATORS: Final = 32
 """Each validator is a process of about 60 MB, and all share one machine's cores."""
 FAULT_FREE_EVENTS: Final = (
     "block",
@@ -36,18 +36,18 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
     count = len(ledger_nodes(scenario))
-    if count > MOST_VALIDATORS:
+    if count > MAX_VALIDATORS:
         raise Impossible(
             f"{count} validators are too many for one machine: --real runs at most "
-            f"{MOST_VALIDATORS}. chainsim deploy spreads a network over several."
+            f"{MAX_VALIDATORS}. chainsim deploy spreads a network over several."
         )
     left_out = simulated_only(scenario)
     if not left_out:
         return scenario
     if not skip_faults:
         raise Impossible(
-            f'"{scenario.name}" has faults that only a simulation can have: '
-            f"{'; '.join(left_out)}. --skip-faults leaves them out, and what is expected of faults."
+            f'"{scenario.name}" has faults that need a simulation: '
+            f"{'; '.join(left_out)}. --skip-faults omits them and the related expectations."
         )
     kept = tuple(fault for fault in scenario.faults if not _unsupported_reason(fault))
     return msgspec.structs.replace(
@@ -67,12 +67,12 @@ def simulated_only(scenario: Scenario) -> tuple[str, ...]:
 def _unsupported_reason(fault: Fault) -> str:
     is_unforeseen = "primary" in fault.selectors() and fault.begins_us() != 0
     if fault.makes_hostile() and is_unforeseen and not is_foreseen(fault):
-        return 'checks must know beforehand who is hostile: name a validator, not "primary"'
+        return 'checks must know the Byzantine nodes in advance: name a validator, not "primary"'
     for primitive in fault.primitives():
         if isinstance(primitive, LyingDisk):
-            return "a real disk can't be made to lie"
+            return "a real disk can't be made to lose synced writes"
         if isinstance(primitive, Priorities) or (isinstance(primitive, Mangle) and primitive.nth):
-            return "it counts the messages of all lines, and no process sees them all"
+            return "it counts the messages of all links, and no process sees them all"
     return ""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from chainsim.checks.context import NodeStatus
-from chainsim.processes.journal import Standing
+from chainsim.processes.journal import NodeReport
 from chainsim.processes.local.commands import Order, Orders
 from chainsim.processes.local.disk import RealDisk
 from chainsim.simulation import user
@@ -22,7 +22,7 @@ from nodes.durable import Found
 if TYPE_CHECKING:
     from chainsim.processes.local.world import RealWorld
 
-BOOTING: Final = Standing(
+BOOTING: Final = NodeReport(
     NodeStatus(up=False, view=0, active=False, executed=0, waits_for="its process to boot")
 )
 
@@ -30,25 +30,25 @@ BOOTING: Final = Standing(
 class Remote:
     """Answers status queries about a node in another process, from its latest report."""
 
-    def __init__(self, id_: NodeId, standing: Standing, committee: Committee) -> None:
+    def __init__(self, id_: NodeId, report: NodeReport, committee: Committee) -> None:
         self.id: Final = id_
-        self.standing: Final = standing
+        self.report: Final = report
         self.committee: Final = committee
-        self.changing: Final = standing.changing
-        self.halted = self.stopped = standing.halted
-        self.height: Final = standing.status.executed
-        self.turn: Final = standing.status.turn
-        self.leader: Final = standing.status.leader
+        self.changing: Final = report.changing
+        self.halted = self.stopped = report.halted
+        self.height: Final = report.status.executed
+        self.turn: Final = report.status.turn
+        self.leader: Final = report.status.leader
 
     def status(self) -> tuple[View, bool, Sequence, Sequence]:
-        status = self.standing.status
+        status = self.report.status
         return status.view, status.active, status.executed, status.stable
 
     def held(self) -> dict[str, int]:
-        return dict(self.standing.status.held)
+        return dict(self.report.status.held)
 
     def waits_for(self) -> str:
-        return self.standing.status.waits_for
+        return self.report.status.waits_for
 
     def handle(self, event: Event) -> list[Effect]:
         raise AssertionError("its own process handles its events")
@@ -99,15 +99,15 @@ class Machine(Host):
     def _changed(self, state: str) -> None:
         self._real.recorder.record(NodeChanged(self._real.processes.now_us, self.id, state))
 
-    def reports(self, standing: Standing) -> None:
+    def on_report(self, report: NodeReport) -> None:
         """Updates the proxy from a status report of the child."""
         assert self.node is not None
         committee = self.node.committee
-        if standing.members and standing.status.epoch != committee.epoch:
-            committee = Committee(standing.status.epoch, standing.members)
-        self.node = Remote(self.id, standing, committee)
-        self.ingress.waiting = standing.events
-        self.disk.appended = self.disk.synced + standing.writes
+        if report.members and report.status.epoch != committee.epoch:
+            committee = Committee(report.status.epoch, report.members)
+        self.node = Remote(self.id, report, committee)
+        self.ingress.waiting = report.events
+        self.disk.appended = self.disk.synced + report.writes
 
     # Client transactions, tracked across restarts
 
@@ -120,7 +120,7 @@ class Machine(Host):
             self.orders[ticket] = Order(now_us, self.id, ticket, *order)
             child = self._real.processes.of(self.id)
             if child.started:
-                child.tell(Orders((self.orders[ticket],)))
+                child.send(Orders((self.orders[ticket],)))
 
     def follow(self, record: Record) -> None:
         """Updates pending requests and disk counters from a record of the child."""

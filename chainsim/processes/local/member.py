@@ -16,10 +16,10 @@ from typing import Final
 import trio
 
 from chainsim import wall_clock
-from chainsim.processes.driver import Role
+from chainsim.processes.driver import Role, node_reports, snapshot
 from chainsim.processes.endpoint import LOOPBACK
 from chainsim.processes.frames import receive_one
-from chainsim.processes.journal import MOST_ENTRY_BYTES, Connected, Journal, Report
+from chainsim.processes.journal import MAX_ENTRY_BYTES, Connected, Journal, Report
 from chainsim.processes.local.commands import (
     REPORT_US,
     Command,
@@ -33,7 +33,6 @@ from chainsim.processes.local.commands import (
 )
 from chainsim.processes.local.conditions import Conditions
 from chainsim.processes.local.faulty_driver import FaultyDriver
-from chainsim.processes.standing import reading, standings
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
 from consensus.crypto import Signer
@@ -68,7 +67,7 @@ async def serve() -> None:
 async def _next(pipe: trio.abc.ReceiveStream) -> Command | None:
     """Reads the next command; None if the parent has closed the pipe."""
     try:
-        command: Command = pickle.loads(await receive_one(pipe, MOST_ENTRY_BYTES))
+        command: Command = pickle.loads(await receive_one(pipe, MAX_ENTRY_BYTES))
     except trio.BrokenResourceError:
         return None
     return command
@@ -205,10 +204,10 @@ class Member:
         drivers, now_us = self._drivers.values(), self._now_us()
         traffic = sum((driver.traffic for driver in drivers), self._conditions.losses())
         cpu_us = wall_clock.cpu_ns() // 1000
-        self._journal.add(Report(now_us, now_us, cpu_us, standings(drivers), traffic))
+        self._journal.add(Report(now_us, now_us, cpu_us, node_reports(drivers), traffic))
         self._journal.flush()
 
     def _read(self) -> None:
         self._report()
-        self._journal.add(reading(self._drivers.values()))
+        self._journal.add(snapshot(self._drivers.values()))
         self._journal.flush()

@@ -27,7 +27,7 @@ class Merge:
         """Heap of (time, arrival index, record)."""
         self._count = 0
 
-    def tell(self, record: Record) -> None:
+    def add(self, record: Record) -> None:
         """Buffers a record. A late one from a stopped process is redated to ``until_us``, which is
         safe because it has had no effect yet."""
         if record.at_us < self.until_us:
@@ -35,11 +35,11 @@ class Merge:
         self._count += 1
         heappush(self._waiting, (record.at_us, self._count, record))
 
-    def reaches(self, source: Hashable, at_us: int) -> None:
+    def advance(self, source: Hashable, at_us: int) -> None:
         """Advances a source's watermark to ``at_us``, registering the source if it is new."""
         self.sources[source] = max(at_us, self.sources.get(source, 0))
 
-    def leaves(self, source: Hashable) -> None:
+    def remove(self, source: Hashable) -> None:
         """Stops waiting for a source."""
         self.sources.pop(source, None)
 

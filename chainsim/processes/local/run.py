@@ -148,21 +148,23 @@ class RealRun:
         world, processes = self.world, self.world.processes
         asked = world.running()
         for child in asked:
-            child.questions += 1
-            child.tell(Read(last))
-        while any(child.questions and child.struck is None for child in asked):
+            child.pending_reads += 1
+            child.send(Read(last))
+        while any(child.pending_reads and child.struck is None for child in asked):
             yield
             processes.poll()
         now_us = processes.now_us
         world.director.tell_all(now_us)
         nodes, honest = world.standings(), self.simulation.context.honest
-        readings = [child.reading for child in asked if child.reading is not None]
+        snapshots = [child.snapshot for child in asked if child.snapshot is not None]
         end = RunEnd(
             at_us=now_us,
             nodes=nodes,
             committee=world.committee(),
-            ledgers={i: ledger for r in readings for i, ledger in r.ledgers.items() if i in honest},
-            clients={id_: pending for r in readings for id_, pending in r.clients.items()},
+            ledgers={
+                i: ledger for r in snapshots for i, ledger in r.ledgers.items() if i in honest
+            },
+            clients={id_: pending for r in snapshots for id_, pending in r.clients.items()},
         )
         if last:
             processes.merge.sources.clear()

@@ -15,7 +15,14 @@ from typing import Final
 
 from chainsim import wall_clock
 from chainsim.processes.endpoint import LOOPBACK
-from chainsim.processes.journal import Connected, Entry, Reading, Report, Struck, Traffic
+from chainsim.processes.journal import (
+    Connected,
+    DiskFaultTriggered,
+    Entry,
+    Report,
+    Snapshot,
+    Traffic,
+)
 from chainsim.processes.local.child import Child, ProcessFailed
 from chainsim.processes.local.commands import REPORT_US, Prepare, Start
 from chainsim.processes.local.merge import Merge
@@ -91,8 +98,8 @@ class Supervisor:
         """Commands a child to boot its nodes."""
         assert self.origin_ns is not None
         child.started = True
-        self.merge.reaches(child, self.now_us)
-        child.tell(Start(self.origin_ns, again=self.now_us > 0))
+        self.merge.advance(child, self.now_us)
+        child.send(Start(self.origin_ns, again=self.now_us > 0))
 
     def kill(self, node: NodeId) -> None:
         """Kills a node's process, reads the rest of its journal, and spawns an idle replacement."""
@@ -103,7 +110,7 @@ class Supervisor:
             child.kill()
             self._read(child)
             child.journal.unlink()
-            self.merge.leaves(child)
+            self.merge.remove(child)
             self._past += _traffic(child)
             self._spawn(child.nodes)
 
@@ -113,26 +120,24 @@ class Supervisor:
         if child.started:  # else it boots when the pause is over
             child.process.send_signal(signal.SIGSTOP)
         self._read(child)
-        self.merge.leaves(child)
+        self.merge.remove(child)
 
     def resume(self, node: NodeId) -> None:
         """Resumes a node's process with SIGCONT."""
         child = self._dedicated_child(node)
         if child.started:
-            self.merge.reaches(child, self.now_us)
+            self.merge.advance(child, self.now_us)
         child.process.send_signal(signal.SIGCONT)
 
     def _dedicated_child(self, node: NodeId) -> Child:
         child = self._children[node]
-        assert child.nodes == (node,), "whom a fault may hit has a process of its own"
+        assert child.nodes == (node,), "a fault's target has a process of its own"
         return child
 
     def poll(self) -> None:
         """Reads new journal entries and checks that all children live. Raises ``ProcessFailed``."""
         before_us, self._polled_us = self._polled_us, self.now_us
-        if (
-            self._polled_us - before_us >= PAUSE_THRESHOLD_US
-        ):  # this one stood still: faults are late
+        if self._polled_us - before_us >= PAUSE_THRESHOLD_US:  # the parent stalled
             self.stood_us = max(self.stood_us, self._polled_us - before_us)
         for child in self.children:
             is_gone = child.process.poll() is not None
@@ -140,25 +145,25 @@ class Supervisor:
             if is_gone and child.struck is None:
                 raise child.failure()
             if self.now_us - self.merge.sources.get(child, self.now_us) > SILENT_US:
-                raise ProcessFailed(f"{child} has said nothing for {SILENT_US // 10**6} s")
-            child.tell()
+                raise ProcessFailed(f"{child} has not reported for {SILENT_US // 10**6} s")
+            child.send()
 
     def _read(self, child: Child) -> None:
         for entry in child.reader.more():
             match entry:
                 case Record():
-                    self.merge.tell(entry)
+                    self.merge.add(entry)
                 case Report():
                     if child in self.merge.sources:
                         self._record_unplanned_pause(child, entry)
-                        self.merge.reaches(child, entry.at_us)
+                        self.merge.advance(child, entry.at_us)
                     child.report = entry
                 case Connected():
                     child.connected = True
-                case Reading():
-                    child.reading = entry
-                    child.questions -= 1
-                case Struck():
+                case Snapshot():
+                    child.snapshot = entry
+                    child.pending_reads -= 1
+                case DiskFaultTriggered():
                     child.struck = entry
             self._on_entry(entry)
 
@@ -172,8 +177,8 @@ class Supervisor:
         if stood_us >= self._pause_threshold_us:
             self.stood_us = max(self.stood_us, stood_us)
             for node in child.nodes:
-                self.merge.tell(NodeChanged(since_us, node, "paused"))
-                self.merge.tell(NodeChanged(report.at_us, node, "resumed"))
+                self.merge.add(NodeChanged(since_us, node, "paused"))
+                self.merge.add(NodeChanged(report.at_us, node, "resumed"))
 
     def close(self) -> None:
         """Ends all processes, and closes the sockets."""

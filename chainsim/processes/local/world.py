@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim import wall_clock
 from chainsim.checks.context import NodeStatus
-from chainsim.processes.journal import Effects, Entry, Report, Struck, Synced
+from chainsim.processes.journal import DiskFaultTriggered, Entry, FaultEffects, Report, Synced
 from chainsim.processes.local.child import Child
 from chainsim.processes.local.commands import ActiveFault, Faults, Open, Order, Orders
 from chainsim.processes.local.machine import Machine
@@ -69,7 +69,7 @@ class RealWorld(World):
         self._triggers: Final[deque[Record]] = deque()
         """Unprocessed records that may trigger faults."""
         for kind in _PARENT_RECORDS:
-            self.recorder.subscribe(kind, self.processes.merge.tell)
+            self.recorder.subscribe(kind, self.processes.merge.add)
 
     def _host(self, spec: NodeSpec) -> Host:
         machine = self.machines[spec.id] = Machine(self, spec)
@@ -133,7 +133,7 @@ class RealWorld(World):
         keys = self.machines[child.nodes[0]].keys
         requests = {id_: self.machines[id_].user.signed_us for id_ in child.nodes}
         child.opened = True
-        child.tell(Open(child.journal, () if keys is None else keys.generations, requests))
+        child.send(Open(child.journal, () if keys is None else keys.generations, requests))
 
     def _update_children(self) -> None:
         """Sends the active faults to each child, and boots those that should be up."""
@@ -147,10 +147,10 @@ class RealWorld(World):
                 self._open(child)
             if child.faults != faults:
                 child.faults = faults
-                child.tell(Faults(faults))
+                child.send(Faults(faults))
             if not child.started:
                 orders = (o for id_ in child.nodes for o in self.machines[id_].orders.values())
-                child.tell(Orders(tuple(sorted(orders))))
+                child.send(Orders(tuple(sorted(orders))))
                 self.processes.start(child)
 
     def _active(self, window: Window) -> ActiveFault:
@@ -169,11 +169,11 @@ class RealWorld(World):
                 self.machines[entry.node].follow(entry)
                 self._triggers.append(entry)
             case Report():
-                for id_, standing in entry.nodes.items():
-                    self.machines[id_].reports(standing)
+                for id_, report in entry.nodes.items():
+                    self.machines[id_].on_report(report)
             case Synced():
                 self.machines[entry.node].disk.marks = entry.marks
-            case Effects():
+            case FaultEffects():
                 touched = self._windows[entry.window].touched
                 is_first = bool(entry.counts) and not touched.counts
                 for what, count in entry.counts.items():
@@ -184,7 +184,7 @@ class RealWorld(World):
                 if is_first:
                     self.network.transmission.struck(self.processes.now_us)
 
-    def _strike(self, struck: Struck) -> None:
+    def _strike(self, struck: DiskFaultTriggered) -> None:
         """Applies the disk fault for which a child killed itself; it may crash other nodes, too."""
         machine, now_us = self.machines[struck.node], self.processes.now_us
         if struck.boundary == "full":
@@ -224,7 +224,7 @@ class RealWorld(World):
         down = NodeStatus(up=False, view=0, active=False, executed=0)
         return {
             id_: msgspec.structs.replace(
-                down if machine.node is None else machine.node.standing.status,
+                down if machine.node is None else machine.node.report.status,
                 held=machine.kept_most(),
             )
             for id_, machine in self.machines.items()

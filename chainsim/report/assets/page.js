@@ -94,7 +94,7 @@
     list.append(Object.assign(document.createElement("dd"), {textContent: text}));
   }
 
-  async function tell(name, index, others) {
+  async function showMessage(name, index, others) {
     const [what, type] = name.split("/");
     const columns = named(name).data_source.data;
     const content = (await unpacked())[columns.content[index]];
@@ -107,7 +107,7 @@
     if (what === "lost") row(list, "lost", `${time(ended)}: ${data.causes[data.lost[name][index]]}`);
     else if (data.underway[name]?.includes(index)) row(list, "arrived", "not yet when the run ended");
     else row(list, "arrived", `${time(ended)} (${((ended - sent) * 1000).toFixed(3)} ms)`);
-    for (const copy of data.copies[name]?.[index] ?? []) row(list, "a copy of it", time(copy));
+    for (const copy of data.copies[name]?.[index] ?? []) row(list, "duplicate", time(copy));
     row(list, data.words.view, content.view);
     row(list, type === "request" || type === "reply" ? "number" : data.words.sequence, content.sequence);
     row(list, "size", `${content.bytes} bytes`);
@@ -158,7 +158,7 @@
     if (next < 0 || next >= list.length) return;
     position = next;
     select(list[next][0], list[next][1]);
-    tell(list[next][0], list[next][1], 0);
+    showMessage(list[next][0], list[next][1], 0);
   }
 
   function clicked() {
@@ -169,7 +169,7 @@
     const [name, index] = hits[0];
     position = byTime().findIndex((entry) => entry[0] === name && entry[1] === index);
     select(name, index);
-    tell(name, index, hits.length - 1);
+    showMessage(name, index, hits.length - 1);
   }
 
   // Start
@@ -188,7 +188,7 @@
         clearTimeout(pending);  // one click changes the selection of several sources
         pending = setTimeout(clicked, 0);
       });
-    // A figure can't be drawn anew for paper in time: it is scaled to the page's width.
+    // Figures can't be redrawn in time for printing, so scale them to the page's width.
     addEventListener("beforeprint", () => {
       const width = Math.max(...$$(".drawing").map((drawing) => drawing.offsetWidth));
       document.documentElement.style.setProperty("--paper", 690 / width);

@@ -168,7 +168,7 @@ def test_a_workbook_keeps_text_and_numbers(tmp_path: Path, monkeypatch: pytest.M
             connection.execute(f"CREATE TABLE {name} (what TEXT, amount INTEGER)")
         rows = [(text, 10 ** (2 * n + 2)) for n, text in enumerate(texts)]
         connection.executemany("INSERT INTO receipts VALUES (?, ?)", rows)
-    monkeypatch.setattr(workbook, "MOST_ROWS", 6)
+    monkeypatch.setattr(workbook, "MAX_ROWS", 6)
     [path] = workbook.write_workbook(tmp_path / "chain.sqlite", tmp_path / "a" / "b.xlsx")
     with calamine.CalamineWorkbook.from_path(path) as book:
         assert book.sheet_names == [*TABLES[:3], "receipts 2", *TABLES[3:]]

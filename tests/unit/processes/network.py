@@ -13,7 +13,7 @@ from chainsim.processes.deployed.deploy import deploy
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.service import Service, role_of
-from chainsim.processes.deployed.submit import Desk, Result, client_of, operation_of
+from chainsim.processes.deployed.submit import OperatorClient, Result, client_of, operation_of
 from scenarios.loader import load_text
 
 SCENARIO = """
@@ -99,9 +99,9 @@ class Network:
     async def submit(self, party: str, operation: bytes | None, *cosigners: str, wait_s=30):
         folder = self.folders[party]
         role = client_of(folder, [self.folders[name] for name in cosigners])
-        with Desk.opened(folder, role) as desk:
-            await desk.serve(operation, cosigners, round(wait_s * 1e6))
-        return desk.result
+        with OperatorClient.opened(folder, role) as client:
+            await client.serve(operation, cosigners, round(wait_s * 1e6))
+        return client.result
 
     async def pay(self, party: str = "dealer-a", wait_s: float = 30) -> Result:
         body = f'source = "{party}/cash", target = "dealer-d/cash", amount = "1.00 PKR"'

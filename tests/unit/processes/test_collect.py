@@ -136,7 +136,7 @@ async def test_collect_fails_safety_on_an_altered_block_hash_or_vote(
         ("v1", ""),
         ("dealer-a", ""),
         ("v0 v1 v2", "v0, v1, v2 lack"),
-        ("v0 v1 v2 v3", "no whole trace has block 5"),
+        ("v0 v1 v2 v3", "no complete trace has block 5"),
     ],
 )
 def test_collect_refuses_stale_copies_only_if_too_few_have_a_block(

@@ -15,7 +15,7 @@ from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.keys import renew, save
 from chainsim.processes.deployed.monitoring import health_problems
 from chainsim.processes.deployed.service import Service, role_of
-from chainsim.processes.deployed.submit import Desk, client_of, operation_of
+from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
 from chainsim.trace.records import Persisted, Signed, Submitted
 from consensus.encoding import encode
 from consensus.messages import Request
@@ -58,7 +58,7 @@ async def test_a_vote_is_journalled_before_it_is_sent(network, autojump_clock, m
 async def test_backpressure_blocks_only_the_peer_with_too_many_unhandled_bytes(
     network, autojump_clock, monkeypatch
 ) -> None:
-    monkeypatch.setattr(driver, "MOST_HELD_BYTES", 10_000)
+    monkeypatch.setattr(driver, "MAX_BUFFERED_BYTES", 10_000)
     payload, taken = encode(Request(b"", 0, "c", 1, bytes(1000), b"")), 0
     with Service.opened(network.folders["v0"], role_of(network.folders["v0"])) as idle:
         with trio.move_on_after(1):
@@ -67,7 +67,7 @@ async def test_backpressure_blocks_only_the_peer_with_too_many_unhandled_bytes(
                 taken += 1
         assert taken == 10
         with trio.fail_after(1):
-            await idle.take("v2", payload)  # nobody else does
+            await idle.take("v2", payload)  # other peers aren't blocked
 
 
 async def test_slow_superblock_updates_do_not_delay_a_payment(
@@ -206,8 +206,8 @@ async def test_an_open_request_blocks_new_ones_until_it_is_abandoned(
     with pytest.raises(ExceptionGroup) as refusal:
         await network.pay()
     assert refusal.group_contains(Unusable, match=f"{waiting.number} .*--abandon")
-    with Desk.opened(folder, client_of(folder, ())) as desk:
-        desk.abandon()
+    with OperatorClient.opened(folder, client_of(folder, ())) as client:
+        client.abandon()
     await network.kill("v1")
     await network.start()
     paid = await network.pay()
@@ -221,9 +221,9 @@ async def test_a_party_is_admitted_by_its_key_in_the_ledger(network, autojump_cl
     new = Folder(shutil.copytree(old.path, network.root / "new"))
     save(new.path / "party.key", key := Ed25519PrivateKey.generate())
     body = f'new_public_key = "{key.public_key().public_bytes_raw().hex()}"'
-    with Desk.opened(old, client_of(old, [new])) as desk:
-        await desk.serve(operation_of("KEY_ROTATE", body), ("dealer-a",), 10**7)
-    assert desk.result.code == "OK"
+    with OperatorClient.opened(old, client_of(old, [new])) as client:
+        await client.serve(operation_of("KEY_ROTATE", body), ("dealer-a",), 10**7)
+    assert client.result.code == "OK"
     await trio.sleep(1)
     assert (await network.pay(wait_s=1)).number is None
     network.folders["dealer-a"] = new

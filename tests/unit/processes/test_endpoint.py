@@ -14,8 +14,8 @@ import trio.testing
 from chainsim.processes import endpoint as module
 from chainsim.processes.certificates import Identity
 from chainsim.processes.deployed.submit import client_of
-from chainsim.processes.endpoint import HANDSHAKE_S, HANDSHAKES, STALLED_S, Endpoint, Line
-from chainsim.processes.frames import Frames, WrongFrame, frame
+from chainsim.processes.endpoint import HANDSHAKE_S, HANDSHAKES, STALLED_S, Endpoint, SendQueue
+from chainsim.processes.frames import Frames, InvalidFrame, frame
 from chainsim.processes.gate import Gate
 from consensus.crypto import Ed25519Scheme
 from consensus.encoding import encode
@@ -78,7 +78,7 @@ async def test_a_connection_answered_by_the_wrong_node_is_refused(
     network, autojump_clock, v0, logged
 ) -> None:
     assert not (await connect_peer(network, wanted="v1")).connected
-    assert "v0 answers in the place of v1" in logged.getvalue()
+    assert "v0 answered instead of v1" in logged.getvalue()
 
 
 async def test_a_connection_without_tls_is_refused(network, autojump_clock, v0) -> None:
@@ -124,7 +124,7 @@ async def test_a_flood_of_one_peer_delays_no_other(network, autojump_clock, v0) 
 async def test_a_peer_that_reads_nothing_costs_bounded_memory(
     network, autojump_clock, v0, monkeypatch
 ) -> None:
-    monkeypatch.setattr(module, "MOST_WAITING_BYTES", 100_000)
+    monkeypatch.setattr(module, "MAX_WAITING_BYTES", 100_000)
     await connect_peer(
         network, pair=trio.testing.lockstep_stream_pair
     )  # holds nothing that is unread
@@ -145,9 +145,9 @@ async def test_an_idle_connection_stays_open(network, autojump_clock, logged) ->
 
 
 async def test_a_full_send_queue_drops_the_oldest_votes_before_any_reply(monkeypatch) -> None:
-    monkeypatch.setattr(module, "MOST_WAITING_BYTES", 15)
+    monkeypatch.setattr(module, "MAX_WAITING_BYTES", 15)
     lost = []
-    queue = Line(lambda *what: lost.append(what))
+    queue = SendQueue(lambda *what: lost.append(what))
     for kind in ("reply", "prepare", "commit", "status"):
         queue.put(kind, kind[:1].encode())
     assert lost == [("prepare", "overflow")]
@@ -164,5 +164,5 @@ def test_frames_are_reassembled_from_chunks_of_any_size() -> None:
 
 
 def test_an_oversized_frame_is_refused_from_its_length_prefix() -> None:
-    with pytest.raises(WrongFrame, match="1,001 bytes"):
+    with pytest.raises(InvalidFrame, match="1,001 bytes"):
         Frames(1000).feed(struct.pack(">I", 1001))

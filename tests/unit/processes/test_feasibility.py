@@ -54,7 +54,7 @@ def test_skipping_faults_drops_the_expectations_that_depend_on_them() -> None:
     [
         ('kind="lost-fsync", node="sbp"', "real disk"),
         ('kind="byzantine", behaviour="silent", node="primary"', "name a validator"),
-        ('kind="mangle", from="sbp", nth=3, drop=true', "all lines"),
+        ('kind="mangle", from="sbp", nth=3, drop=true', "all links"),
     ],
 )
 def test_show_and_run_real_name_a_simulation_only_fault(fault: str, why: str, capsys) -> None:

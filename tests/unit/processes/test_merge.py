@@ -12,8 +12,8 @@ def at(*times_us: int) -> list[NodeChanged]:
 
 def take(merge: Merge, source: str, until_us: int, *times_us: int) -> None:
     for record in at(*times_us):
-        merge.tell(record)
-    merge.reaches(source, until_us)
+        merge.add(record)
+    merge.advance(source, until_us)
 
 
 def test_records_are_released_only_up_to_the_lowest_watermark() -> None:
@@ -29,7 +29,7 @@ def test_records_are_released_only_up_to_the_lowest_watermark() -> None:
 def test_merge_skips_a_stopped_process_and_redates_its_late_records() -> None:
     merge = Merge()
     take(merge, "a", 50, 10)
-    merge.leaves("a")
+    merge.remove("a")
     take(merge, "b", 100, 20, 70)
     assert list(merge.ready(1000)) == at(10, 20, 70)
     take(merge, "a", 110)

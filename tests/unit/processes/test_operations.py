@@ -19,7 +19,7 @@ from chainsim.cli import main
 from chainsim.processes import calibration, log
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.monitoring import Monitor
-from chainsim.processes.deployed.submit import Desk, Result, operation_of
+from chainsim.processes.deployed.submit import OperatorClient, Result, operation_of
 from scenarios.loader import load, load_text
 
 
@@ -59,7 +59,7 @@ def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -
     [
         ("deploy quick", "keys are never overwritten"),
         ("deploy quick --out x --hosts a,b", "one for each of mof, sbp"),
-        ("deploy quick --out x --hosts a:1,a:1,c,d", "two would listen on a:1"),
+        ("deploy quick --out x --hosts a:1,a:1,c,d", "two servers would listen on a:1"),
         ("deploy quick --out x --hosts a:x,b,c,d", "wanted HOST:PORT"),
         ("deploy quick --out x --port 65535", "take a lower one"),
         ("node net", "name one, like net/"),
@@ -70,7 +70,7 @@ def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -
         ("submit net/dealer-a TRANSFER --body a=b", "wanted JSON, or fields in TOML"),
         ('submit net/sbp PARTY_REGISTER --body id="x"', "public_key is missing"),
         ("submit net/dealer-a --timeout soon", "--timeout"),
-        ("collect net", "no validator has left a whole trace"),
+        ("collect net", "no validator has left a complete trace"),
         ("submit net/mof REGULATIONS_COMMENCE --cosigner net/mof", "leave it out"),
     ],
 )
@@ -100,7 +100,7 @@ def test_node_exits_2_with_a_remedy_for_a_damaged_folder(chainsim, spoil, words:
 
 
 def test_node_refuses_a_folder_or_port_that_is_in_use(chainsim) -> None:
-    with Folder(Path("net/mof")).occupied("mof"):
+    with Folder(Path("net/mof")).locked("mof"):
         assert "another process runs mof" in chainsim("node", "net/mof")[1]
     with socket.create_server(("127.0.0.1", 0)) as taken:
         edit("net/mof/settings.toml", ":7400", f":{taken.getsockname()[1]}")
@@ -181,10 +181,10 @@ def test_logging_to_a_full_pipe_does_not_block(logged, capsys) -> None:
 def test_submit_reports_the_payment_status_even_if_the_disk_fails(
     chainsim, monkeypatch, code, told
 ) -> None:
-    async def serve(desk, *_) -> None:
-        desk.result = Result(number=1, code=code)
+    async def serve(client, *_) -> None:
+        client.result = Result(number=1, code=code)
         raise OSError(5, "Input/output error", "log")
 
-    monkeypatch.setattr(Desk, "serve", serve)
+    monkeypatch.setattr(OperatorClient, "serve", serve)
     exit_code, output = chainsim("submit", "net/mof", "REGULATIONS_COMMENCE")
     assert (exit_code, told[1] in output) == (told[0], True)

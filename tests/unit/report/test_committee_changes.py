@@ -56,5 +56,5 @@ def test_the_page_shows_when_validators_joined_and_left(changing: Observed) -> N
     _, left, _, _, joined = changing.summary.nodes
     assert left.came_and_went.startswith("left after height ")
     assert joined.came_and_went.startswith("joined at height ")
-    assert f"✓ level, {left.came_and_went}</td>" in html
-    assert f"✓ level, {joined.came_and_went}</td>" in html
+    assert f"✓ caught up, {left.came_and_went}</td>" in html
+    assert f"✓ caught up, {joined.came_and_went}</td>" in html

@@ -41,7 +41,7 @@ def test_a_large_run_keeps_complete_slots_and_messages_near_notable_events() -> 
     assert len(near) > 45
     assert len(far) > 20
     assert all(len(kept[slot]) == 6 for slot in far)
-    assert "Thinned: " in log.thinning
+    assert "Sampled: " in log.thinning
     assert f"{len(log.flights):,} of 60,000 messages" in log.thinning
 
 

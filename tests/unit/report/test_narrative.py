@@ -121,9 +121,9 @@ FORKED = replace(
 
 def test_narrative_of_a_passing_run_reports_answers_waits_and_correct_money() -> None:
     assert str(narrative(QUIET)) == (
-        "In this simulation a network of 4 members kept a common ledger for 61 seconds. Nothing "
-        "was made to go wrong. All 40 transactions got a final answer. Half of the answers came "
-        "within 0.1 seconds, and the longest wait was 0.2 seconds. Nobody's money was wrong: all "
+        "In this simulation a network of 4 members kept a common ledger for 61 seconds. No "
+        "faults were injected. All 40 transactions got a final answer. Half of the answers came "
+        "within 0.1 seconds, and the longest wait was 0.2 seconds. No money was misplaced: all "
         "holdings add up and every delivery was paid for. The speeds of machines and connections "
         "are assumptions, and other random delays may give another result."
     )
@@ -138,7 +138,7 @@ def test_narrative_calls_a_run_of_processes_a_real_trial() -> None:
 
 def test_narrative_mentions_message_loss_without_injected_faults() -> None:
     lossy = replace(QUIET, messages=Messages(sent=9, delivered=7, dropped=2, by_type={}))
-    assert "wrong, but connections lost some messages." in narrative(lossy).tried
+    assert "injected, but connections lost some messages." in narrative(lossy).tried
 
 
 def test_narrative_of_a_stall_names_the_cause_and_the_waiting_users() -> None:
@@ -164,17 +164,17 @@ def test_narrative_of_a_fork_calls_ownership_uncertain() -> None:
     story = narrative(FORKED)
     assert "exchange-a and exchange-b cheated all the time" in story.tried
     assert "there are two ledgers now. There is proof that exchange-a cheated." in story.happened
-    assert story.money == "So nobody can be sure who owns what."
+    assert story.money == "So ownership is uncertain."
     assert story.assumed.startswith(
-        "Of 4 members such a network can bear 1 acting against its rules; here it was 2."
+        "Of 4 members such a network tolerates 1 acting against its rules; here it was 2."
     )
 
 
 @pytest.mark.parametrize(
     ("wanted", "words"),
     [
-        ("violated", "The run is there to show this failure."),
-        ("ignore", "Nobody had demanded more of this run, but it is a failure."),
+        ("violated", "The scenario is designed to show this failure."),
+        ("ignore", "The scenario permits this outcome, but it is a failure."),
     ],
 )
 def test_narrative_reports_a_failure_even_if_the_scenario_allows_it(
@@ -186,22 +186,22 @@ def test_narrative_reports_a_failure_even_if_the_scenario_allows_it(
     story = narrative(passed)
     assert "there are two ledgers now" in story.happened
     assert words in story.happened
-    assert "Nobody's money was wrong" not in story.money
+    assert "No money was misplaced" not in story.money
 
 
 def test_narrative_reports_an_expected_failure_that_did_not_occur() -> None:
     tame = replace(QUIET, exit_code=1, expectations=(outcome("safety", "violated", "holds"),))
-    assert "the failure that it is there to show did not happen" in narrative(tame).happened
+    assert "the expected failure did not happen" in narrative(tame).happened
 
 
 def test_narrative_explains_an_unmet_expectation() -> None:
     late = ExpectationLine(name="finality_p99", ok=False, wanted="at most 1s", got="2.4 s")
     story = narrative(replace(QUIET, exit_code=1, expectations=(late,)))
     assert "All 40 transactions got a final answer." in story.happened
-    assert "misses what was demanded of it: answers took too long (2.4 s; wanted: at most 1s)" in (
+    assert "misses its expectations: answers took too long (2.4 s; wanted: at most 1s)" in (
         story.happened
     )
-    assert story.money.startswith("Nobody's money was wrong")
+    assert story.money.startswith("No money was misplaced")
 
 
 def test_narrative_claims_nothing_if_no_check_was_judged() -> None:
@@ -213,16 +213,16 @@ def test_narrative_claims_nothing_if_no_check_was_judged() -> None:
         expectations=(),
     )
     story = str(narrative(idle))
-    assert "Nobody asked the network for a transaction. Nothing could be judged" in story
-    assert "Whether anybody's money was wrong could not be judged." in story
-    assert "Nobody's money was wrong" not in story
+    assert "No transaction was requested. Nothing could be judged" in story
+    assert "Whether holdings are correct could not be judged." in story
+    assert "No money was misplaced" not in story
 
 
 def test_narrative_does_not_present_ineffective_faults_as_survived() -> None:
     fault = FaultLine(kind="crash", nodes=("mof",), from_us=1, nothing="it was down already")
     never = replace(fault, index=1, began=False)
     story = narrative(replace(QUIET, faults=(fault, never))).tried
-    assert "planned had no effect: this is a run without any" in story
+    assert "planned faults had no effect, so the run tests none" in story
     assert "down" not in story
     acted = replace(fault, index=2, nothing="", until_us=10_000_001)
     story = narrative(replace(QUIET, faults=(fault, acted))).tried
@@ -244,8 +244,8 @@ def test_narrative_reports_wrong_holdings_if_a_money_check_fails() -> None:
         QUIET, exit_code=3, checks=(*PASSED[:2], replace(PASSED[2], ok=False), *PASSED[3:])
     )
     story = narrative(broken)
-    assert "Somebody delivered or paid and did not get the other side." in story.happened
-    assert story.money == "So somebody's money or securities were wrong."
+    assert "A party delivered or paid and did not get the other side." in story.happened
+    assert story.money == "So some holdings of money or securities were wrong."
 
 
 def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None:
@@ -257,10 +257,10 @@ def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None
         expectations=(ExpectationLine(name="min_height", ok=False, wanted="9", got="1"),),
     )
     story = narrative(cut)
-    assert story.happened.startswith("Somebody stopped the run before its end")
+    assert story.happened.startswith("The run was interrupted")
     assert "39 of 40 transactions got a final answer; 1 was still waiting" in story.happened
-    assert "demanded" not in story.happened
-    assert story.money.startswith("Nobody's money was wrong until then")
+    assert "expectations" not in story.happened
+    assert story.money.startswith("No money was misplaced until then")
 
 
 def test_narrative_of_an_older_summary_omits_unrecorded_figures() -> None:
@@ -274,7 +274,7 @@ def test_narrative_of_an_older_summary_omits_unrecorded_figures() -> None:
     )
     story = str(narrative(bare))
     assert "a network of 2 members" in story
-    assert "28 were still waiting at the end. The network did not serve everybody in time" in story
+    assert "28 were still waiting at the end. The network did not serve all users in time" in story
     assert "answers came within" not in story
 
 

@@ -34,4 +34,4 @@ def test_narrative_mentions_answers_after_the_end_only_if_liveness_passed() -> N
 
 
 def test_a_comparison_does_not_hide_a_fork_that_both_runs_have() -> None:
-    assert "nobody can be sure who owns what" in in_words("ab", [FORKED, FORKED], [])
+    assert "ownership is uncertain" in in_words("ab", [FORKED, FORKED], [])

@@ -186,7 +186,7 @@ def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
 
     monkeypatch.setattr(pages, "CONTENTS_BYTES", 20_000)
     html = pages.page(observed)
-    found = re.search(r"The fields of the first ([\d,]+) of ([\d,]+) are there to read", html)
+    found = re.search(r"The fields of the first ([\d,]+) of ([\d,]+) messages are included", html)
     assert found is not None
     packed = Reader(html).ids["message-contents"]
     assert len(packed) <= 20_000
@@ -207,4 +207,4 @@ def test_a_qbft_page_uses_qbft_terms(tmp_path: Path) -> None:
     assert "enters round 1" in text["events"]
     pbft = re.compile(r"(?<![\w-])(views?|primary)(?![\w-])", re.IGNORECASE)  # not in names
     for section in ("answer", "verdict", "space-time", "events", "views", "finality", "checks"):
-        assert not pbft.search(text[section].replace("first view", "")), section
+        assert not pbft.search(text[section]), section

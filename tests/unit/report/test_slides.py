@@ -29,7 +29,7 @@ def test_slide_captions_match_the_summary(run: Service) -> None:
     half = within(took.p50)
     assert shares.sentence == f"Half of the transactions were answered within {half}."
     labels = {text.get_text() for text in answers.figure.axes[0].get_legend().get_texts()}
-    assert {"v0 was down", "v1 cheated", "answered", "wanted"} <= labels
+    assert {"v0 was down", "v1 cheated", "answered", "requested"} <= labels
 
 
 def test_slide_captions_account_for_unanswered_transactions(run: Service) -> None:
@@ -38,7 +38,7 @@ def test_slide_captions_account_for_unanswered_transactions(run: Service) -> Non
     assert "5 seconds, and had no answer when the run ended" in waits.sentence
     assert shares.sentence == "Fewer than half of the transactions were answered."
     nothing = slides.charts([msgspec.structs.replace(run, orders=())])
-    assert nothing[1].sentence == "Nobody asked for anything."
+    assert nothing[1].sentence == "No transaction was requested."
 
 
 def test_slides_are_saved_as_one_pdf_or_as_reproducible_images(

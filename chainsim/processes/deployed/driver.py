@@ -13,9 +13,8 @@ import trio
 from chainsim import wall_clock
 from chainsim.processes import log
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable
-from chainsim.processes.driver import Amnesia, Driver, Role
+from chainsim.processes.driver import Amnesia, Driver, Role, node_reports, snapshot
 from chainsim.processes.journal import Journal, Report
-from chainsim.processes.standing import reading, standings
 from consensus.types import NodeId
 
 REPORT_US: Final = 1_000_000
@@ -24,7 +23,7 @@ STEP_US: Final = 250_000
 """A larger jump of the wall clock between two reports means that the clock was set."""
 
 
-class Station(Driver):
+class DeployedDriver(Driver):
     """Driver of a deployed node. Timers and records use the monotonic clock; the node's event
     times, and thus block times, use the wall clock."""
 
@@ -46,17 +45,17 @@ class Station(Driver):
     def opened(cls, folder: Folder, role: Role) -> Iterator[Self]:
         """Locks and opens the node's files. Raises ``Unusable`` and ``OSError``."""
         id_ = role.node.id
-        with folder.occupied(id_) as path, closing(Journal(path)) as journal:
+        with folder.locked(id_) as path, closing(Journal(path)) as journal:
             cls._prepare(folder.path / DATA / id_, id_)
             try:
-                station = cls(folder, role, journal)
+                driver = cls(folder, role, journal)
             except Amnesia as error:
                 raise Unusable(
                     f"{folder.path / DATA / id_}: {error}. {id_} may have forgotten what it "
                     "signed. If its disk is only not mounted, mount it. If it is lost, it needs "
                     f"another key: chainsim node {folder.quoted} --new-key"
                 ) from None
-            yield station
+            yield driver
 
     @staticmethod
     def _prepare(disk: Path, id_: NodeId) -> None:
@@ -78,7 +77,7 @@ class Station(Driver):
         super().stop()
         self._reported = None
         self._report()
-        self.journal.add(reading([self]))
+        self.journal.add(snapshot([self]))
         self.journal.flush()
 
     async def _report_loop(self) -> None:
@@ -88,7 +87,7 @@ class Station(Driver):
             await trio.sleep(REPORT_US / 1e6)
 
     def _report(self) -> None:
-        now_us, nodes = self.now_us(), standings([self])
+        now_us, nodes = self.now_us(), node_reports([self])
         times = now_us, self.clock_us(now_us), wall_clock.cpu_ns() // 1000
         step_us = times[1] - now_us - self._offset_us
         self._offset_us += step_us
