@@ -151,7 +151,9 @@ def spoken(us: int) -> str:
 
 def within(us: int) -> str:
     """Formats an upper bound like ``spoken``, but rounded up, so that it remains a bound."""
-    return spoken(max(us, 100_000))
+    steps = ((172_800, 86_400), (7200, 3600), (120, 60), (10, 1))  # (above, step) in seconds
+    step_us = next((step * 10**6 for above, step in steps if us > above * 10**6), 100_000)
+    return spoken(max(1, -(-us // step_us)) * step_us)
 
 
 def listed(words: list[str]) -> str:

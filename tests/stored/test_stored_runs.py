@@ -54,6 +54,7 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     if run in DIVERGING:
         assert "drawn from the recording" in page
         assert "another version recorded the run" in done.stderr
+    assert ("can't be repeated exactly" in page) == (run == REAL)
     summary = summary_of(run)
 
     paths = {

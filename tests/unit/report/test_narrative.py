@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.checks import CHECKS, ON_REQUEST
 from chainsim.report.narrative import narrative
-from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN, spoken
+from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN, spoken, within
 from chainsim.results.summary import (
     CheckLine,
     ClientLine,
@@ -123,7 +123,7 @@ def test_narrative_of_a_passing_run_reports_answers_waits_and_correct_money() ->
     assert str(narrative(QUIET)) == (
         "In this simulation a network of 4 members kept a common ledger for 61 seconds. No "
         "faults were injected. All 40 transactions got a final answer. Half of the answers came "
-        "within 0.1 seconds, and the longest wait was 0.2 seconds. No money was misplaced: all "
+        "within 0.2 seconds, and the longest wait was 0.2 seconds. No money was misplaced: all "
         "holdings add up and every delivery was paid for. The speeds of machines and connections "
         "are assumptions, and other random delays may give another result."
     )
@@ -304,3 +304,20 @@ def test_every_fault_and_check_has_a_phrase_without_jargon() -> None:
 )
 def test_spoken_durations_round_half_up_to_a_readable_unit(us: int, words: str) -> None:
     assert spoken(us) == words
+
+
+@pytest.mark.parametrize(
+    ("us", "words"),
+    [
+        (0, "0.1 seconds"),
+        (100_001, "0.2 seconds"),
+        (9_900_001, "10 seconds"),
+        (10_000_001, "11 seconds"),
+        (120_000_000, "2 minutes"),
+        (149_000_000, "3 minutes"),
+        (7_200_000_001, "3 hours"),
+        (172_800_000_001, "3 days"),
+    ],
+)
+def test_an_upper_bound_is_never_rounded_down(us: int, words: str) -> None:
+    assert within(us) == words
