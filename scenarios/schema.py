@@ -1,9 +1,8 @@
-"""The shape of a scenario file: immutable structs, one for each table.
+"""The schema of a scenario file: one immutable struct per table.
 
-What is said here of a field is what ``chainsim schema`` prints and what the loader checks.
-Durations are integer microseconds, probabilities parts per million (see ``scenarios.units``).
-The structs hold values that were checked one by one; that they fit together (names that
-exist, a window of two checkpoints) is the business of ``scenarios.loader``.
+``chainsim schema`` prints the field docstrings. Durations are integer microseconds and
+probabilities are parts per million (see ``scenarios.units``). Rules that span several fields are in
+``scenarios.validation``.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ from scenarios.workload import Workload
 
 
 class Calendar(Table, frozen=True, kw_only=True):
-    """Business time."""
+    """Maps virtual time to business days."""
 
     start: datetime.date | None = None
     """Business date of the first DAY_OPEN. Left out: 2026-01-05, or, if the calendar of genesis
@@ -47,26 +46,26 @@ class Consensus(Table, frozen=True, kw_only=True):
     protocol: str = DEFAULT
     """``pbft``, or a protocol of your own as ``package.module:Name``."""
     block_max_txs: Positive = 200
-    """The most transactions in one block."""
+    """Maximum number of transactions in one block."""
     block_interval: Duration = 100_000
     """The shortest time between two proposals of a primary, unless a block is full. A longer one
     gives fewer and larger blocks."""
     checkpoint_interval: Positive = 10
-    """K: validators take a checkpoint every so many blocks."""
+    """K: validators take a checkpoint every K blocks."""
     window: Positive = 20
-    """L: how many blocks may be in progress above the last checkpoint; at least twice
+    """L: the maximum number of blocks in progress above the last checkpoint; at least twice
     ``checkpoint_interval``."""
     request_timeout: Duration = 2_000_000
-    """How long a request may wait for its execution before validators replace the primary. A client
+    """The time a request may wait for execution before validators replace the primary. A client
     sends a request again after the same time."""
     view_change_timeout: Duration = 2_000_000
-    """How long a new view may take until it executes a request, before validators go to the next
+    """The time a new view may take to execute a request, before validators go to the next
     one. It doubles with each view that fails."""
     status_interval: Duration = 1_000_000
-    """How often a validator that lacks messages says so, and asks again; above twice the largest
+    """The interval at which a validator requests missing messages; more than twice the largest
     round trip."""
     signatures: Literal["ed25519", "fast"] = "ed25519"
-    """``ed25519``, or ``fast``: a keyed hash that nobody inside the simulation can forge. Runs are
+    """``ed25519``, or ``fast``: a keyed hash that no simulated node can forge. Runs are
     quicker, and the charged CPU time is the same."""
     tuning: dict[str, Any] | None = None
     """Settings that only this protocol has, if it declares any. PBFT has none."""
@@ -76,11 +75,11 @@ class ConstantLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="c
     """Every message takes ``value`` one way."""
 
     value: Duration
-    """How long each message takes, one way."""
+    """The one-way latency."""
 
 
 class UniformLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="uniform"):
-    """Evenly between ``low`` and ``high``, one way."""
+    """One-way latency, uniform between ``low`` and ``high``."""
 
     low: Duration
     """The shortest latency, one way."""
@@ -94,7 +93,7 @@ class NormalLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="nor
     mean: Duration
     """The mean latency, one way."""
     deviation: Duration
-    """Its standard deviation."""
+    """The standard deviation of the latency."""
 
 
 class LognormalLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="lognormal"):
@@ -103,14 +102,14 @@ class LognormalLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="
     median: Duration
     """The median latency, one way."""
     p99: Duration
-    """Its 99th percentile."""
+    """The 99th percentile of the latency."""
 
 
 class ExponentialLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="exponential"):
     """``floor`` plus an exponential with ``mean``, one way."""
 
     mean: Duration
-    """The mean of what is added to ``floor``."""
+    """The mean of the delay added to ``floor``."""
     floor: Duration = 0
     """The shortest latency, one way."""
 
@@ -130,9 +129,9 @@ class MatrixLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="mat
     """Latencies between cities. A pair that is given in one direction only holds in both."""
 
     measured: Literal["one-way", "round-trip"]
-    """What the times are of."""
+    """Whether the times are one-way or round-trip."""
     pairs: tuple[LatencyPair, ...]
-    """Every two cities."""
+    """A latency for every pair of cities."""
 
 
 Latency = (
@@ -151,7 +150,7 @@ class Network(Table, frozen=True, kw_only=True):
     latency: Annotated[str | Latency, takes_file("latency")] = "pakistan-gulf"
     """A shipped matrix of cities by its name, or a table with a ``kind`` of distribution."""
     jitter: Probability = 100_000
-    """How much a message is delayed beyond its latency: this share of the latency, times an
+    """Extra delay per message: this share of the latency, times an
     exponential draw."""
     loss: Probability = 0
     """The share of messages that are lost."""
@@ -160,7 +159,7 @@ class Network(Table, frozen=True, kw_only=True):
     reorder: Probability = 0
     """The share of messages that take a second latency, so that later ones overtake them."""
     bandwidth: Bandwidth = 100_000_000
-    """Of each sender's network card: its messages leave one after the other."""
+    """The bandwidth of each sender's network card, which sends one message at a time."""
 
 
 class Cpu(Table, frozen=True, kw_only=True):
@@ -178,41 +177,41 @@ class Disk(Table, frozen=True, kw_only=True):
     """Modelled disk."""
 
     fsync: Duration = 2000
-    """How long one fsync takes."""
+    """The duration of one fsync."""
     rewrite_after: Positive = 512
-    """How many blocks and transactions a validator appends to its file of blocks before it compacts
+    """Number of blocks and transactions a validator appends to its block file before it compacts
     the file, at the next stable checkpoint."""
 
 
 class Validator(Table, frozen=True, kw_only=True):
-    """One validator; several of one file share nothing but the network."""
+    """A node that votes in consensus and keeps the ledger."""
 
     id: Name
-    """Its name in the scenario, the summary and the trace."""
+    """The node's id in the scenario, the summary and the trace."""
     name: str = ""
-    """What it is called in full, for people."""
+    """The full name, for display."""
     role: Role = "other"
-    """Which institution it is. Faults (``role:exchange``) and ``halt_alone_never`` refer to it."""
+    """The kind of institution. Faults (``role:exchange``) and ``halt_alone_never`` refer to it."""
     city: str = "islamabad"
-    """Where it runs: latencies of a city matrix depend on it."""
+    """The node's location, which selects its latencies in a city matrix."""
     owner: str = ""
-    """Who controls it, if several validators have one owner: ``chainsim seats`` counts them."""
+    """The controlling entity; ``chainsim seats`` counts validators by owner."""
 
 
 class Observer(Validator, frozen=True, kw_only=True):
-    """A node without a vote: it executes all that validators do, or (``light``) nothing."""
+    """A node without a vote: it executes every block, or (``light``) nothing."""
 
     light: bool = False
-    """It executes nothing and keeps no ledger; it accepts only what is proven to it, and can never
+    """A light observer keeps no ledger, accepts only data with a proof, and can never
     become a validator."""
     watch: tuple[str, ...] = ()
-    """Of a light observer: the accounts and parties whose balances and receipts it asks for."""
+    """The accounts and parties whose balances and receipts a light observer requests."""
     max_age: Duration = 1_209_600_000_000
-    """Of a light observer: the oldest checkpoint from which it continues."""
+    """The maximum age of a checkpoint from which a light observer continues."""
 
 
 class Scenario(Table, frozen=True, kw_only=True):
-    """A whole scenario file."""
+    """A complete scenario file."""
 
     schema: Literal[1] = 1
     """The version of this format."""
@@ -221,15 +220,15 @@ class Scenario(Table, frozen=True, kw_only=True):
     title: str = ""
     """One line that says what happens."""
     description: str = ""
-    """What the scenario shows, and why it matters."""
+    """A longer explanation of the scenario and its purpose."""
     tags: tuple[Name, ...] = ()
-    """Words by which ``chainsim list --tag`` finds it."""
+    """Keywords for ``chainsim list --tag``."""
     seed: Annotated[int, msgspec.Meta(ge=0, le=2**63 - 1)] = 1
-    """All chance in a run follows from it: one seed, one execution."""
+    """The seed of all randomness: equal seeds give equal executions."""
     duration: Duration
     """Virtual time at which the run ends at the latest. It ends sooner once all work is done."""
     calendar: Calendar = Calendar()
-    """Business time."""
+    """The mapping of virtual time to business days."""
     consensus: Consensus = Consensus()
     """The protocol and its settings."""
     network: Network = Network()
@@ -239,19 +238,18 @@ class Scenario(Table, frozen=True, kw_only=True):
     disk: Disk = Disk()
     """The modelled disk."""
     validators: tuple[Validator, ...]
-    """Who validates, in the order in which they become primary; or a number."""
+    """The validators in proposer order, or their number."""
     cities: tuple[str, ...] = ()
-    """Where validators run that name no city: the first in the first one, and so on, in turn. Left
-    out: in islamabad."""
+    """Cities assigned in rotation to validators that name none. Default: islamabad."""
     observers: tuple[Observer, ...] = ()
     """Nodes that follow the chain without a vote. ``add-validator`` can make one a validator,
     unless it is a light one."""
     genesis: GenesisSpec = GenesisSpec()
-    """What the ledger holds before the first block."""
+    """The ledger's state before the first block."""
     workload: tuple[Workload, ...] = ()
-    """What clients do."""
+    """The transactions that clients submit."""
     faults: tuple[Fault, ...] = ()
-    """What goes wrong."""
+    """The faults to inject."""
     expect: Expect = Expect()
     """The expected outcome of the run."""
     explore: Explore | None = None
@@ -259,30 +257,30 @@ class Scenario(Table, frozen=True, kw_only=True):
 
 
 def seats(scenario: Scenario) -> list[Validator]:
-    """The validators whose tables could be read (all of them, of a scenario that loaded)."""
+    """Return the validators, skipping entries that failed to parse."""
     validators = entries("validators", scenario.validators, Validator)
     return [validator for _, validator in validators if whole(validator.id)]
 
 
 def followers(scenario: Scenario) -> list[Observer]:
-    """The observers that execute everything, of those whose tables could be read."""
+    """Return the full (not light) observers, skipping entries that failed to parse."""
     observers = entries("observers", scenario.observers, Observer)
     return [o for _, o in observers if whole(o.id) and o.light is not True]
 
 
 def light_observers(scenario: Scenario) -> list[Observer]:
-    """The observers that execute nothing, of those whose tables could be read."""
+    """Return the light observers, skipping entries that failed to parse."""
     observers = entries("observers", scenario.observers, Observer)
     return [o for _, o in observers if whole(o.id) and o.light is True]
 
 
 def ledger_nodes(scenario: Scenario) -> list[Validator]:
-    """All who keep the ledger: validators in proposer order, then observers (no light ones)."""
+    """Return the nodes that keep a ledger: validators in proposer order, then full observers."""
     return [*seats(scenario), *followers(scenario)]
 
 
 def selected(scenario: Scenario, selector: str) -> list[str] | None:
-    """Those of ``ledger_nodes`` that a fault's selector is sure to mean; None: the run decides."""
+    """Return the ids of the ledger nodes that a selector picks; None if the run decides."""
     kind, _, value = selector.partition(":")
     if selector == "primary" or (kind == "random" and value):
         return None
@@ -292,5 +290,5 @@ def selected(scenario: Scenario, selector: str) -> list[str] | None:
 
 
 def client_id(party: str, validators: Collection[str]) -> str:
-    """The node that speaks for a party: of one that is a validator too, its desk."""
+    """Return a party's client node id; it ends in ``.desk`` if the party is also a validator."""
     return f"{party}.desk" if party in validators else party

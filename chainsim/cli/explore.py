@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 
 STRATEGIES: Final = ("random", "swarm", "twins", "byzzfuzz", "pct", "coverage")
 SAVED: Final = 10
-"""Groups of failures whose first run is saved."""
+"""Maximum number of failure groups that are saved as runs after a sweep."""
 SHRINK_S: Final = 60.0
-"""What shrinking one find may take."""
-MOST_SEED: Final = 2**63 - 1
-MOST_VALIDATORS: Final = 512
+"""The time limit for shrinking one failure."""
+MAX_SEED: Final = 2**63 - 1
+MAX_VALIDATORS: Final = 512
 
 
 @click.command("explore")
@@ -79,9 +79,9 @@ MOST_VALIDATORS: Final = 512
 @options.overrides("Change a value of the base.")
 @click.option("--sizes", metavar="4,5,7", help="Draw the number of validators from these.")
 @click.option("--kinds", metavar="A,B", help="Only these kinds of faults.")
-@click.option("--behaviours", metavar="A,B", help="Only these behaviours of hostile validators.")
+@click.option("--behaviours", metavar="A,B", help="Only these behaviours of Byzantine validators.")
 @click.option(
-    "--shrink/--no-shrink", default=True, help="Shrink the first find of each class of failure."
+    "--shrink/--no-shrink", default=True, help="Shrink the first run of each class of failure."
 )
 @click.option(
     "--spec/--no-spec",
@@ -91,7 +91,7 @@ MOST_VALIDATORS: Final = 512
 @click.option(
     "--save-regressions",
     is_flag=True,
-    help="Copy the first find of each class to regressions/, which the tests run.",
+    help="Copy the first run of each class to regressions/, which the tests run.",
 )
 @options.as_json
 @options.out("Where failing runs and the journal go.")
@@ -152,10 +152,10 @@ def command(
     for job in plans:
         refuse_if_nothing_to_draw(job, first, exact_sizes=bool(sizes or job.base.explore))
     reports: list[SweepReport] = []
-    with _executor(where, jobs, twice=twice) as (executor, room):
+    with _executor(where, jobs, twice=twice) as (executor, workers):
         for job, row in zip(plans, rows, strict=True):
             share_s = (deadline_s - _now_s()) / (len(plans) - len(reports))
-            done = _sweep(job, row, first, last, executor, room, share_s, resume, out)
+            done = _sweep(job, row, first, last, executor, workers, share_s, resume, out)
             reports.append(done)
             if done.interrupted or (done.failures and stop_on_failure):
                 break
@@ -185,7 +185,7 @@ def _executor(where: str, jobs: int, *, twice: bool) -> Iterator[tuple[Executor,
 
 
 def specified(base: Scenario) -> tuple[str, ...]:
-    """The further check that ``--spec`` asks for. Raises ``Refused`` for another protocol."""
+    """Return the optional check that ``--spec`` enables. Raises ``Refused`` if there is none."""
     from chainsim.explore.sweep.outcome import judges
 
     found = judges(base)
@@ -196,7 +196,7 @@ def specified(base: Scenario) -> tuple[str, ...]:
 
 
 def refuse_if_nothing_to_draw(job: Job, seed: int, *, exact_sizes: bool) -> None:
-    """Raises ``Refused`` if the strategy can't do anything with some size of the base."""
+    """Raise ``Refused`` if the strategy can't draw faults for one of the model's sizes."""
 
     from chainsim.explore.generate.budget import CantDraw
     from chainsim.explore.generate.environment import size_problem
@@ -299,18 +299,18 @@ def _show(reports: list[SweepReport], *, as_json: bool) -> None:
 
 
 def seed_range(text: str) -> tuple[int, int]:
-    """``1000`` is 0 to 999, ``500:600`` is 500 to 599, as (first, last + 1)."""
+    """Parse ``N`` (from 0) or ``N:M`` into a half-open range of seeds."""
     found = re.fullmatch(r"([0-9]{1,19})(?::([0-9]{1,19}))?", text)
     if found is None:
         raise Refused(f'--seeds: wanted N or N:M, like 1000 or 500:600, got "{text}"')
     first, last = (0, int(found[1])) if found[2] is None else (int(found[1]), int(found[2]))
-    if not first < last <= MOST_SEED:
+    if not first < last <= MAX_SEED:
         raise Refused(f'--seeds: "{text}" holds no seeds')
     return first, last
 
 
 def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
-    """Every combination of the values, the last option changing fastest; one empty one of none."""
+    """Expand ``--vary`` options into every combination of values, the last changing fastest."""
     choices: dict[str, list[str]] = {}
     for option in vary:
         path, equals, values = option.partition("=")
@@ -331,7 +331,7 @@ def restricted(
     *,
     fixed_size: bool,
 ) -> FaultModel:
-    """The model with what the options say. Raises ``Refused``.
+    """Validate the fault model and override it with command-line options. Raises ``Refused``.
 
     ``fixed_size``: the number of validators is varied, so that it can't be drawn too.
     """
@@ -356,6 +356,6 @@ def restricted(
 
 
 def _size(text: str) -> int:
-    if not text.strip().isdecimal() or not 1 <= int(text) <= MOST_VALIDATORS:
+    if not text.strip().isdecimal() or not 1 <= int(text) <= MAX_VALIDATORS:
         raise Refused(f'--sizes: wanted numbers of validators, like 4,5,7, got "{text}"')
     return int(text)

@@ -1,4 +1,4 @@
-"""``chainsim mutants``: planted bugs, looked for by exploring alone."""
+"""``chainsim mutants``: mutation testing of the explorer and the checks."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from chainsim.explore.mutation.table import BugTable
 
 BEST: Final = "swarm"
-"""The strategy of the quick pass: that found most, soonest, in the last full table."""
+"""The default strategy: it detects the most mutants with the fewest seeds."""
 QUICK: Final = (2_000, 1)
-"""Seeds of a sweep, and sweeps: a pass of some minutes."""
+"""Default (seeds per sweep, sweeps); takes minutes."""
 FULL: Final = (10_000, 5)
-"""What the table of docs/internals/testing.md takes: hours."""
+"""(Seeds per sweep, sweeps) with ``--full``; takes hours."""
 
 
 @click.command("mutants")
@@ -48,16 +48,14 @@ FULL: Final = (10_000, 5)
     help=f"May be repeated.  [default: {BEST}]",
 )
 @click.option("--without", metavar="A,B", help="Count as if these properties were switched off.")
-@click.option(
-    "--module", default="", help="The module that plants the bugs.  [default: tests.mutants]"
-)
+@click.option("--module", default="", help="The module with the mutants.  [default: tests.mutants]")
 @options.overrides("Change a value of the scenarios in which bugs are looked for.")
 @click.option(
     "--shrink/--no-shrink",
     default=None,
     help="Also print the smallest scenario that shows each.  [default: only its size, with --full]",
 )
-@click.option("--fresh", is_flag=True, help="Start --full anew instead of continuing.")
+@click.option("--fresh", is_flag=True, help="Restart --full instead of resuming.")
 @click.option(
     "--from",
     "source",
@@ -85,12 +83,11 @@ def command(
     as_json: bool,
     out: Path,
 ) -> int:
-    """Plant known bugs one at a time, in memory, and explore until each is found.
+    """Apply known bugs (mutants) one at a time, in memory, and explore until each is detected.
 
-    Bugs of consensus are looked for in one base scenario, and bugs of the ledger in another one
-    with a coupon day. Each sweep takes its own range of seeds; the median says how many a bug
-    needs. --full keeps its results, and the same command continues. Exits with 1 if a bug isn't
-    found.
+    Consensus mutants use one base scenario, ledger mutants another with a coupon day. Each sweep
+    has its own range of seeds; the table gives the median number needed. --full keeps a journal and
+    resumes from it. Exits with 1 if a mutant survives.
     """
     from chainsim.explore import mutants as planting
     from chainsim.explore.generate.model import model_of
@@ -110,7 +107,7 @@ def command(
         return _show(_saved(source).without(off), as_json=as_json, texts=bool(shrink))
     module = module or planting.MODULE
     mutants = planting.load(module)
-    # Those of the whole module, whatever is chosen of it.
+    # Load every mutant's base, so that --only doesn't change the journal's identity.
     bases = {name: load(name, overrides) for name in sorted({m.base for m in mutants.values()})}
     default_seeds, default_sweeps = FULL if full else QUICK
     first, last = (0, default_seeds) if seeds is None else seed_range(seeds)
@@ -127,7 +124,7 @@ def command(
     )
     chosen = _chosen(mutants, only)
     journal = HuntJournal(folder_of(out, plan) / NAME if full else None, fresh=fresh)
-    interrupted = _hunt(plan, chosen, journal)
+    interrupted = _search(plan, chosen, journal)
     if plan.shrink and not interrupted:
         _shrink(plan, chosen, journal)
     table = table_of(plan, chosen, journal)
@@ -136,9 +133,6 @@ def command(
             save.write_bytes(encoded(table))
     code = _show(table.without(off), as_json=as_json, texts=bool(shrink))
     return ExitCode.INTERRUPTED if interrupted else code
-
-
-# -- what is asked ---------------------------------------------------------------------
 
 
 def _chosen(mutants: dict[int, Mutant], only: str | None) -> list[Mutant]:
@@ -154,7 +148,7 @@ def _chosen(mutants: dict[int, Mutant], only: str | None) -> list[Mutant]:
 
 
 def _checks(text: str | None) -> frozenset[str]:
-    """Properties that are switched off."""
+    """Parse ``--without`` into the names of disabled checks."""
     if text is None:
         return frozenset()
     from chainsim.checks import CHECKS, ON_REQUEST
@@ -163,11 +157,8 @@ def _checks(text: str | None) -> frozenset[str]:
     return frozenset(options.names("--without", text, (*CHECKS, *ON_REQUEST, BROKEN)))
 
 
-# -- what is done ----------------------------------------------------------------------
-
-
-def _hunt(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> bool:
-    """Hunts what isn't done yet; True if somebody interrupted it."""
+def _search(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> bool:
+    """Run the mutant searches that the journal lacks; return whether they were interrupted."""
     from chainsim.cli.sweeping import watching_sweep
     from chainsim.explore.mutation.campaign import hunt_all
     from chainsim.explore.sweep.runner import executor_for
@@ -195,9 +186,6 @@ def _shrink(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> None:
         output.note(f"{mutant.number:>2} {mutant.name}: {sizes}")
 
 
-# -- what is shown ---------------------------------------------------------------------
-
-
 def _saved(source: Path) -> BugTable:
 
     from chainsim.explore.mutation.table import BugTable
@@ -205,7 +193,7 @@ def _saved(source: Path) -> BugTable:
     try:
         return msgspec.json.decode(source.read_bytes(), type=BugTable)
     except (msgspec.DecodeError, OSError) as error:
-        raise Refused(f"{source} isn't a table of planted bugs: {error}") from None
+        raise Refused(f"{source} isn't a table of mutants: {error}") from None
 
 
 def _show(table: BugTable, *, as_json: bool, texts: bool) -> ExitCode:

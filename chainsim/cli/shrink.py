@@ -52,14 +52,14 @@ def command(
     if save_regressions:
         origin = f"shrink {source.as_posix()}: {_detail(small)}"
         keep_regression(small.scenario, small.check, origin)
-    _tell(small, target, before=(len(scenario.faults), len(scenario.validators)), as_json=as_json)
+    _show(small, target, before=(len(scenario.faults), len(scenario.validators)), as_json=as_json)
 
 
 def _detail(small: Shrunk) -> str:
     return next(found.detail for found in small.outcome.found if found.check == small.check)
 
 
-def _tell(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool) -> None:
+def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool) -> None:
     faults, validators = len(small.scenario.faults), len(small.scenario.validators)
     if as_json:
         result = {

@@ -1,19 +1,11 @@
-"""Exploring: runs one base scenario under many seeds, each with other random faults.
+"""Searches for failures by running a base scenario under many seeds, each with random faults.
 
-    model       what may go wrong: the fault model, and what is drawn from it
-    drawing     one drawer for each kind of fault
-    strategies  pure functions (base, model, seed) -> Scenario: `random` and `swarm`; others have
-                their own modules: `twin_rounds`, `byzzfuzz`, `priorities` (pct), `guided`
-                (coverage)
-    states      what counts as a protocol state, for `coverage`
-    outcome     runs one seed and returns its result
-    chunks      what a worker does: runs a chunk of seeds and sums them up
-    runner      a sweep: chunks on an executor, merged in order of seeds
-    executors   where chunks run: here, in processes, on a `cluster`; once, or `twice`
-    journal     the finished seeds of a sweep, so that an interrupted one can be continued
-    finds       groups failures and saves them as runs
-    shrink      finds a smaller scenario with the same failure; `passes` are its steps
-    planting    planted bugs, which live outside the packages (tests/mutants)
+Each subpackage imports only those listed before it:
 
-Seeds are independent of each other: seed i gives the same run whatever the number of jobs.
+- ``generate``: pure functions from (base scenario, fault model, seed) to a scenario
+- ``sweep``: runs ranges of seeds on an executor, journals results and groups failures
+- ``shrink``: minimises a failing scenario, and finds when its failure became likely
+- ``mutation``: measures how many seeds it takes to detect each known bug (``mutants``)
+
+A seed gives the same run regardless of the number of workers.
 """

@@ -1,4 +1,4 @@
-"""Planted bugs: finds their table, and patches one into the code of this process.
+"""Loads tables of mutants (deliberate bugs) and applies one to the running process.
 
 A mutant is a context manager that swaps functions in memory and puts them back; no file is
 edited. Mutants live outside the packages (``tests.mutants`` by default), in a module with a table
@@ -19,7 +19,7 @@ from chainsim.exit_codes import Refused
 MODULE: Final = "tests.mutants"
 TABLE: Final = "MUTANTS"
 BASE: Final = "explore-base"
-"""The scenario in which a bug is looked for unless its row names another."""
+"""The default base scenario for detecting a mutant."""
 
 
 class NoMutants(Refused):
@@ -27,20 +27,20 @@ class NoMutants(Refused):
 
 
 class Mutant(msgspec.Struct, frozen=True, kw_only=True):
-    """A planted bug: a row of docs/internals/testing.md."""
+    """A deliberate bug that exploring should detect."""
 
     number: int
     name: str
     breaks: str
-    """What it should break: agreement, liveness, money …"""
+    """The property that the mutant should violate, such as agreement."""
     apply: Callable[[], AbstractContextManager[None]] | None = None
     """Swaps the code; None: not applicable yet."""
     base: str = BASE
     """The shipped scenario that exploring starts from."""
     note: str = ""
-    """Why it can't be planted, or what else had to be switched off for it to show."""
+    """The reason why the mutant can't be applied, or other safeguards that it disables."""
     unseen: str = ""
-    """Why exploring doesn't find it, if that is known."""
+    """The reason why exploring misses the mutant, if known."""
 
 
 class Planted(msgspec.Struct, frozen=True):
@@ -56,7 +56,7 @@ def load(module: str = MODULE) -> dict[int, Mutant]:
         table = getattr(import_module(module), TABLE, None)
     except ImportError as error:
         raise NoMutants(
-            f"can't import {module}: {error}; planted bugs come with the sources, not with an "
+            f"can't import {module}: {error}; mutants come with the sources, not with an "
             "installed chainsim: run from the root of a checkout"
         ) from None
     if not isinstance(table, dict) or not table:
@@ -66,7 +66,7 @@ def load(module: str = MODULE) -> dict[int, Mutant]:
 
 @contextmanager
 def planted(what: Planted | None) -> Iterator[None]:
-    """Run the body with the bug planted; None: with the code as it is."""
+    """Apply a mutant for the duration of the context; None leaves the code unchanged."""
     if what is None:
         yield
         return

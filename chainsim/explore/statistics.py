@@ -1,10 +1,7 @@
-"""Statistics of sweeps that end at the first find: the median, and the interval of the rate.
+"""Median and confidence interval for sweeps that stop at their first failure.
 
-The interval is Wilson's (1927; Newcombe 1998, method 3): it stays within 0 and 1 and holds its
-level where finds are few, which is the usual case here. It is a line of arithmetic, so scipy,
-which has it too, is not among the requirements; the standard library has the quantile. Sweeps end
-at a find, so the trials are not fixed in advance; with five finds the interval is an
-approximation, and is meant as one.
+Wilson's interval (1927; Newcombe 1998, method 3) stays within [0, 1] and keeps its level when
+failures are few. It is approximate here, because the number of trials isn't fixed in advance.
 """
 
 from __future__ import annotations
@@ -14,11 +11,11 @@ from statistics import NormalDist, median
 from typing import Final
 
 LEVEL: Final = 0.95
-"""Of the interval."""
+"""The confidence level."""
 
 
 def wilson(finds: int, trials: int) -> tuple[float, float]:
-    """The interval for the chance of a find, given how many of the trials were one."""
+    """Return the 95 % Wilson interval of a probability, given ``finds`` successes in ``trials``."""
     assert 0 <= finds <= trials
     if not trials:
         return 0.0, 1.0
@@ -30,7 +27,7 @@ def wilson(finds: int, trials: int) -> tuple[float, float]:
 
 
 def median_seeds(needed: list[int | None]) -> float | None:
-    """The median number of seeds that sweeps needed; None stands for a sweep without a find.
+    """The median number of seeds that sweeps needed; None stands for a sweep without a failure.
     Returns None if the median lies beyond the seeds that were tried."""
     if not needed:
         return None

@@ -1,4 +1,4 @@
-"""Draws hostile validators: which ones, their behaviour, and whom they deceive."""
+"""Draws Byzantine validators, their behaviours and their targets."""
 
 from __future__ import annotations
 
@@ -34,24 +34,24 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 
-LIES: Final = {"equivocate": 2, "bogus-new-view": 2, "random-mutation": 2}
-"""How often a behaviour is drawn compared with others (1)."""
+WEIGHTS: Final = {"equivocate": 2, "bogus-new-view": 2, "random-mutation": 2}
+"""Relative frequencies of behaviours (default 1)."""
 
 RARE_CHANCE: Final = 50_000
 """The chance (ppm) that one of ``RARE`` replaces the drawn behaviour."""
 LATER_CHANCE: Final = 200_000
-"""The same for ``LATER``, which has more behaviours."""
+"""Probability (ppm) that one of ``LATER`` replaces the drawn behaviour."""
 COALITIONS: Final = 100_000
-"""The chance (ppm) that the hostile validators form a coalition."""
+"""The chance (ppm) that the Byzantine validators form a coalition."""
 
 SINGLE_CHANGE: Final = 500_000
-"""The chance (ppm) that an equivocator or a replayer changes one thing alone."""
+"""Probability (ppm) that an equivocator or replayer makes only one kind of change."""
 SINGLE: Final = 400_000
-"""The chance (ppm) that a hostile validator also sends messages with one wrong field."""
+"""The chance (ppm) that a Byzantine validator also sends messages with one wrong field."""
 USURPS: Final = 150_000
-"""The chance (ppm) that it also opens views that aren't its own."""
+"""Probability (ppm) that a Byzantine validator also announces views that it doesn't lead."""
 FORGES: Final = 500_000
-"""The chance (ppm) that it also forges what justifies proposals, where a protocol has that."""
+"""Probability (ppm) that a Byzantine validator also forges proposal justifications."""
 FORGERIES: Final = (
     ("signers", 1),
     ("prepared_view", 1),
@@ -60,8 +60,7 @@ FORGERIES: Final = (
 )
 """Field and step of ``mutate-round``."""
 ONE_IN: Final = 16
-"""How many of all single changes it makes, each in a copy of its own: more to long messages, which
-are rare, than to votes."""
+"""A ``wrong-field`` validator makes about one in this many of all possible field changes."""
 IGNORED_TYPES: Final = tuple(
     f"{kind.TYPE}."
     for kind in (
@@ -79,16 +78,15 @@ IGNORED_TYPES: Final = tuple(
 
 
 def draw_hostile(draw: Draw) -> list[Fault]:
-    """As many hostile validators as the budget allows, or fewer, each with a behaviour from the
-    start on."""
+    """Draw Byzantine faults, active from the start, for at most ``draw.budget`` validators."""
     if draw.budget < 1 or not draw.stream.chance(draw.model.hostile):
         return []
-    liars = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
+    byzantine = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
     named = any(name in LATER for name in behaviours_of(draw.model))  # else others were asked for
-    if named and len(liars) > 1 and draw.later is not None and draw.later.chance(COALITIONS):
-        members = draw.ordered([id_ for liar in liars for id_ in liar.selectors()])
+    if named and len(byzantine) > 1 and draw.later is not None and draw.later.chance(COALITIONS):
+        members = draw.ordered([id_ for fault in byzantine for id_ in fault.selectors()])
         return [FAULTS[BYZANTINE](nodes=members, behaviour=COALITION)]  # type: ignore[call-arg]
-    return liars
+    return byzantine
 
 
 def _byzantine(draw: Draw) -> Fault:
@@ -98,9 +96,9 @@ def _byzantine(draw: Draw) -> Fault:
     later = [name for name in known if name in LATER]
     common = [name for name in known if name not in UNCOMMON]
     common = common or [*rare, *later] or list(known)
-    weighted = [name for name in common for _ in range(LIES.get(name, 1))]
+    weighted = [name for name in common for _ in range(WEIGHTS.get(name, 1))]
     behaviour = stream.pick(weighted)
-    id_ = draw.betrayed(_leading(draw, behaviour))["node"]
+    id_ = draw.make_byzantine(_leading(draw, behaviour))["node"]
     fields: dict[str, Any] = {"node": id_, "behaviour": behaviour}
     others = [other for other in draw.cast.ids if other != id_]
     if behaviour in ("equivocate", "twins") and stream.chance(700_000):
@@ -123,7 +121,7 @@ def _byzantine(draw: Draw) -> Fault:
 
 
 def _later(draw: Draw, stream: Stream, names: list[str]) -> dict[str, Any]:
-    """One of the behaviours that were added later."""
+    """Draw a behaviour from ``LATER``, with its options."""
     fields: dict[str, Any] = {"behaviour": stream.pick(names)}
     if fields["behaviour"] == "delay-proposals":  # to just under the time-out, and beyond it
         fields["delay"] = draw.cast.timeout_us * stream.pick((2, 3, 5)) // 4
@@ -134,17 +132,15 @@ def _later(draw: Draw, stream: Stream, names: list[str]) -> dict[str, Any]:
 
 
 def _leading(draw: Draw, behaviour: str) -> tuple[str, ...]:
-    """The validators from which a hostile one is picked. Half of the time these are the primaries
-    of the first views, because most attacks are a primary's. View 0 has no NEW-VIEW to attack
-    with."""
+    """Return candidates for a Byzantine validator: half of the time the first primaries, since most
+    attacks need that role. View 0 has no NEW-VIEW to forge."""
     if not draw.stream.chance(500_000):
         return draw.cast.ids
     return draw.cast.ids[behaviour == "bogus-new-view" : draw.cast.f + 2]
 
 
 def _groups(draw: Draw, others: list[str], *, both: bool) -> tuple[tuple[str, ...], ...]:
-    """Two groups of the others. With ``both``, sometimes one or more validators are in both
-    groups."""
+    """Split a validator's peers into two groups, which may overlap if ``both`` is set."""
     stream = draw.stream
     stream.shuffle(others)
     cut = 1 + stream.below(len(others) - 1)
@@ -152,29 +148,33 @@ def _groups(draw: Draw, others: list[str], *, both: bool) -> tuple[tuple[str, ..
     return draw.ordered(others[:cut]), draw.ordered([*others[cut:], *others[:shared]])
 
 
-def with_single_lies(faults: list[Fault], scenario: Scenario, model: FaultModel) -> list[Fault]:
-    """Drawn faults with one thing wrong at a time: some equivocators and replayers change one thing
-    alone, and some hostile validators also send copies of their messages with one wrong field, or
-    open others' views.
+def with_minimal_deviations(
+    faults: list[Fault], scenario: Scenario, model: FaultModel
+) -> list[Fault]:
+    """Add minimal deviations to drawn Byzantine faults: a single kind of equivocation or replay,
+    message copies with one wrong field, usurped views and forged justifications.
 
-    This has a stream of its own, and makes no further validator hostile.
+    This has a stream of its own, and makes no further validator Byzantine.
     """
     stream = Stream(scenario.seed, "explore/single-lies")
     result = [
-        _alone(fault, stream) if isinstance(fault, ByzantineFault) else fault for fault in faults
+        _with_one_change(fault, stream) if isinstance(fault, ByzantineFault) else fault
+        for fault in faults
     ]
-    liars = dict.fromkeys(f.node for f in faults if isinstance(f, ByzantineFault) and f.node)
+    byzantine = dict.fromkeys(f.node for f in faults if isinstance(f, ByzantineFault) and f.node)
     protocol = declaration_of(scenario.consensus.protocol)
     known = possible(behaviours_of(model), protocol)
     ids = [validator.id for validator in scenario.validators]
-    for node in liars:
+    for node in byzantine:
         if "wrong-field" in known and stream.chance(SINGLE):
-            lies: dict[str, Any] = {"changes": single_changes(scenario.consensus.protocol, stream)}
+            options: dict[str, Any] = {
+                "changes": single_changes(scenario.consensus.protocol, stream)
+            }
             if stream.chance(PPM // 2):
                 others = [id_ for id_ in ids if id_ != node]
                 some = stream.sample(others, 1 + stream.below(len(others)))
-                lies["receivers"] = tuple(id_ for id_ in others if id_ in some)
-            result.append(ByzantineFault(node=node, behaviour="wrong-field", **lies))
+                options["receivers"] = tuple(id_ for id_ in others if id_ in some)
+            result.append(ByzantineFault(node=node, behaviour="wrong-field", **options))
         if "usurp-view" in known and stream.chance(USURPS):
             result.append(ByzantineFault(node=node, behaviour="usurp-view"))
         if protocol.justification and "wrong-field" in known and stream.chance(FORGES):
@@ -185,8 +185,8 @@ def with_single_lies(faults: list[Fault], scenario: Scenario, model: FaultModel)
     return result
 
 
-def _alone(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
-    """Half of the time the fault with one change alone, if its behaviour has a choice."""
+def _with_one_change(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
+    """Restrict half of the equivocation and replay faults to one kind of change."""
     if fault.behaviour not in ("equivocate", "stale-replay") or not stream.chance(SINGLE_CHANGE):
         return fault
     change = stream.pick(BEHAVIOURS[fault.behaviour].CHANGES)
@@ -194,7 +194,7 @@ def _alone(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
 
 
 def single_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
-    """Changes of single fields for ``wrong-field``, all equally likely."""
+    """Draw a uniform sample of single-field changes for the ``wrong-field`` behaviour."""
     several = _changes(protocol)
     drawn = {stream.below(len(several)) for _ in range(len(several) // ONE_IN)}
     return tuple(several[place] for place in sorted(drawn))

@@ -11,9 +11,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from chainsim.explore.generate.budget import Budget, CantDraw
-from chainsim.explore.generate.byzantine import with_single_lies
+from chainsim.explore.generate.byzantine import with_minimal_deviations
 from chainsim.explore.generate.drawing import Draw
-from chainsim.explore.generate.environment import ground, round_losses, with_faults
+from chainsim.explore.generate.environment import draw_environment, round_losses, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from consensus.declaration import Declaration
 from consensus.messages import Checkpoint
@@ -30,27 +30,26 @@ MOVES: Final = (
     "view_changes",
     "view",
 )
-"""Fields that ``mutate-round`` may change in messages that change views, as far as they have
-them."""
+"""Fields of view-change messages that ``mutate-round`` may alter, where present."""
 WITHOUT_VIEW: Final = (Checkpoint.TYPE,)
 VIEWS: Final = 4
 """Faults are limited to this many views, from the first one on."""
 NETWORK: Final = 3
-"""Network faults, at most."""
+"""Maximum number of network faults per run."""
 PROCESS: Final = 3
-"""Process faults, at most; all of one validator."""
+"""Maximum number of process faults per run, all at one validator."""
 LENGTHS: Final = (3, 16)
-"""How many time-outs network faults last."""
+"""Minimum and maximum duration of network faults, in time-outs."""
 
 
 def phases(protocol: Declaration) -> tuple[str, ...]:
-    """For network faults; votes are drawn more often than the messages that start a view."""
+    """Return the message types that a network fault may drop, with votes weighted double."""
     proposal, *votes = protocol.agreement
     return (proposal, *votes * 2, *protocol.moves)
 
 
-def lies(protocol: Declaration) -> dict[str, tuple[str, ...]]:
-    """For each phase, the fields that ``mutate-round`` may change."""
+def mutable_fields(protocol: Declaration) -> dict[str, tuple[str, ...]]:
+    """Map each message type to the fields that ``mutate-round`` may alter."""
     proposal, *votes = protocol.agreement
     moves = {
         kind.TYPE: (*(name for name in MOVES if name in kind.__struct_fields__), "all")
@@ -65,9 +64,9 @@ def lies(protocol: Declaration) -> dict[str, tuple[str, ...]]:
 
 
 def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """One to six faults, each in a single round, in the first views."""
+    """Draw one to six faults, each confined to one protocol round of the first views."""
     stream = Stream(seed, "explore/byzzfuzz")
-    scenario = ground(base, model, seed, stream)
+    scenario = draw_environment(base, model, seed, stream)
     if len(scenario.validators) < 2:
         raise CantDraw("byzzfuzz needs at least two validators")
     draw = Draw(stream, cast_of(scenario), model)
@@ -79,14 +78,13 @@ def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     for view in _views(stream, network):
         faults += _network(draw, view, length_us)
     if process:
-        who = draw.betrayed(draw.cast.ids[: draw.cast.f + 2])
+        who = draw.make_byzantine(draw.cast.ids[: draw.cast.f + 2])
         faults += [_process(draw, who, view) for view in _views(stream, process)]
-    return with_faults(scenario, with_single_lies(faults, scenario, model))
+    return with_faults(scenario, with_minimal_deviations(faults, scenario, model))
 
 
 def _views(stream: Stream, count: int) -> list[int]:
-    """A view for each of ``count`` faults, in order. View 0 is frequent; a later view is possible
-    only if a fault may have ended the one before."""
+    """Draw a non-decreasing view number for each of ``count`` faults, favouring view 0."""
     views: list[int] = []
     for _ in range(count):
         last = views[-1] if views else 0
@@ -95,20 +93,19 @@ def _views(stream: Stream, count: int) -> list[int]:
 
 
 def _network(draw: Draw, view: int, length_us: int) -> list[Fault]:
-    """A partition in one round: what is dropped in one phase of a view between two sides."""
+    """Draw a partition that drops the messages of one type in one view."""
     kind = draw.stream.pick(phases(draw.cast.protocol))
     first, second = draw.split()
-    lines = [(first, second), (second, first)]
+    links = [(first, second), (second, first)]
     if draw.stream.chance(300_000):
-        lines = lines[:1]
-    return round_losses(kind, view, lines, length_us)
+        links = links[:1]
+    return round_losses(kind, view, links, length_us)
 
 
 def _process(draw: Draw, who: dict[str, Any], view: int) -> Fault:
-    """A hostile validator changes its messages of one phase in one view, for some or all of the
-    others."""
+    """Draw a Byzantine fault that alters one message type in one view, for some or all peers."""
     stream = draw.stream
-    known = lies(draw.cast.protocol)
+    known = mutable_fields(draw.cast.protocol)
     kind = stream.pick(tuple(known))
     fields: dict[str, Any] = {**who, "behaviour": "mutate-round", "types": (kind,)}
     fields["field"] = stream.pick(known[kind])

@@ -1,7 +1,7 @@
-"""Draws single faults: one drawer for each kind, from one stream.
+"""Draws single faults, with one drawer function per fault kind.
 
-A drawer returns the fields of the scenario's table beyond when it acts. To let exploring use
-a new kind of fault, write its drawer and its line in ``DRAWERS``.
+A drawer returns a fault's fields, usually without its timing. To explore a new kind, write its
+drawer and add it to ``DRAWERS``.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from chainsim.explore.generate import reconfiguration as reseating
+from chainsim.explore.generate import reconfiguration
 from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel, last_beginning_us
 from consensus.declaration import Declaration
 from consensus.messages import Checkpoint, Status
@@ -27,8 +27,8 @@ TRIGGERS: Final[dict[str, int]] = {
     "new-view-entered": 2,
 }
 """Events that a fault may wait for, and the largest number of occurrences at one validator."""
-OWN: Final = 8
-"""The same for milestones that a protocol declares as its own."""
+MAX_MILESTONE_COUNT: Final = 8
+"""Maximum trigger count for a protocol's own milestones."""
 
 _LONGEST_TIMEOUTS: Final = 6
 _OCTAVES: Final = 8
@@ -37,13 +37,12 @@ hundredth of a time-out, about one message trip."""
 
 
 def message_types(protocol: Declaration) -> tuple[str, ...]:
-    """Types of messages that a hostile validator may keep to itself, and lines may mangle."""
+    """Return the message types that a Byzantine validator may withhold or a link may mangle."""
     return (*protocol.agreement, Checkpoint.TYPE, *protocol.moves, Status.TYPE)
 
 
 class Draw:
-    """The random draws of one scenario: the stream, the validators, and the remaining budget of
-    hostile ones."""
+    """State for drawing one scenario's faults: random streams, validators and remaining budget."""
 
     def __init__(
         self,
@@ -57,11 +56,11 @@ class Draw:
         self.rare: Final = rare or stream
         """A stream for rare choices, so that they don't change other draws."""
         self.later: Final = later
-        """A stream for choices that were added later; None: they aren't drawn."""
+        """The stream for coalitions and ``LATER`` behaviours; None disables them."""
         self.cast: Final = cast
         self.model: Final = model
         self.budget = cast.f - len(cast.hostile)
-        """How many more validators may become hostile."""
+        """The number of validators that may still become Byzantine."""
         self.hostile: list[str] = list(cast.hostile)
         self.changes: list[tuple[str, str]] = []
         """Drawn changes of the committee: (kind, validator)."""
@@ -74,7 +73,7 @@ class Draw:
         return [about for each, about in self.changes if each == kind]
 
     def some(self, most: int) -> tuple[str, ...]:
-        """One to ``most`` validators, in the order of primaries; small numbers are more likely."""
+        """Draw one to ``most`` validators, in proposer order; small counts are more likely."""
         count = 1
         while count < most and self.stream.chance(400_000):
             count += 1
@@ -82,40 +81,39 @@ class Draw:
         return self.ordered(chosen)
 
     def ordered(self, ids: list[str]) -> tuple[str, ...]:
-        """These validators in the order of primaries."""
+        """Sort validator ids into proposer order."""
         return tuple(id_ for id_ in self.cast.ids if id_ in ids)
 
     def length_us(self) -> int:
-        """How long a fault lasts."""
+        """Draw a fault's duration."""
         longest_us = self.cast.timeout_us * _LONGEST_TIMEOUTS
         length_us = longest_us * self.stream.between(512, 1024) // 1024
         return max(1_000, length_us >> self.stream.below(_OCTAVES))
 
     def moment_us(self) -> int:
-        """When a fault begins. Most faults begin soon after one of a few common moments, because
-        together they break what withstands each of them alone."""
+        """Draw a fault's start time. Most cluster around a few moments, so that faults overlap."""
         if self.stream.chance(300_000):
             return 1 + self.stream.below(self.begin_us)
         within_us = max(1, self.cast.timeout_us * 2 >> self.stream.below(6))
         return 1 + self.stream.pick(self._centres) + self.stream.below(within_us)
 
     def victims(self) -> dict[str, Any]:
-        """``node`` or ``nodes``: ids, or the primary at that moment."""
+        """Draw a fault's ``node`` or ``nodes`` field: validator ids, or ``primary``."""
         if self.stream.chance(250_000):
             return {"node": "primary"}
         chosen = self.some(len(self.cast.ids))
         return {"node": chosen[0]} if len(chosen) == 1 else {"nodes": chosen}
 
     def split(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
-        """The validators in two non-empty groups of any sizes."""
+        """Split the validators randomly into two non-empty groups."""
         ids = list(self.cast.ids)
         self.stream.shuffle(ids)
         cut = 1 + self.stream.below(len(ids) - 1)
         return self.ordered(ids[:cut]), self.ordered(ids[cut:])
 
-    def betrayed(self, among: tuple[str, ...] = ()) -> dict[str, Any]:
-        """``node``: a validator that counts as hostile from now on, if possible one of ``among``.
-        Uses up one place of the budget, which must be left."""
+    def make_byzantine(self, among: tuple[str, ...] = ()) -> dict[str, Any]:
+        """Spend one unit of budget to make a validator Byzantine, preferring one of ``among``;
+        return it as a fault's ``node`` field."""
         clean = [id_ for id_ in self.cast.ids if id_ not in self.hostile]
         clean = [id_ for id_ in clean if id_ in among] or clean
         victim = self.stream.pick(clean)
@@ -124,7 +122,7 @@ class Draw:
         return {"node": victim}
 
     def ends(self) -> dict[str, Any]:
-        """``from``, ``to`` or both, of a line."""
+        """Draw a link fault's ``from`` field, ``to`` field, or both."""
         which = self.stream.below(3)
         fields: dict[str, Any] = {}
         if which != 1:
@@ -136,7 +134,7 @@ class Draw:
 
 def _crash(draw: Draw) -> dict[str, Any]:
     if draw.budget > 0 and draw.stream.chance(100_000):
-        return {**draw.betrayed(), "mode": "amnesia"}
+        return {**draw.make_byzantine(), "mode": "amnesia"}
     return draw.victims()
 
 
@@ -152,7 +150,7 @@ def _partition(draw: Draw) -> dict[str, Any]:
 
 
 def _link(draw: Draw) -> dict[str, Any]:
-    """Loss, delay, copies, reordering or damage on a line."""
+    """Draw loss, delay, duplication, reordering or corruption on a link."""
     stream = draw.stream
     fields = draw.ends()
     changes = stream.sample(
@@ -173,7 +171,7 @@ def _flapping(draw: Draw) -> dict[str, Any]:
 
 
 def _mangle(draw: Draw) -> dict[str, Any]:
-    """One thing done to some messages of one type, or of all."""
+    """Draw a fault that drops, delays, duplicates, replays or corrupts matching messages."""
     stream = draw.stream
     fields = draw.ends() if stream.chance(500_000) else {}
     protocol = draw.cast.protocol
@@ -193,8 +191,8 @@ def _mangle(draw: Draw) -> dict[str, Any]:
         case _:
             fields["type"] = kind
             names = protocol.types[kind].__struct_fields__
-            telling = tuple(name for name in names if name in _TELLING) or names
-            fields["corrupt"] = stream.pick(telling if stream.chance(700_000) else names)
+            semantic = tuple(name for name in names if name in _SEMANTIC_FIELDS) or names
+            fields["corrupt"] = stream.pick(semantic if stream.chance(700_000) else names)
     return fields
 
 
@@ -204,13 +202,13 @@ def _power_loss(draw: Draw) -> dict[str, Any]:
 
 
 def _bit_rot(draw: Draw) -> dict[str, Any]:
-    """Always uses up the budget of hostile validators, whatever is damaged: a validator that lost
-    blocks needs others that have them."""
+    """Draw disk corruption. Damaged blocks use the Byzantine budget too, because enough peers must
+    keep intact copies."""
     area = draw.stream.pick(("log", "blocks"))
-    return {**draw.betrayed(), "area": area, "records": 1 + draw.stream.below(3)}
+    return {**draw.make_byzantine(), "area": area, "records": 1 + draw.stream.below(3)}
 
 
-_TELLING: Final = ("view", "sequence", "digest", "stable", "executed")
+_SEMANTIC_FIELDS: Final = ("view", "sequence", "digest", "stable", "executed")
 """Fields whose damage changes the meaning of a message instead of making it invalid."""
 
 DRAWERS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
@@ -226,18 +224,18 @@ DRAWERS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
     "flapping": _flapping,
     "mangle": _mangle,
     "slow-fsync": lambda draw: {**draw.victims(), "factor": PPM * draw.stream.pick((5, 50))},
-    "lost-fsync": Draw.betrayed,
+    "lost-fsync": Draw.make_byzantine,
     "torn-write": Draw.victims,
     "bit-rot": _bit_rot,
     "full": Draw.victims,
     "power-loss": _power_loss,
-    "add-validator": reseating.add,
-    "remove-validator": reseating.remove,
-    "revoke-licence": reseating.revoke,
-    "rotate-key": reseating.rotate,
-    "proactive-recovery": reseating.recover,
+    "add-validator": reconfiguration.add,
+    "remove-validator": reconfiguration.remove,
+    "revoke-licence": reconfiguration.revoke,
+    "rotate-key": reconfiguration.rotate,
+    "proactive-recovery": reconfiguration.recover,
 }
-"""What can be drawn, by kind; hostile validators are drawn in ``liars``."""
+"""Drawer functions by fault kind; the module ``byzantine`` draws Byzantine faults."""
 
 _WEIGHTS: Final = {
     "partition": 6,
@@ -245,34 +243,34 @@ _WEIGHTS: Final = {
     "link": 4,
     "isolate": 4,
     "crash": 4,
-    **dict.fromkeys(("add-validator", "rotate-key", "proactive-recovery", *reseating.LEAVING), 1),
+    **dict.fromkeys(
+        ("add-validator", "rotate-key", "proactive-recovery", *reconfiguration.LEAVING), 1
+    ),
 }
-"""How often a kind is drawn compared with others (2). Faults that split quorums are the most
-effective; changes of the committee cost a dozen blocks each."""
+"""Relative frequencies of kinds (default 2). Faults that split quorums find the most bugs; a
+reconfiguration costs a dozen blocks."""
 
 COSTLY: Final = ("lost-fsync", "bit-rot")
-"""Kinds that use up the budget of hostile validators; without any left, a crash is drawn
-instead."""
+"""Kinds that use the Byzantine budget; once it is spent, a crash is drawn instead."""
 
 NEED_CRASH: Final = ("slow-fsync", "lost-fsync", "torn-write", "bit-rot")
 """Kinds that matter most when the machine goes down, so a crash is often drawn with them."""
 
 
 def weighted(kinds: Iterable[str]) -> list[str]:
-    """Each kind as often as it is to be drawn compared with the others."""
+    """Repeat each fault kind according to its weight, for a uniform pick."""
     return [kind for kind in kinds for _ in range(_WEIGHTS.get(kind, 2))]
 
 
 def drawn_kinds(model: FaultModel) -> tuple[str, ...]:
-    """Kinds that the model allows and that exist, hostile validators included."""
+    """Return the drawable fault kinds that the model allows, including ``byzantine``."""
     known = (*(kind for kind in DRAWERS if kind in FAULTS), BYZANTINE)
     return tuple(kind for kind in known if not model.kinds or kind in model.kinds)
 
 
 def draw_faults(draw: Draw, kind: str) -> list[Fault]:
-    """One fault of ``kind``, and the crash that it needs if any. Each stays within the budget and
-    ends."""
-    if (kind in COSTLY and draw.budget < 1) or not reseating.may_change(draw, kind):
+    """Draw one temporary fault of ``kind`` within the budget; a disk fault often adds a crash."""
+    if (kind in COSTLY and draw.budget < 1) or not reconfiguration.may_change(draw, kind):
         kind = "crash"
     fields = DRAWERS[kind](draw)
     victims: dict[str, Any] = {k: v for k, v in fields.items() if k in ("node", "nodes")}
@@ -295,7 +293,7 @@ def _timed(draw: Draw, kind: str, fields: dict[str, Any]) -> Fault:
         return FAULTS[kind](**fields)
     if kind != "late-start":
         fields["downtime" if kind == "restart" else "for_"] = draw.length_us()
-    # What a late start waits for might never happen without those who wait.
+    # The trigger of a late start might never fire without the nodes that wait for it.
     if kind != "late-start" and stream.chance(draw.model.triggered):
         fields["when"] = _trigger(draw, fields)
     else:
@@ -307,7 +305,7 @@ def _trigger(draw: Draw, fields: dict[str, Any]) -> When:
     """An event at a validator for a fault to wait for, often at the validator that the fault
     hits."""
     stream = draw.stream
-    triggers = TRIGGERS | dict.fromkeys(draw.cast.protocol.milestones, OWN)
+    triggers = TRIGGERS | dict.fromkeys(draw.cast.protocol.milestones, MAX_MILESTONE_COUNT)
     event = stream.pick(tuple(triggers))
     victims = (*fields.get("nodes", ()), *filter(None, [fields.get("node")]))
     node: str | None = None

@@ -1,4 +1,4 @@
-"""The first step of all strategies: the base scenario with a seed, a size, a disk and a network."""
+"""Steps shared by all strategies: drawing size, disk, network and traffic, and adding faults."""
 
 from __future__ import annotations
 
@@ -24,20 +24,20 @@ SLOWNESS: Final = (1, 2, 4, 8)
 """The longest latency of a slow network, in halves of a time-out. A view takes at least six
 latencies to execute a request, so that time-outs must double two to four times."""
 STEADY: Final = 32
-"""For so many time-outs after the last fault may begin, steady traffic goes on: longer than the
-bound within which each client must be served, though one leader in a row is hostile."""
+"""Duration of steady traffic after the fault window, in time-outs. It exceeds a client's progress
+bound even if one primary is Byzantine."""
 LATENCIES: Final = 8
-"""A time-out that is shorter than so many latencies must double until it isn't."""
+"""The number of message latencies that a time-out must cover for a view to succeed."""
 CENSOR: Final = "censor"
 CASH: Final = "PKR"
-"""What the steady traffic moves."""
+"""The asset that steady traffic transfers."""
 
 
-Line = tuple[tuple[str, ...], tuple[str, ...]]
+LinkEnds = tuple[tuple[str, ...], tuple[str, ...]]
 """(senders, receivers)."""
 
 
-def ground(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
+def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
     """Return the base with a seed and a drawn size, fsync time and network speed.
 
     The base keeps its faults, and its size if the drawn one doesn't fit. Expectations of particular
@@ -73,7 +73,7 @@ def size_problem(base: Scenario, n: int) -> str:
 
 
 def _slowed(scenario: Scenario, model: FaultModel) -> Scenario:
-    """Sometimes with a network that is slower than the time-outs."""
+    """With probability ``model.slow``, raise the latency to between 0.5 and 4 time-outs."""
     stream = Stream(scenario.seed, "explore/slow")
     if not stream.chance(model.slow):
         return scenario
@@ -86,12 +86,14 @@ def _slowed(scenario: Scenario, model: FaultModel) -> Scenario:
 
 
 def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
-    """Sometimes with a further transfer before each time-out, until long after the faults. Always
-    if a validator ignores a client, because only others' requests can hide that, and on a slow
-    network, because only later requests show whether time-outs stay long enough."""
+    """With probability ``model.steady``, add regular transfers until long after the faults.
+
+    Unless that probability is zero, they are always added with a censor, which hides behind other
+    clients' requests, and on a slow network, where they test that time-outs stay long enough.
+    """
     stream = Stream(scenario.seed, "explore/steady")
     cast = cast_of(scenario)
-    censored = any(_ignores(fault) for fault in scenario.faults)
+    censored = any(_is_censor(fault) for fault in scenario.faults)
     latency = scenario.network.latency
     high_us = latency.high if isinstance(latency, UniformLatency) else 0
     slow = 2 * high_us >= cast.timeout_us
@@ -112,13 +114,15 @@ def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
     return scenario if problems(msgspec.structs.replace(busier, faults=())) else busier
 
 
-def _ignores(fault: Fault) -> bool:
+def _is_censor(fault: Fault) -> bool:
     return getattr(fault, "behaviour", "") == CENSOR
 
 
 def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tuple[str, ...]]:
-    """Has censors ignore the same client, and tells the accounts with cash of the others: if it
-    took part in the steady traffic, there would be moments without anybody else's requests."""
+    """Make all censors ignore one client, and return the other clients' cash accounts too.
+
+    Steady traffic uses only those accounts, so that uncensored requests never pause.
+    """
     owners = {
         account.id: account.owner
         for account in merged(scenario).accounts
@@ -128,7 +132,7 @@ def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tup
         return scenario, ()
     ignored = stream.pick(tuple(dict.fromkeys(owners.values())))
     faults = tuple(
-        msgspec.structs.replace(fault, clients=(ignored,)) if _ignores(fault) else fault
+        msgspec.structs.replace(fault, clients=(ignored,)) if _is_censor(fault) else fault
         for fault in scenario.faults
     )
     others = tuple(id_ for id_, owner in owners.items() if owner != ignored)
@@ -169,10 +173,10 @@ def _postponed(fault: Fault, earliest_us: int) -> Fault:
 
 
 def round_losses(
-    types: str | tuple[str, ...], view: int, lines: Iterable[Line], length_us: int
+    types: str | tuple[str, ...], view: int, links: Iterable[LinkEnds], length_us: int
 ) -> list[Fault]:
-    """Faults that drop the messages of these types and of one view on each line, from the start."""
+    """Return faults that drop the given message types of one view on each link, from time zero."""
     return [
         Mangle(type=types, view=view, from_=source, to=target, drop=True, at=1, for_=length_us)
-        for source, target in lines
+        for source, target in links
     ]

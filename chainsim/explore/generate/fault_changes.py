@@ -26,9 +26,9 @@ from scenarios.rng import Stream
 from scenarios.schema import Scenario
 
 STEPS: Final = 3
-"""The most changes that lead from one scenario to the next."""
-MOST_FAULTS: Final = 24
-"""No fault is added beyond this number, because runs get long and tell less."""
+"""Maximum number of changes between a scenario and its parent."""
+MAX_FAULTS: Final = 24
+"""Maximum number of drawn faults; more make runs longer and less informative."""
 _TRIES: Final = 4
 
 Faults = tuple[Fault, ...]
@@ -56,7 +56,7 @@ def mutated(
 
 
 def within_budget(scenario: Scenario) -> bool:
-    """Whether at most f validators are hostile, even in the smallest committee that is possible."""
+    """Whether at most f validators are Byzantine in the smallest possible validator set."""
     leaving = sum(fault.kind in LEAVING for fault in scenario.faults)
     return len(hostile_in(scenario)) <= tolerated(len(scenario.validators), leaving)
 
@@ -87,18 +87,16 @@ def _drop(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenar
 
 
 def _add(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
-    """Add a fault, drawn as usual, but no further change of the committee: the drawer doesn't know
-    the existing ones."""
+    """Add a drawn fault, but no membership change, since the drawer can't see the existing ones."""
     kinds = [k for k in drawn_kinds(model) if k in DRAWERS and k not in LASTING]
-    if not kinds or len(scenario.faults) >= MOST_FAULTS or len(scenario.validators) < 2:
+    if not kinds or len(scenario.faults) >= MAX_FAULTS or len(scenario.validators) < 2:
         return scenario.faults
     draw = Draw(stream, cast_of(scenario), model)
     return (*scenario.faults, *draw_faults(draw, stream.pick(weighted(kinds))))
 
 
 def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
-    """Let a fault begin earlier or later, last shorter or longer, or wait for another
-    occurrence."""
+    """Change one fault's start time, duration or trigger count."""
     timed = [index for index, fault in enumerate(scenario.faults) if _times(fault)]
     if not timed:
         return scenario.faults
@@ -127,26 +125,36 @@ def _times(fault: Fault) -> tuple[str, ...]:
     return tuple(name for name in names if getattr(fault, name, None) is not None)
 
 
-def _take(stream: Stream, _model: FaultModel, scenario: Scenario, donor: Scenario) -> Faults:
-    """Replace some faults by some of another scenario."""
+def _crossover(stream: Stream, _model: FaultModel, scenario: Scenario, donor: Scenario) -> Faults:
+    """Replace a random subset of the faults with a random subset of the donor's."""
     if donor.validators != scenario.validators:
         return scenario.faults
     kept = [fault for fault in scenario.faults if stream.chance(600_000)]
     taken = [f for f in donor.faults if f not in kept and stream.chance(500_000)]
-    return tuple([*kept, *taken][:MOST_FAULTS]) or scenario.faults
+    return tuple([*kept, *taken][:MAX_FAULTS]) or scenario.faults
 
 
-def _lie_anew(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
-    """Let a hostile validator put other values into its messages."""
-    liars = [
+def _redraw_wrong_fields(
+    stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario
+) -> Faults:
+    """Redraw the message fields that one ``wrong-field`` validator corrupts."""
+    corrupting = [
         index
         for index, fault in enumerate(scenario.faults)
         if isinstance(fault, ByzantineFault) and fault.behaviour == ONE_FIELD
     ]
-    if not liars:
+    if not corrupting:
         return scenario.faults
     changes = single_changes(scenario.consensus.protocol, stream)
-    return with_changed_fault(scenario, stream.pick(liars), {"changes": changes}).faults
+    return with_changed_fault(scenario, stream.pick(corrupting), {"changes": changes}).faults
 
 
-_WEIGHTED: Final[tuple[Step, ...]] = (_add, _add, _retime, _retime, _take, _drop, _lie_anew)
+_WEIGHTED: Final[tuple[Step, ...]] = (
+    _add,
+    _add,
+    _retime,
+    _retime,
+    _crossover,
+    _drop,
+    _redraw_wrong_fields,
+)

@@ -1,9 +1,9 @@
-"""``coverage``: keeps scenarios that reached new protocol states, and varies them.
+"""The ``coverage`` strategy: keeps and mutates scenarios that reached new protocol states.
 
 Seeds are processed in generations of a fixed size. The first generation is drawn as by ``swarm``.
 The results of each generation are merged in order of seeds before the next one begins. So a sweep
 has the same result with any number of jobs, and after an interruption. But seed i gives another run
-if the sweep begins elsewhere, so each find keeps its scenario. ``states`` defines protocol states.
+if the sweep begins elsewhere, so each failure stores its scenario. See ``sweep.states``.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from scenarios.schema import Scenario
 
 COVERAGE: Final = "coverage"
 GENERATION: Final = 128
-"""Seeds; a multiple of a chunk's, and on fixed boundaries like them."""
+"""Seeds per generation; a multiple of the chunk size."""
 KEPT: Final = 256
-"""How many scenarios are kept; those that reached the fewest new states are dropped first."""
+"""Maximum corpus size; scenarios with the fewest new states are evicted first."""
 FRESH: Final = 250_000
 """The chance (ppm) that a seed is drawn from scratch even if there are scenarios to vary."""
 RESEEDED: Final = 250_000
@@ -33,7 +33,7 @@ Parents = tuple[Scenario, ...]
 
 
 def guided(base: Scenario, model: FaultModel, seed: int, parents: Parents) -> Scenario:
-    """The scenario of one seed that has parents. Pure."""
+    """Derive a seed's scenario by mutating its parents from the corpus."""
     scenario, donor = parents
     stream = Stream(seed, "explore/coverage/change")
     scenario = mutated(base, scenario, donor, model, stream)
@@ -46,14 +46,14 @@ class Entry(msgspec.Struct, frozen=True):
     """A scenario that was the first to reach some states."""
 
     seed: int
-    """Of the sweep; says nothing without the sweep."""
+    """The seed of the sweep, which may differ from the scenario's own."""
     fresh: int
-    """How many states."""
+    """The number of states that this scenario reached first."""
     scenario: Scenario
 
 
 class Corpus:
-    """What a sweep has learned so far, merged chunk by chunk in order of seeds."""
+    """The scenarios that reached new protocol states, merged in seed order."""
 
     def __init__(self, first: int) -> None:
         self._next = first
@@ -61,17 +61,17 @@ class Corpus:
         self._known: set[int] = set()
         self._entries: list[Entry] = []
         self._ready: tuple[Entry, ...] = ()
-        """The entries of whole generations."""
+        """The entries of completed generations."""
         self._generation = first // GENERATION
 
     @property
     def states(self) -> int:
-        """Different states reached so far."""
+        """The number of distinct protocol states reached so far."""
         return len(self._known)
 
     @property
     def kept(self) -> int:
-        """Scenarios that later seeds may change."""
+        """The number of scenarios in the corpus."""
         return len(self._entries)
 
     def may_begin(self, first: int) -> bool:
@@ -79,7 +79,7 @@ class Corpus:
         return first // GENERATION <= self._next // GENERATION
 
     def parents(self, first: int, count: int) -> tuple[Parents, ...]:
-        """For each seed of a chunk, which must be one that may begin."""
+        """Choose parent scenarios for each seed of a chunk. Requires ``may_begin(first)``."""
         assert self.may_begin(first)
         self._advance(first)
         return tuple(self._parents(seed) for seed in range(first, first + count))
@@ -106,7 +106,7 @@ class Corpus:
         self._next = first + len(states)
 
     def _advance(self, first: int) -> None:
-        """The generation of ``first`` begins, if it hasn't."""
+        """Start the generation that contains seed ``first``, trimming the corpus to ``KEPT``."""
         if first // GENERATION == self._generation:
             return
         self._generation = first // GENERATION

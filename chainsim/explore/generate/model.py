@@ -1,8 +1,6 @@
-"""The fault model: which faults exploring draws, and within which budget.
+"""The fault model: which faults may be drawn, and the facts about a scenario that drawers need.
 
-Every drawn scenario keeps PBFT's fault budget: at most f validators are hostile (amnesia counts),
-and once all other faults have ended, hostile and crashed ones together leave a quorum.
-All faults but Byzantine ones end, so that every run must become live again.
+All drawn faults except Byzantine behaviour end, so every run must regain liveness.
 """
 
 from __future__ import annotations
@@ -35,10 +33,10 @@ LATER: Final = (
     "reorder-transactions",
     "wrong-digest",
 )
-"""Behaviours that were added later. They are drawn from a stream of their own and replace another
-one now and then, so that all other seeds stay as they were."""
+"""Behaviours drawn from a separate stream; they occasionally replace the main behaviour without
+shifting any other draw."""
 SECONDARY: Final = ("usurp-view", "wrong-field")
-"""Behaviours that a hostile validator may have beside its main one."""
+"""Behaviours that a Byzantine validator may have in addition to its main one."""
 UNCOMMON: Final = (*RARE, *LATER, *SECONDARY)
 UNDRAWN: Final = ("wrong-allotment",)
 """Behaviours that exploring doesn't draw, because no base scenario has an auction."""
@@ -85,16 +83,15 @@ def model_of(scenario: Scenario) -> FaultModel:
 
 
 def behaviours_of(model: FaultModel) -> tuple[str, ...]:
-    """The behaviours that may be drawn, including ``twins``; rare and later ones come last.
-    Behaviours that need other hostile validators are left out, because the budget is too small for
-    them."""
+    """Return the Byzantine behaviours that may be drawn, uncommon ones last. Those that need
+    accomplices are excluded, because they exceed the fault budget."""
     apart = (*IN_COMPANY, *BY_ROUND, *UNDRAWN, *UNCOMMON)
     alone = tuple(name for name in BEHAVIOURS if name not in apart)
     return model.behaviours or (*alone, "twins", *UNCOMMON)
 
 
 def possible(names: tuple[str, ...], protocol: Declaration) -> tuple[str, ...]:
-    """Those behaviours that have something to lie about in a protocol."""
+    """Keep the behaviours whose required message types exist in the protocol."""
     return tuple(
         name
         for name in names
@@ -103,24 +100,24 @@ def possible(names: tuple[str, ...], protocol: Declaration) -> tuple[str, ...]:
 
 
 class Cast(msgspec.Struct, frozen=True):
-    """The validators and durations of a scenario, as far as drawers need them."""
+    """The validators, protocol and time scales of a scenario, as input for drawing faults."""
 
     ids: tuple[str, ...]
     f: int
     hostile: tuple[str, ...]
-    """Validators that the scenario's own faults make hostile."""
+    """Validators that the scenario's own faults name as Byzantine."""
     busy_us: int
     """When the last transaction is submitted."""
     timeout_us: int
     """The unit for the duration of faults."""
     protocol: Declaration
-    """Whose messages and milestones can be drawn."""
+    """The source of the message types and milestones that faults may name."""
     firms: tuple[str, ...] = ()
     """Validators that have a licence, or may be given one, so that it can be revoked."""
 
 
 def cast_of(scenario: Scenario) -> Cast:
-    """The cast of a base scenario."""
+    """Extract the validators, protocol and time scales from a base scenario."""
     ids = tuple(validator.id for validator in scenario.validators)
     consensus = scenario.consensus
     return Cast(
@@ -135,7 +132,7 @@ def cast_of(scenario: Scenario) -> Cast:
 
 
 def _firms(scenario: Scenario) -> tuple[str, ...]:
-    """Validators that are licensed, or nothing else on the ledger."""
+    """Return the validators that are licensed exchanges or not yet parties on the ledger."""
     others = {
         party.id
         for party in merged(scenario).parties
@@ -145,7 +142,7 @@ def _firms(scenario: Scenario) -> tuple[str, ...]:
 
 
 def last_beginning_us(cast: Cast, model: FaultModel) -> int:
-    """Faults that are drawn by time begin before this."""
+    """Return the end of the window in which timed faults start."""
     return min(model.begin_us or cast.busy_us, cast.busy_us)
 
 
@@ -163,7 +160,7 @@ def resized(scenario: Scenario, n: int) -> Scenario:
 
 
 def hostile_in(scenario: Scenario) -> tuple[str, ...]:
-    """Validators that the scenario's faults make hostile, in the order of the scenario."""
+    """Return the validators that the scenario's faults name as Byzantine, in scenario order."""
     named = {id_ for fault in scenario.faults if fault.makes_hostile() for id_ in fault.selectors()}
     return tuple(validator.id for validator in scenario.validators if validator.id in named)
 

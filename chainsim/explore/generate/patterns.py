@@ -1,9 +1,4 @@
-"""Draws power cuts while disks rewrite their files.
-
-At a stable checkpoint a validator replaces two files, one after the other. A power cut between the
-two must do no harm, nor must a second cut after the following boot. A fault drawn by time hardly
-ever hits the first of these moments, let alone both.
-"""
+"""Draws coordinated groups of faults that independent draws would rarely produce."""
 
 from __future__ import annotations
 
@@ -16,8 +11,8 @@ from chainsim.explore.generate.reconfiguration import (
     LEAVING,
     leave,
     may_change,
+    remaining,
     removable,
-    sitting,
 )
 from consensus.declaration import Declaration
 from scenarios.faults import FAULTS, Fault, When
@@ -26,27 +21,29 @@ from scenarios.rng import PPM, Stream
 from scenarios.validation.fault_budget import FEWEST
 
 OFTEN: Final = 1
-"""The ``disk.rewrite_after`` of such runs: files are rewritten at every checkpoint if that saves
-anything."""
+"""``disk.rewrite_after`` in runs with outages: files may be compacted at every checkpoint."""
 OUTAGE_CHANCE: Final = 60_000
-"""The chance (ppm) that a run has such power cuts."""
+"""Probability (ppm) that a run has power cuts during compaction."""
 _CHECKPOINTS: Final = 4
 """The last checkpoint that a power cut may wait for, in a run of explore-base."""
 _TIMEOUTS: Final = 8
-"""For so many time-outs after the last fault may begin, crashes tear writes."""
+"""Duration of torn writes after the fault window, in time-outs."""
 VIEWS: Final = (2, 4)
-"""How many views are drawn for, at least and at most, from view 0 on."""
+"""Minimum and maximum number of initial views with message loss."""
 DEPARTURE_CHANCE: Final = 40_000
-"""The chance (ppm) that a run has such a committee."""
+"""Probability (ppm) that validators leave one after another."""
 JOINS: Final = "add-validator"
 _INTERVAL: Final = (2, 8)
-"""How many time-outs lie between two departures. An epoch takes about two to end, so some come too
-early."""
+"""Range of the gap between two departures, in time-outs. An epoch change takes about two, so some
+departures overlap."""
 
 
 def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
-    """Usually no faults; otherwise torn writes for all validators, and two or three power cuts that
-    hit some of them."""
+    """Occasionally draw torn writes at all validators, plus two or three triggered power cuts.
+
+    At a stable checkpoint a validator replaces two files in turn. It must survive a cut between the
+    two, and another after the next boot; timed faults hardly ever hit those moments.
+    """
     known = drawn_kinds(model)
     if not {"power-loss", "torn-write"} <= set(known) or not stream.chance(OUTAGE_CHANCE):
         return []
@@ -74,16 +71,17 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
 
 
 def phases(protocol: Declaration) -> tuple[str, ...]:
-    """The round in which a view is disturbed; votes are drawn more often than the messages that
-    start a view."""
+    """Return the message types that a round may lose, with votes weighted triple."""
     proposal, *votes = protocol.agreement
     return (*votes * 3, proposal, *protocol.moves[-1:])
 
 
 def draw_rounds(draw: Draw) -> list[Fault]:
-    """For each of the first views: validators that take no part, and a round that only a few
-    complete. Those that got furthest in one view often miss the next one, because a view change may
-    lose what only few validators know."""
+    """For each initial view, draw absent validators and a round that only a few complete.
+
+    After ByzzFuzz (Winter et al., OOPSLA 2023). The validators that got furthest often miss the
+    next view, because a view change may lose state that only a few hold.
+    """
     stream, known = draw.stream, phases(draw.cast.protocol)
     faults: list[Fault] = []
     length_us = draw.cast.timeout_us * stream.between(3, 8)
@@ -107,9 +105,11 @@ def draw_rounds(draw: Draw) -> list[Fault]:
 
 
 def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
-    """Usually no faults. Those that leave are honest: the hostile ones that ``draw`` has already
-    stay, as many as the smallest committee bears. Of four validators nobody could leave, so there
-    somebody joins first."""
+    """Occasionally make honest validators leave one after another, until four remain.
+
+    The ledger must refuse or defer the last departure (PBFT rule 28). A set of four first gains a
+    member. The Byzantine validators in ``draw`` stay within f of the smallest set.
+    """
     kinds = tuple(kind for kind in LEAVING if kind in drawn_kinds(draw.model))
     if not kinds or not stream.chance(DEPARTURE_CHANCE):
         return []
@@ -132,7 +132,7 @@ def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
             kind = "remove-validator"
         if not may_change(draw, kind):
             break
-        members = len(sitting(draw)) + len(draw.changes_of(JOINS))
+        members = len(remaining(draw)) + len(draw.changes_of(JOINS))
         at_us += draw.cast.timeout_us * stream.between(*_INTERVAL)
         faults.append(FAULTS[kind](**leave(draw, kind, victim, at_us)))
         if members <= FEWEST:

@@ -11,45 +11,44 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.explore.generate.budget import Budget
-from chainsim.explore.generate.byzantine import draw_hostile, with_single_lies
+from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds
-from chainsim.explore.generate.environment import ground, with_faults
+from chainsim.explore.generate.environment import draw_environment, with_faults
 from chainsim.explore.generate.model import FaultModel, cast_of
 from scenarios.faults import FAULTS, Fault
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 
 DEPTH: Final = 4
-"""d, at most: one more than the change points."""
+"""Maximum bug depth d: the number of change points plus one."""
 MESSAGES: Final = 800
 """Change points lie among this many messages."""
 LENGTHS: Final = (4, 24)
-"""How many time-outs the order lasts."""
+"""Minimum and maximum duration of the priority order, in time-outs."""
 HALVINGS: Final = (1, 6)
-"""A step is a time-out that is halved this many times."""
+"""Range of k, where the delay per priority rank is a time-out divided by 2**k."""
 OTHERS: Final = ("crash", "restart", "pause", "late-start", "power-loss")
 """Kinds of faults of which up to two are added. They affect processes and not messages."""
-MOST_OTHERS: Final = 2
+MAX_OTHERS: Final = 2
 
 
 def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """Random priorities with up to three change points, hostile validators as in the model, and a
-    few other faults that don't affect the network."""
+    """Draw priorities with up to three change points, Byzantine validators and process faults."""
     stream = Stream(seed, "explore/pct")
-    scenario = ground(base, model, seed, stream)
+    scenario = draw_environment(base, model, seed, stream)
     draw = Draw(stream, cast_of(scenario), model)
     draw.budget = min(draw.budget, Budget(scenario).spare)
     faults = draw_hostile(draw)
     if len(draw.cast.ids) > 1:
         faults.append(_order(draw))
     kinds = other_kinds(model)
-    for _ in range(stream.between(0, MOST_OTHERS) if kinds else 0):
+    for _ in range(stream.between(0, MAX_OTHERS) if kinds else 0):
         faults += draw_faults(draw, stream.pick(kinds))
-    return with_faults(scenario, with_single_lies(faults, scenario, model))
+    return with_faults(scenario, with_minimal_deviations(faults, scenario, model))
 
 
 def other_kinds(model: FaultModel) -> tuple[str, ...]:
-    """Kinds of faults beside the order that the model allows."""
+    """Return the kinds of process faults that ``pct`` may add under this model."""
     return tuple(kind for kind in drawn_kinds(model) if kind in OTHERS)
 
 

@@ -1,4 +1,4 @@
-"""Draws occasional further faults: wrong clocks and hostile clients.
+"""Draws occasional extra faults: clock errors and malicious clients.
 
 They are drawn last, from a stream of their own. So they don't change the other faults of a seed,
 and most seeds have none of them.
@@ -27,21 +27,21 @@ from scenarios.workload.script import Script, Step
 from scenarios.workload.transfers import Transfers
 
 CHANCE: Final = 100_000
-"""The chance (ppm) that a seed has wrong clocks, and the same for a hostile client."""
+"""Probability (ppm) of clock faults, and independently of a malicious client."""
 INTRUDER: Final = "mallory"
-"""The party that attacks. It is added to scenarios with a hostile client."""
+"""Id of the party that is added as the malicious client."""
 ACTS: Final = (4, 16, 64)
-"""How often a client acts, while its attack lasts."""
+"""Possible numbers of actions in one attack."""
 CALM: Final = 14
-"""Half of the attacks begin so many time-outs after the last honest request. By then nothing else
-is a reason to leave a view, so that one which the attack costs is noticed."""
+"""Half of the attacks start this many time-outs after the last honest request, when only the attack
+can explain a view change."""
 AFTERMATH: Final = 3
-"""For so many time-outs a run goes on after an attack."""
+"""The number of time-outs for which a run continues after an attack."""
 LOCKED_OUT: Final = PPM // 2
-"""The chance that the authorities replace its key while it attacks."""
-NOBODYS_KEY: Final = "00" * 31 + "01"
-MOST_CLOCKS: Final = 3
-NOTICED: Final = CLOCK_DRIFT_US // 2
+"""Probability (ppm) that the authorities replace the attacker's key during the attack."""
+UNOWNED_KEY: Final = "00" * 31 + "01"
+MAX_CLOCKS: Final = 3
+TOLERATED_US: Final = CLOCK_DRIFT_US // 2
 """A tolerated error of a clock; even two clocks that are wrong in opposite ways stay within the
 bound."""
 FAR_US: Final = (600_000, 3_000_000, 60_000_000)
@@ -53,16 +53,16 @@ RATES: Final = (PPM // 20, PPM // 3, 3 * PPM, 20 * PPM)
 def _step(draw: Draw) -> dict[str, Any]:
     sign = 1 if draw.stream.chance(PPM // 2) else -1
     if draw.budget > 0 and draw.stream.chance(PPM // 2):
-        return {**draw.betrayed(), "by": sign * draw.stream.pick(FAR_US)}
+        return {**draw.make_byzantine(), "by": sign * draw.stream.pick(FAR_US)}
     nodes = draw.some(len(draw.cast.ids))
-    return {"nodes": nodes, "by": sign * draw.stream.between(1, NOTICED)}
+    return {"nodes": nodes, "by": sign * draw.stream.between(1, TOLERATED_US)}
 
 
 def _drift(draw: Draw) -> dict[str, Any]:
     if draw.budget > 0 and draw.stream.chance(PPM // 2):
-        return {**draw.betrayed(), "rate": draw.stream.pick(RATES)}
+        return {**draw.make_byzantine(), "rate": draw.stream.pick(RATES)}
     length_us = draw.length_us()
-    off_ppm = min(PPM // 2, NOTICED * PPM // length_us)
+    off_ppm = min(PPM // 2, TOLERATED_US * PPM // length_us)
     rate = PPM + (off_ppm if draw.stream.chance(PPM // 2) else -off_ppm)
     return {"nodes": draw.some(len(draw.cast.ids)), "rate": rate, "for_": length_us}
 
@@ -77,20 +77,19 @@ RARE: Final = (*CLOCKS, *ATTACKS)
 
 
 def rare_kinds(model: FaultModel) -> tuple[str, ...]:
-    """Those of them that the model allows."""
+    """Return the clock and client fault kinds that the model allows."""
     return tuple(kind for kind in RARE if not model.kinds or kind in model.kinds)
 
 
 def draw_rare(draw: Draw, scenario: Scenario) -> list[Fault]:
-    """Draw such faults, in most seeds none. ``draw`` has the faults drawn so far, and a stream for
-    this purpose."""
+    """Occasionally draw clock faults and a client attack, using ``with_own_stream``'s state."""
     kinds = rare_kinds(draw.model)
     always = bool(draw.model.kinds) and set(draw.model.kinds) <= set(RARE)
     clocks = tuple(kind for kind in kinds if kind in CLOCKS)
     attacks = tuple(kind for kind in kinds if kind in ATTACKS)
     faults: list[Fault] = []
     if draw.stream.chance(PPM if always else CHANCE) and clocks:
-        for _ in range(draw.stream.between(1, MOST_CLOCKS)):
+        for _ in range(draw.stream.between(1, MAX_CLOCKS)):
             faults.append(_clock(draw, draw.stream.pick(clocks)))
     if draw.stream.chance(PPM if always else CHANCE) and attacks and has_bank(scenario):
         faults.append(_attack(draw, draw.stream.pick(attacks), scenario.duration))
@@ -114,7 +113,7 @@ def _attack(draw: Draw, kind: str, duration_us: int) -> Fault:
 
 
 def has_bank(scenario: Scenario) -> bool:
-    """Whether the scenario has a dealer, who can keep the hostile client's money."""
+    """Whether an attacker can be added: its id is free and a dealer can be its custodian."""
     parties = [party.id for party in merged(scenario).parties]
     return _bank(scenario) is not None and INTRUDER not in parties
 
@@ -124,8 +123,7 @@ def _bank(scenario: Scenario) -> str | None:
 
 
 def with_intruder(scenario: Scenario) -> Scenario:
-    """The scenario with the hostile party, a dealer's client with some cash, if one of its faults
-    needs it."""
+    """If a fault needs the malicious client, add it to genesis with a funded account."""
     attacks = [f for f in scenario.faults if isinstance(f, ClientFault) and f.node == INTRUDER]
     if not attacks or not has_bank(scenario):
         return scenario
@@ -148,8 +146,7 @@ def with_intruder(scenario: Scenario) -> Scenario:
 
 
 def _last_transfer(scenario: Scenario, attack: Fault) -> tuple[Transfers, ...]:
-    """One more of the scenario's transfers, if the run would end before the timers that an attack
-    may have left."""
+    """Return one late transfer that keeps the run going until an attack's timers have fired."""
     cast = cast_of(scenario)
     at_us = (attack.at or 0) + (attack.for_ or 0) + AFTERMATH * cast.timeout_us
     usual = [each for each in scenario.workload if isinstance(each, Transfers)]
@@ -159,8 +156,8 @@ def _last_transfer(scenario: Scenario, attack: Fault) -> tuple[Transfers, ...]:
 
 
 def _lock_out(scenario: Scenario, attack: Fault) -> tuple[Script, ...]:
-    """Sometimes two authorities replace the attacker's key. Its requests that wait at that moment
-    can never execute, and must cost no view."""
+    """Sometimes return a script that replaces the attacker's key. Its pending requests can then
+    never execute, and must not cause a view change."""
     stream = Stream(scenario.seed, "explore/lock-out")
     parties = merged(scenario).parties
     authorities = [p.id for p in parties if PARTY_ROLES.get(p.role or "") in SUPERVISORS]
@@ -170,14 +167,14 @@ def _lock_out(scenario: Scenario, attack: Fault) -> tuple[Script, ...]:
         at=min(scenario.duration, (attack.at or 0) + stream.below((attack.for_ or 0) // 2 + 1)),
         from_=authorities[0],
         tx="KEY_RECOVER",
-        body={"party": INTRUDER, "public_key": NOBODYS_KEY},
+        body={"party": INTRUDER, "public_key": UNOWNED_KEY},
         cosigners=(authorities[1],),
     )
     return (Script(steps=(step,)),)
 
 
 def without_idle_intruder(scenario: Scenario) -> Scenario:
-    """The scenario without the hostile party if no fault needs it any more."""
+    """Remove the malicious client from genesis if no fault names it."""
     if any(INTRUDER in fault.selectors() for fault in scenario.faults):
         return scenario
     genesis = scenario.genesis
@@ -190,7 +187,7 @@ def without_idle_intruder(scenario: Scenario) -> Scenario:
 
 
 def with_own_stream(draw: Draw, seed: int) -> Draw:
-    """The remaining fault budget of ``draw``, with the stream for these faults."""
+    """Copy the remaining budget of ``draw`` into one with a separate stream for rare faults."""
     other = Draw(Stream(seed, "explore/aside"), draw.cast, draw.model)
     other.budget, other.hostile = draw.budget, draw.hostile
     return other

@@ -1,10 +1,8 @@
-"""Draws changes of the committee: validators join, leave, lose their licence and with it the seat,
-get new keys, or are recovered in turn.
+"""Draws reconfigurations: joins, removals, licence revocations, key rotations and recovery.
 
-The ledger orders these changes (PBFT rules 26 to 28) and refuses invalid ones. So those may be
-drawn, too: a second change while one is in progress, or a committee of three. What the loader
-refuses isn't drawn: a change of a validator that has left, or a new key besides proactive recovery.
-The budget of hostile validators holds for every committee that is possible in the run.
+Changes that the ledger must refuse (PBFT rules 26 to 28) are drawn too, such as overlapping changes
+or a set of three. Changes that the loader rejects are not. The Byzantine budget holds in every
+validator set that the run can reach.
 """
 
 from __future__ import annotations
@@ -26,11 +24,11 @@ if TYPE_CHECKING:
     from chainsim.explore.generate.drawing import Draw
 
 JOINER: Final = "joiner"
-"""The observer that gets a seat. It is added to scenarios that need it."""
+"""Id of the observer that a drawn ``add-validator`` promotes."""
 LEAVING: Final = ("remove-validator", "revoke-licence")
-"""Kinds that take a validator's seat."""
+"""Fault kinds that remove a validator from the set."""
 _TURNS: Final = 3
-"""The most validators that proactive recovery reboots."""
+"""Maximum number of validators that proactive recovery reboots."""
 
 
 def may_change(draw: Draw, kind: str) -> bool:
@@ -43,30 +41,30 @@ def may_change(draw: Draw, kind: str) -> bool:
         case "revoke-licence":
             return bool(_licensed(draw)) and draw.budget >= _budget_cost(draw)
         case "rotate-key":
-            return bool(sitting(draw)) and not draw.changes_of("proactive-recovery")
+            return bool(remaining(draw)) and not draw.changes_of("proactive-recovery")
         case "proactive-recovery":
             return not draw.changes_of("rotate-key") and not draw.changes_of(kind)
     return True
 
 
 def add(draw: Draw) -> dict[str, Any]:
-    """The observer gets a seat."""
+    """Draw the fields of an ``add-validator`` fault."""
     draw.changes.append(("add-validator", JOINER))
     return {"node": JOINER, "at": draw.moment_us()}
 
 
 def remove(draw: Draw) -> dict[str, Any]:
-    """A validator loses its seat by a vote of the others."""
+    """Draw the fields of a ``remove-validator`` fault."""
     return leave(draw, "remove-validator", draw.stream.pick(removable(draw)), draw.moment_us())
 
 
 def revoke(draw: Draw) -> dict[str, Any]:
-    """A validator loses its licence, and the ledger itself removes it."""
+    """Draw the fields of a ``revoke-licence`` fault, which also removes the validator."""
     return leave(draw, "revoke-licence", draw.stream.pick(_licensed(draw)), draw.moment_us())
 
 
 def leave(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
-    """A validator loses its seat, which may reduce the budget of hostile validators."""
+    """Record a validator's departure, charge the Byzantine budget, and return fault fields."""
     draw.budget -= _budget_cost(draw)
     draw.changes.append((kind, victim))
     fields: dict[str, Any] = {"node": victim, "at": at_us}
@@ -76,14 +74,14 @@ def leave(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
 
 
 def rotate(draw: Draw) -> dict[str, Any]:
-    """A validator gets a new key."""
-    victim = draw.stream.pick(sitting(draw))
+    """Draw the fields of a ``rotate-key`` fault."""
+    victim = draw.stream.pick(remaining(draw))
     draw.changes.append(("rotate-key", victim))
     return {"node": victim, "at": draw.moment_us()}
 
 
 def recover(draw: Draw) -> dict[str, Any]:
-    """Some validators are rebooted with new keys in turn."""
+    """Draw the fields of a ``proactive-recovery`` fault."""
     draw.changes.append(("proactive-recovery", ""))
     at_us = draw.moment_us()
     every_us = max(draw.length_us(), draw.cast.timeout_us)
@@ -91,14 +89,12 @@ def recover(draw: Draw) -> dict[str, Any]:
 
 
 def tolerated(n: int, leaving: int) -> int:
-    """How many hostile validators the smallest committee tolerates if so many of ``n`` may leave.
-    The ledger refuses to take a seat away below four."""
+    """Return f after ``leaving`` of ``n`` validators depart; the set never shrinks below four."""
     return max_faulty(min(n, max(FEWEST, n - leaving)))
 
 
 def with_joiner(scenario: Scenario) -> Scenario:
-    """The scenario with the observer that one of its faults adds, in the city of the last
-    validator."""
+    """Add the observer that a drawn ``add-validator`` needs, in the last validator's city."""
     joins = any(isinstance(f, AddValidator) and f.about == JOINER for f in scenario.faults)
     if not joins or any(observer.id == JOINER for observer in scenario.observers):
         return scenario
@@ -115,8 +111,7 @@ def without_idle_observers(scenario: Scenario) -> Scenario:
 
 
 def with_licences(scenario: Scenario) -> Scenario:
-    """The scenario in which all validators that lose a licence have one, and somebody who may take
-    it."""
+    """Add the licences and the licensor that ``revoke-licence`` faults need to genesis."""
     firms = [fault.firm for fault in scenario.faults if isinstance(fault, RevokeLicence)]
     if not firms:
         return scenario
@@ -129,17 +124,16 @@ def with_licences(scenario: Scenario) -> Scenario:
     return msgspec.structs.replace(scenario, genesis=genesis)
 
 
-def sitting(draw: Draw) -> list[str]:
-    """Validators that keep their seats."""
+def remaining(draw: Draw) -> list[str]:
+    """Return the validators that no drawn fault removes."""
     leaving = [id_ for kind in LEAVING for id_ in draw.changes_of(kind)]
     return [id_ for id_ in draw.cast.ids if id_ not in leaving]
 
 
 def removable(draw: Draw) -> list[str]:
-    """Validators that may leave: those without another change, because either change might come
-    first."""
+    """Return the remaining validators without a key rotation, which could race with a removal."""
     rotated = draw.changes_of("rotate-key")
-    return [id_ for id_ in sitting(draw) if id_ not in rotated]
+    return [id_ for id_ in remaining(draw) if id_ not in rotated]
 
 
 def _licensed(draw: Draw) -> list[str]:
@@ -148,6 +142,6 @@ def _licensed(draw: Draw) -> list[str]:
 
 
 def _budget_cost(draw: Draw) -> int:
-    """By how much the budget of hostile validators shrinks if one more validator leaves."""
-    n, left = len(draw.cast.ids), len(sitting(draw))
+    """Return the decrease in f if one more validator leaves."""
+    n, left = len(draw.cast.ids), len(remaining(draw))
     return tolerated(n, n - left) - tolerated(n, n - left + 1)

@@ -11,10 +11,10 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.generate.budget import Budget
-from chainsim.explore.generate.byzantine import draw_hostile, with_single_lies
+from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.byzzfuzz import byzzfuzz
 from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds, weighted
-from chainsim.explore.generate.environment import ground, with_faults, with_steady_traffic
+from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
 from chainsim.explore.generate.guided import COVERAGE, Parents, guided
 from chainsim.explore.generate.model import BYZANTINE, UNCOMMON, FaultModel, behaviours_of, cast_of
 from chainsim.explore.generate.patterns import OFTEN, draw_departures, draw_outages, draw_rounds
@@ -36,20 +36,21 @@ Strategy = Callable[[Scenario, FaultModel, int], Scenario]
 
 
 def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """Faults of all kinds that the model allows, beside those of the base."""
+    """Add random faults of every kind that the model allows to the base."""
     return _drawn(base, model, seed, Stream(seed, "explore/random"))
 
 
 def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """Faults of a random subset of the kinds (Groce et al., "Swarm Testing", ISSTA 2012). Some bugs
-    show only without certain kinds: a crash may hide the effect of a bad line."""
+    """Draw faults from a random subset of kinds (Groce et al., "Swarm Testing", ISSTA 2012).
+
+    One kind can mask another: a crash may hide the effect of a bad link.
+    """
     stream = Stream(seed, "explore/swarm")
     return _drawn(base, narrowed(model, stream), seed, stream)
 
 
 def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """The first generation of ``guided``, which has nothing to learn from yet: drawn like
-    ``swarm``, from a stream of its own."""
+    """Draw a scenario without parents for coverage-guided search, as ``swarm`` does."""
     stream = Stream(seed, "explore/coverage")
     return _drawn(base, narrowed(model, stream), seed, stream)
 
@@ -62,7 +63,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
     "pct": pct,
     COVERAGE: coverage,
 }
-"""By the name that ``--strategy`` takes."""
+"""Strategies by their ``--strategy`` name."""
 
 
 def drawn(
@@ -78,12 +79,12 @@ def drawn(
 def scenario_of_find(
     base: Scenario, strategy: str, model: FaultModel, seed: int, toml: str
 ) -> Scenario:
-    """The scenario that a find keeps as ``toml``; if it keeps none, the one that its seed draws."""
+    """Return a failure's scenario: from its stored ``toml``, or else redrawn from its seed."""
     return load_text(toml) if toml else drawn(base, strategy, model, seed)
 
 
 def kinds_of(strategy: str, model: FaultModel) -> tuple[str, ...]:
-    """The kinds of faults that a strategy draws, hostile validators included."""
+    """Return the fault kinds that a strategy draws, including ``byzantine``."""
     match strategy:
         case "twins" | "byzzfuzz":
             return ("mangle", BYZANTINE)
@@ -95,24 +96,24 @@ def kinds_of(strategy: str, model: FaultModel) -> tuple[str, ...]:
 
 def narrowed(model: FaultModel, stream: Stream) -> FaultModel:
     """The model with a random subset of its kinds of faults and behaviours."""
-    kinds = _part(drawn_kinds(model), stream) if drawn_kinds(model) else ()
+    kinds = _random_subset(drawn_kinds(model), stream) if drawn_kinds(model) else ()
     if BYZANTINE not in kinds and BYZANTINE in drawn_kinds(model) and stream.chance(PPM // 2):
         kinds = (*kinds, BYZANTINE)
     known = behaviours_of(model)
     common = tuple(name for name in known if name not in UNCOMMON)
     rest = tuple(name for name in known if name in UNCOMMON)
-    behaviours = (*(_part(common, stream) if common else ()), *rest)
+    behaviours = (*(_random_subset(common, stream) if common else ()), *rest)
     kinds = (*kinds, *rare_kinds(model))
     return msgspec.structs.replace(model, kinds=kinds, behaviours=behaviours)
 
 
-def _part(items: tuple[str, ...], stream: Stream) -> tuple[str, ...]:
+def _random_subset(items: tuple[str, ...], stream: Stream) -> tuple[str, ...]:
     kept = tuple(item for item in items if stream.chance(PPM // 2))
     return kept or (stream.pick(items),)
 
 
 def _drawn(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
-    scenario = ground(base, model, seed, stream)
+    scenario = draw_environment(base, model, seed, stream)
     cast = cast_of(scenario)
     rare, later = Stream(seed, "explore/rare"), Stream(seed, "explore/later")
     draw = Draw(stream, cast, model, rare, later)
@@ -124,7 +125,7 @@ def _drawn(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scen
     if outages:
         disk = msgspec.structs.replace(scenario.disk, rewrite_after=OFTEN)
         scenario = msgspec.structs.replace(scenario, disk=disk)
-    faults = with_single_lies(faults, scenario, model)
+    faults = with_minimal_deviations(faults, scenario, model)
 
     def complete(faulty: Scenario) -> Scenario:
         return with_intruder(with_steady_traffic(with_licences(with_joiner(faulty)), model))

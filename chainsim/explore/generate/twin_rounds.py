@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.explore.generate.budget import Budget, CantDraw
-from chainsim.explore.generate.environment import ground, round_losses, with_faults
+from chainsim.explore.generate.environment import draw_environment, round_losses, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, last_beginning_us
 from consensus.declaration import Declaration
 from consensus.messages import Status
@@ -23,7 +23,7 @@ from scenarios.schema import Scenario
 ROUNDS: Final = 4
 """Views that have a partition, from view 0 on."""
 LENGTHS: Final = (4, 20)
-"""How many time-outs the partitions last; all four views take about fifteen."""
+"""Range of the partitions' duration, in time-outs; four views take about fifteen."""
 TURNS: Final = 500_000
 """The chance (ppm) that each primary leads for only a part of the time in which faults begin."""
 
@@ -32,10 +32,10 @@ Sides = dict[tuple[str, int], int]
 
 
 def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """One to f validators run twice, and each of the first views has another partition. After those
-    views the copies talk to everybody. Raises ``CantDraw``."""
+    """Duplicate one to f validators and partition each of the first views differently. In later
+    views both copies reach all peers. Raises ``CantDraw``."""
     stream = Stream(seed, "explore/twins")
-    scenario = ground(base, model, seed, stream)
+    scenario = draw_environment(base, model, seed, stream)
     cast, budget = cast_of(scenario), Budget(scenario).spare
     candidates = tuple(id_ for id_ in cast.ids if id_ not in cast.hostile) or cast.ids
     if budget < 1:
@@ -77,8 +77,8 @@ def _sides(stream: Stream, single: tuple[str, ...], doubled: tuple[str, ...]) ->
 
 
 def _twin(id_: str, ids: tuple[str, ...], rounds: list[Sides]) -> Fault:
-    """The copies of one validator, and whom each talks to in each view. Two twins can talk if any
-    copies of them are in the same partition."""
+    """Build one validator's ``twins`` fault, listing each copy's peers per view. Two twins are
+    connected if any of their copies share a partition."""
     others = tuple(other for other in ids if other != id_)
     groups: list[tuple[str, ...]] = []
     for sides in rounds:
@@ -92,7 +92,7 @@ def _twin(id_: str, ids: tuple[str, ...], rounds: list[Sides]) -> Fault:
 def _cut(
     types: tuple[str, ...], view: int, sides: Sides, single: tuple[str, ...], length_us: int
 ) -> list[Fault]:
-    """The faults that cut the other processes of one view apart, in both directions."""
+    """Return the faults that partition the unduplicated validators in one view."""
     first, second = (tuple(id_ for id_ in single if sides[id_, 0] == side) for side in (0, 1))
-    lines = [(first, second), (second, first)] if first and second else []
-    return round_losses(types, view, lines, length_us)
+    links = [(first, second), (second, first)] if first and second else []
+    return round_losses(types, view, links, length_us)

@@ -1,8 +1,7 @@
-"""Searches for all planted bugs with all strategies, and saves the results.
+"""A mutation campaign: searches for every mutant with every strategy, and journals the results.
 
-Every bug gets its first sweep before any gets its second. So a pass that is cut short still has a
-result for each. The journal keeps each finished sweep, and the next pass with the same settings
-continues from it.
+Every mutant gets its first sweep before any gets its second, so an interrupted campaign covers as
+many as possible. A campaign with equal settings resumes from the journal.
 """
 
 from __future__ import annotations
@@ -21,9 +20,9 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Mutant, Planted
 from chainsim.explore.mutation.search import Hunt, Small, hunt, shrunk
 from chainsim.explore.mutation.table import BugTable, Row, row_of
-from chainsim.explore.sweep.journal import WrongJournal, base_text, whole_lines
+from chainsim.explore.sweep.journal import WrongJournal, base_text, complete_lines
 from chainsim.explore.sweep.outcome import judges
-from chainsim.explore.sweep.runner import Tell
+from chainsim.explore.sweep.runner import OnProgress
 from scenarios.schema import Scenario
 
 NAME: Final = "hunts.jsonl"
@@ -31,7 +30,7 @@ NAME: Final = "hunts.jsonl"
 Key = tuple[int, str, int]
 """(mutant, strategy, sweep)."""
 
-Watch = Callable[[str, int], AbstractContextManager[Tell]]
+Watch = Callable[[str, int], AbstractContextManager[OnProgress]]
 """Shows a title and the number of seeds while a sweep runs."""
 
 
@@ -43,15 +42,15 @@ class Base(msgspec.Struct, frozen=True):
 
 
 class Plan(msgspec.Struct, frozen=True, kw_only=True):
-    """The settings of a pass."""
+    """The settings of a mutation campaign."""
 
     bases: dict[str, Base]
-    """By the name that mutants have for them."""
+    """Base scenarios, keyed by ``Mutant.base``."""
     module: str
     strategies: tuple[str, ...]
     first: int = 0
     seeds: int
-    """Of each sweep, at most."""
+    """Maximum number of seeds per sweep."""
     sweeps: int = 1
     shrink: bool = False
     jobs: int = 1
@@ -64,7 +63,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def digest(self) -> str:
-        """A digest of all settings that influence the result of a hunt, apart from the code."""
+        """A digest of the settings that affect search results; it identifies the journal."""
         bases = [(n, base_text(b.scenario), b.model) for n, b in sorted(self.bases.items())]
         judged = [judges(b.scenario) for _, b in sorted(self.bases.items())]
         parts = (__version__, bases, self.module, self.first, self.seeds, judged)
@@ -72,7 +71,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Line(msgspec.Struct, frozen=True, kw_only=True):
-    """A line of the journal: a hunt of a mutant, or its smallest scenario."""
+    """A journal entry: one search result for a mutant, or its shrunk scenario."""
 
     number: int
     hunt: Hunt | None = None
@@ -80,7 +79,7 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class HuntJournal:
-    """The finished hunts. Without a file they are only kept in memory. Raises ``WrongJournal``."""
+    """Finished mutant searches, in memory and optionally in a file. Raises ``WrongJournal``."""
 
     def __init__(self, path: Path | None = None, *, fresh: bool = False) -> None:
         self.path: Final = path
@@ -98,14 +97,14 @@ class HuntJournal:
             raise WrongJournal(f"can't use {path}: {error.strerror}") from error
 
     def add(self, line: Line) -> None:
-        """Add a finished hunt; it is on disk when this returns."""
+        """Record an entry and append it to the file."""
         self._keep(line)
         if self.path is not None:
             with self.path.open("ab") as file:
                 file.write(msgspec.json.encode(line) + b"\n")
 
     def _read(self, data: bytes) -> None:
-        for line in whole_lines(data.split(b"\n"), Line):
+        for line in complete_lines(data.split(b"\n"), Line):
             self._keep(line)
         if data and not data.endswith(b"\n") and self.path is not None:
             with self.path.open("ab") as file:
@@ -118,21 +117,20 @@ class HuntJournal:
             self.smalls[line.number] = line.small
 
     def of(self, number: int, plan: Plan) -> tuple[Hunt, ...]:
-        """A mutant's hunts, by strategy and then by sweep."""
+        """Return a mutant's search results, ordered by strategy and then by sweep."""
         keys = [(number, name, k) for name in plan.strategies for k in range(plan.sweeps)]
         return tuple(self.hunts[key] for key in keys if key in self.hunts)
 
 
 def folder_of(runs: Path, plan: Plan) -> Path:
-    """The folder of a pass's journal; hidden, because it isn't a run."""
+    """Return the hidden folder that holds a campaign's journal."""
     return runs / f".mutants-{plan.module.rpartition('.')[2]}-{plan.digest[:8]}"
 
 
 def hunt_all(
     plan: Plan, mutants: Iterable[Mutant], journal: HuntJournal, executor: Executor, watch: Watch
 ) -> Iterator[tuple[Mutant, Hunt]]:
-    """Run all hunts that the journal lacks, and report each. Ends early if a hunt is
-    interrupted."""
+    """Run and yield each mutant search that the journal lacks; stop at an interrupt."""
     planted = [mutant for mutant in mutants if mutant.apply is not None]
     for sweep in range(plan.sweeps):
         for mutant in planted:
@@ -172,7 +170,7 @@ def _hunt(
 def shrink_all(
     plan: Plan, mutants: Iterable[Mutant], journal: HuntJournal
 ) -> Iterator[tuple[Mutant, Small]]:
-    """For each bug without a small scenario, shrink the find that took the fewest seeds."""
+    """For each detected mutant not yet shrunk, shrink the failure that took the fewest seeds."""
     for mutant in mutants:
         finds = [found for found in journal.of(mutant.number, plan) if found.seed is not None]
         if not finds or mutant.number in journal.smalls:
@@ -185,7 +183,7 @@ def shrink_all(
 
 
 def table_of(plan: Plan, mutants: Iterable[Mutant], journal: HuntJournal) -> BugTable:
-    """The table of these bugs, from everything that the journal holds under this plan."""
+    """Build the mutation table from the journal's results for this plan."""
     rows: list[Row] = [
         row_of(mutant, journal.of(mutant.number, plan), journal.smalls.get(mutant.number))
         for mutant in mutants

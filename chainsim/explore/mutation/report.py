@@ -1,4 +1,4 @@
-"""The table of planted bugs as text, for the terminal and the pages."""
+"""Formats the mutation table for the terminal and the manual."""
 
 from __future__ import annotations
 
@@ -14,25 +14,24 @@ from chainsim.terminal.layout import grid
 
 
 def seeds_of(cell: Cell | None) -> str:
-    """How many seeds it takes to find the bug: the median, and for several sweeps the interval of
-    the rate."""
+    """Format the median number of seeds to detection, with the rate for several sweeps."""
     if cell is None:
         return ""
     if not cell.finds:
         return f"> {cell.runs:,}"
-    words = f"{cell.median:,.0f}" if cell.median is not None else f"{cell.finds} of {cell.sweeps}"
-    return words + (f" ({rate_of(cell)})" if cell.sweeps > 1 else "")
+    text = f"{cell.median:,.0f}" if cell.median is not None else f"{cell.finds} of {cell.sweeps}"
+    return text + (f" ({rate_of(cell)})" if cell.sweeps > 1 else "")
 
 
 def rate_of(cell: Cell) -> str:
-    """The Wilson interval in the form "1 in so many seeds"."""
+    """Format the Wilson interval of the detection rate as "1 in N to M" seeds."""
     low, high = cell.rate
     rarest = f"{1 / low:,.0f}" if low > 0 else "∞"
     return f"1 in {1 / high:,.0f} to {rarest}"
 
 
 def size_of(row: Row) -> str:
-    """Of the scenario that found it, before and after shrinking."""
+    """Format the size of the detecting scenario before and after shrinking."""
     if row.sizes is None:
         return ""
     late = row.small is not None and not row.small.complete
@@ -40,47 +39,47 @@ def size_of(row: Row) -> str:
 
 
 def found_by(row: Row) -> str:
-    """The first property that each find violates, or that there is no find."""
+    """Name the main check of each detection of a mutant, or state that there was none."""
     if not row.applicable:
         return "not applicable yet"
     return ", ".join(dict.fromkeys(h.check for h in row.hunts if h.check)) or "not found"
 
 
 def remark(row: Row) -> str:
-    """Further remarks on a row."""
+    """Return the known reason why a mutant survived, or else its note."""
     return row.unseen if row.unseen and not row.found else row.note
 
 
 def numbers(found: Sequence[int]) -> str:
-    """The numbers of bugs; if there are many, also their count."""
+    """Format a count of mutants, followed by their numbers if there are at most eight."""
     if len(found) > 8:
         return f"{len(found)}"
     return f"{len(found)}: {', '.join(map(str, found))}" if found else "none"
 
 
 def verdict(table: BugTable) -> str:
-    """How many bugs were found, in a sentence."""
+    """Summarise how many mutants were detected and which survived."""
     applicable = table.applicable
     found = sum(row.found for row in applicable)
-    words = f"{found} of {len(applicable)} found"
+    text = f"{found} of {len(applicable)} found"
     later = len(table.mutants) - len(applicable)
     if later:
-        words += f", {later} not applicable yet"
+        text += f", {later} not applicable yet"
     missed = [str(row.number) for row in applicable if not row.found]
-    return words + (f"; not {', '.join(missed)}" if missed and found else "")
+    return text + (f"; not {', '.join(missed)}" if missed and found else "")
 
 
 def settings(table: BugTable) -> str:
-    """The settings of the sweeps."""
+    """Describe a campaign's bases, sweeps, strategies and commits in one line."""
     sweeps = "1 sweep" if table.sweeps == 1 else f"{table.sweeps} independent sweeps"
     bases = " and ".join(dict.fromkeys(row.base for row in table.mutants))
-    words = f"{bases}, {sweeps} of at most {table.seeds:,} seeds each"
-    words += f" with {', '.join(table.strategies)}"
-    return words + (f"; commit {', '.join(table.commits)}" if table.commits else "")
+    text = f"{bases}, {sweeps} of at most {table.seeds:,} seeds each"
+    text += f" with {', '.join(table.strategies)}"
+    return text + (f"; commit {', '.join(table.commits)}" if table.commits else "")
 
 
 def render(table: BugTable) -> RenderableType:
-    """The table and the value of each property, for the terminal."""
+    """Render the mutation table and each check's contribution."""
     lines: list[RenderableType] = [_bugs(table), Text(verdict(table))]
     if len(table.strategies) > 1:
         lines.append(Text(f"best strategy: {best_strategy(table.mutants)}"))

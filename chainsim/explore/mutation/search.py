@@ -1,8 +1,7 @@
-"""Explores with one strategy until a planted bug is found.
+"""Explores with one strategy until a mutant is detected.
 
-A *sweep* is one range of seeds, up to the first one that shows the bug. Sweeps over disjoint ranges
-are independent. So several of them tell how many seeds a bug takes, which a single lucky seed
-can't.
+A sweep runs a range of seeds up to the first failure. Sweeps over disjoint ranges are independent,
+so several of them estimate how many seeds detection takes.
 """
 
 from __future__ import annotations
@@ -19,23 +18,23 @@ from chainsim.explore.shrink.shrinker import LIMIT_S, shrink
 from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.outcome import judges, run_scenario
-from chainsim.explore.sweep.runner import Tell, sweep
+from chainsim.explore.sweep.runner import OnProgress, sweep
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 
 class Hunt(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of one sweep with one strategy for one planted bug."""
+    """The result of one sweep with one strategy for one mutant."""
 
     strategy: str
     sweep: int = 0
-    """Which of the independent sweeps, from 0."""
+    """The zero-based index of the sweep."""
     first: int = 0
-    """Its first seed."""
+    """The sweep's first seed."""
     runs: int
-    """Seeds tried, the one that found it included."""
+    """The number of seeds run, including the failing one."""
     seed: int | None = None
-    """The seed that found it; None: not found."""
+    """The seed that detected the mutant, or None."""
     check: str = ""
     also: tuple[str, ...] = ()
     """Other properties that the same run violates."""
@@ -45,20 +44,19 @@ class Hunt(msgspec.Struct, frozen=True, kw_only=True):
     checked."""
     faults: tuple[str, ...] = ()
     scenario: str = ""
-    """As TOML, where the seed alone doesn't say it (``coverage``)."""
+    """The failing scenario as TOML, if the seed doesn't determine it (``coverage``)."""
     wall_s: float = 0.0
     commit: str = ""
-    """Of the code that was swept; empty if nobody knows."""
+    """The commit under test; empty if unknown."""
     interrupted: bool = False
 
     @property
     def violated(self) -> tuple[str, ...]:
-        """Every property that the find violates; none if nothing was found."""
+        """The checks that the detecting run failed; empty if the mutant survived."""
         return () if self.seed is None else (self.check, *self.also)
 
     def without(self, checks: frozenset[str]) -> Hunt:
-        """The hunt as if these properties were switched off. What only they revealed counts as not
-        found."""
+        """Return the result with ``checks`` disabled; a mutant that only they detect survives."""
         left = tuple(name for name in self.violated if name not in checks)
         if self.seed is None or len(left) == len(self.violated):
             return self
@@ -68,7 +66,7 @@ class Hunt(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Small(msgspec.Struct, frozen=True, kw_only=True):
-    """The smallest scenario that shows a planted bug."""
+    """The smallest scenario that shows a mutant."""
 
     strategy: str
     seed: int
@@ -76,7 +74,7 @@ class Small(msgspec.Struct, frozen=True, kw_only=True):
     check: str
     faults: int
     sizes: tuple[int, int]
-    """Before and after (see ``passes.size_of``)."""
+    """Scenario size before and after shrinking (see ``passes.size_of``)."""
     wall_s: float
     complete: bool
     """False if time ran out while shrinking."""
@@ -91,12 +89,12 @@ def hunt(
     seeds: range,
     executor: Executor,
     jobs: int,
-    tell: Tell | None = None,
+    tell: OnProgress | None = None,
     *,
     number: int = 0,
     commit: str = "",
 ) -> Hunt:
-    """Search for one planted bug with one strategy, up to the first failure in order of seeds."""
+    """Search for one mutant with one strategy, up to the first failure in order of seeds."""
     job = Job(
         base=base,
         strategy=strategy,
@@ -125,15 +123,15 @@ def hunt(
         check=first.check,
         also=first.also,
         detail=first.detail,
-        specification=_refused(job, first),
+        specification=_specification_detail(job, first),
         faults=first.faults,
         scenario=first.scenario,
         interrupted=False,
     )
 
 
-def _refused(job: Job, first: Group) -> str | None:
-    """Why the specification rejects the find; empty if it doesn't, None if it didn't judge it."""
+def _specification_detail(job: Job, first: Group) -> str | None:
+    """Return the specification's complaint about a failing run: "" if none, None if not checked."""
     if SPECIFICATION not in job.further:
         return None
     if SPECIFICATION not in first.also:
@@ -147,7 +145,7 @@ def _refused(job: Job, first: Group) -> str | None:
 def shrunk(
     what: Planted, base: Scenario, model: FaultModel, found: Hunt, limit_s: float = LIMIT_S
 ) -> Small:
-    """The smallest scenario that shows the mutant, from the one that a strategy found."""
+    """Shrink the scenario in which a search detected the mutant."""
     assert found.seed is not None
     scenario = scenario_of_find(base, found.strategy, model, found.seed, found.scenario)
     with planted(what):

@@ -1,7 +1,7 @@
-"""The table of planted bugs, computed from recorded hunts without running anything.
+"""The mutation table, computed from recorded searches.
 
-Each find records *all* properties that it violates. So the table can tell which bugs would survive
-without a property.
+Each detection records every violated check, so the table can show which mutants would survive
+without a given check.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from chainsim.explore.statistics import median_seeds, wilson
 
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):
-    """One strategy and one mutant, over all sweeps."""
+    """Detection statistics of one strategy for one mutant, over all sweeps."""
 
     strategy: str
     sweeps: int
@@ -27,13 +27,13 @@ class Cell(msgspec.Struct, frozen=True, kw_only=True):
     median: float | None
     """Median of the seeds needed; None if more than half of the sweeps found nothing."""
     rate: tuple[float, float]
-    """Wilson interval (95 %) of the chance that a seed shows it."""
+    """The 95 % Wilson interval of the detection probability per seed."""
     checks: tuple[str, ...]
-    """Properties that some find violated, in the order in which they were seen."""
+    """The checks that detected the mutant, in order of first detection."""
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
-    """One line of the table."""
+    """All search results for one mutant."""
 
     number: int
     name: str
@@ -45,64 +45,65 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     hunts: tuple[Hunt, ...] = ()
     cells: tuple[Cell, ...] = ()
     shrunk: str = ""
-    """The smallest scenario that shows it, as TOML."""
+    """The smallest scenario that detects the mutant, as TOML."""
     sizes: tuple[int, int] | None = None
     """Size of the first scenario that showed the bug, before and after shrinking."""
     small: Small | None = None
-    """Further facts about that scenario."""
+    """Statistics of the shrinking."""
     unseen: str = ""
     """Why exploring doesn't find the bug, if that is known."""
 
     @property
     def found(self) -> bool:
-        """By any strategy."""
+        """Whether any strategy detected the mutant."""
         return any(hunt.seed is not None for hunt in self.hunts)
 
     @property
     def checks(self) -> tuple[str, ...]:
-        """Violated by some find."""
+        """The checks that detected the mutant in any search."""
         return tuple(dict.fromkeys(name for hunt in self.hunts for name in hunt.violated))
 
 
 class BugTable(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of a pass over planted bugs."""
+    """The result of a mutation campaign, with one row per mutant."""
 
     base: str = BASE
-    """Of rows that name no other."""
+    """The default base scenario of rows."""
     module: str
     version: str
     commits: tuple[str, ...]
-    """Of the code that was swept; a name with ``+`` had changes that aren't committed."""
+    """The commits under test; ``+`` marks uncommitted changes."""
     strategies: tuple[str, ...]
     sweeps: int
     seeds: int
-    """Of each sweep, at most."""
+    """Maximum number of seeds per sweep."""
     mutants: tuple[Row, ...]
 
     @property
     def applicable(self) -> tuple[Row, ...]:
-        """Rows that can be planted."""
+        """The rows whose mutant can be applied."""
         return tuple(row for row in self.mutants if row.applicable)
 
     def without(self, checks: frozenset[str]) -> BugTable:
-        """The row as if these properties were switched off."""
-        rows = tuple(_again(row, [h.without(checks) for h in row.hunts]) for row in self.mutants)
+        """Return the table as it would be with ``checks`` disabled."""
+        rows = tuple(
+            _with_searches(row, [h.without(checks) for h in row.hunts]) for row in self.mutants
+        )
         return msgspec.structs.replace(self, mutants=rows)
 
 
 class Share(msgspec.Struct, frozen=True, kw_only=True):
-    """The value of one property."""
+    """One check's contribution to detecting mutants."""
 
     check: str
     alone: tuple[int, ...]
-    """Bugs that only this property reveals."""
+    """Mutants that this check detects without any other."""
     lost: tuple[int, ...]
-    """Bugs that survive if it is switched off, because no recorded find violates another
-    property."""
+    """Mutants that no other check detects."""
 
 
 def row_of(mutant: Mutant, hunts: Sequence[Hunt], small: Small | None = None) -> Row:
-    """The line of the table."""
+    """Build a mutant's table row from its search results."""
     return Row(
         number=mutant.number,
         name=mutant.name,
@@ -119,12 +120,12 @@ def row_of(mutant: Mutant, hunts: Sequence[Hunt], small: Small | None = None) ->
     )
 
 
-def _again(row: Row, hunts: Sequence[Hunt]) -> Row:
+def _with_searches(row: Row, hunts: Sequence[Hunt]) -> Row:
     return msgspec.structs.replace(row, hunts=tuple(hunts), cells=cells(hunts))
 
 
 def cells(hunts: Iterable[Hunt]) -> tuple[Cell, ...]:
-    """One for each strategy, in the order in which they were tried."""
+    """Aggregate completed searches into one cell per strategy."""
     by_strategy: dict[str, list[Hunt]] = {}
     for hunt in hunts:
         if not hunt.interrupted:
@@ -148,8 +149,7 @@ def _cell(strategy: str, hunts: list[Hunt]) -> Cell:
 
 
 def shares(rows: Iterable[Row]) -> tuple[Share, ...]:
-    """For each property the bugs that it reveals alone and those that survive without it, the most
-    valuable property first."""
+    """Return each check's contribution, ordered by the number of mutants that it detects."""
     found = [row for row in rows if row.found]
     names = dict.fromkeys(name for row in found for name in row.checks)
     made = [
@@ -185,7 +185,7 @@ def best_strategy(rows: Iterable[Row]) -> str:
 
 
 def encoded(table: BugTable) -> bytes:
-    """For a file that is kept: one line for each hunt, without words that a rerun would give."""
+    """Serialise the table as JSON, omitting failure details that a rerun reproduces."""
     rows = []
     for row in table.mutants:
         hunts = tuple(

@@ -1,10 +1,8 @@
-"""When a failure became likely: repeats a failing run with new random draws from some moment on.
+"""Estimates when a run's failure became likely.
 
-Up to that moment everything stays as it was; from there on network, disks and hostile validators
-draw anew. The share of runs that still fail tells how far the failure was decided by then. It rises
-where something happened from which the run hardly recovers. What clients submit and when faults
-begin is given by the scenario, and stays. (Law 3 makes this possible: the beginning of a run can be
-repeated exactly.)
+The run is replayed exactly up to some time, and continued with new random draws for network, disks
+and Byzantine validators. Workload and fault schedule stay fixed. The share of continuations that
+still fail rises sharply around a decisive event.
 """
 
 from __future__ import annotations
@@ -32,11 +30,11 @@ MILESTONES: Final = (
 )
 """Milestones that are reported, besides faults and processes that start or end."""
 EVENTS: Final = 12
-"""How many are told, at most."""
+"""Maximum number of events reported."""
 
 
 class Point(msgspec.Struct, frozen=True, kw_only=True):
-    """The runs with new random draws from ``at_us`` on."""
+    """The failure count among runs that were reseeded at ``at_us``."""
 
     at_us: int
     runs: int
@@ -44,7 +42,7 @@ class Point(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def share(self) -> float:
-        """Of those that still fail."""
+        """The fraction of reseeded runs that still fail."""
         return self.fails / self.runs if self.runs else 0.0
 
     @property
@@ -54,34 +52,32 @@ class Point(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Likelihood(msgspec.Struct, frozen=True, kw_only=True):
-    """The curve of one failing run."""
+    """A run's failure probability as a function of the time at which it is reseeded."""
 
     check: str
     detail: str
     failed_us: int
     """When the property was violated; for liveness, when the run was given up."""
     points: tuple[Point, ...]
-    """By time; the last one is at the violation itself."""
+    """Measurements in time order; the last is at the violation."""
     events: tuple[str, ...]
-    """What happened where the share rises most."""
+    """The events in the interval where the failure probability rises most."""
     interrupted: bool = False
 
     @property
     def rise(self) -> tuple[Point, Point]:
-        """The two neighbouring points between which the share rises most; the earliest such
-        pair."""
+        """The earliest pair of adjacent points with the largest increase in failure probability."""
         pairs = list(zip(self.points, self.points[1:], strict=False))
         return max(pairs, key=lambda pair: (pair[1].share - pair[0].share, -pair[0].at_us))
 
     @property
     def rises(self) -> bool:
-        """Whether the share rises at all. If not, the run fails from its beginning, whatever is
-        drawn."""
+        """Whether the failure probability increases between any two adjacent points."""
         return len(self.points) > 1 and self.rise[0].share < self.rise[1].share
 
 
 class Task(msgspec.Struct, frozen=True, kw_only=True):
-    """The settings that all runs share."""
+    """The settings shared by all reseeded runs of one failure."""
 
     scenario: Scenario
     failure: Found
@@ -91,7 +87,7 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     mutant: Planted | None = None
 
 
-Tell = Callable[[int, int], None]
+OnProgress = Callable[[int, int], None]
 """Called with (points done, points in all); may raise ``Interrupted``."""
 
 
@@ -103,11 +99,13 @@ def likelihood(
     points: int,
     tries: int,
     mutant: Planted | None = None,
-    tell: Tell | None = None,
+    tell: OnProgress | None = None,
 ) -> Likelihood:
-    """The share of runs that still fail in the same way, for ``check`` (by default the first
-    violated one), at ``points`` equally distant moments, and half as many more where it rises most.
-    Raises ``NothingFails``."""
+    """Measure the probability of failing ``check`` (default: the worst violated) after reseeding.
+
+    Uses ``points`` evenly spaced times, and half as many more within the steepest rise. Raises
+    ``NothingFails``.
+    """
     with planted(mutant):
         original = _OriginalRun(scenario, check)
     task = Task(scenario=scenario, failure=original.failure, tries=tries, mutant=mutant)
@@ -160,7 +158,7 @@ def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Po
 
 
 def measure(task: Task, at_us: int) -> Point:
-    """Measure one point. A pure function of its arguments."""
+    """Count the failures among ``task.tries`` runs that are reseeded at ``at_us``."""
     with planted(task.mutant):
         fails = sum(
             reseeded(task.scenario, at_us, k, task.failure.check).fails_like(task.failure)
@@ -170,8 +168,10 @@ def measure(task: Task, at_us: int) -> Point:
 
 
 def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Outcome:
-    """The run with new random draws from ``at_us`` on; ``number`` selects them. At 0 only the
-    nodes' keys stay the same. ``check``: the only one that matters."""
+    """Run the scenario, switching to random streams ``number`` at ``at_us``; keys stay unchanged.
+
+    If ``check`` is given, other optional checks are skipped.
+    """
 
     def begin(simulation: Simulation) -> None:
         world = simulation.world
@@ -204,8 +204,8 @@ class _OriginalRun:
     def _violated(self, record: Violation) -> None:
         self._first_us.setdefault(record.check, record.at_us)
 
-    def _note(self, record: Record, words: str, *, rare: bool = True) -> None:
-        self._events.append((record.at_us, rare, words))
+    def _note(self, record: Record, text: str, *, rare: bool = True) -> None:
+        self._events.append((record.at_us, rare, text))
         self._last_us = max(self._last_us, record.at_us)
 
     def _reached(self, record: Reached) -> None:
@@ -221,10 +221,9 @@ class _OriginalRun:
         self._note(record, f"{record.node} {record.state}")
 
     def between(self, first_us: int, last_us: int) -> tuple[str, ...]:
-        """What happened from ``first_us`` to ``last_us``, in order. Votes are included only if
-        there is nothing else."""
+        """Describe the events in a time interval; routine milestones only if none other exist."""
         within = [each for each in self._events if first_us < each[0] <= last_us]
         rare = [each for each in within if each[1]]
-        lines = [f"{at_us / 1e6:.3f} s  {words}" for at_us, _, words in rare or within]
+        lines = [f"{at_us / 1e6:.3f} s  {text}" for at_us, _, text in rare or within]
         more = len(lines) - EVENTS
         return (*lines[:EVENTS], *((f"… and {more} more",) if more > 0 else ()))

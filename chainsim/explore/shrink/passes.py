@@ -33,7 +33,7 @@ TIMES: Final = ("at", "for_", "until", "every", "when", "downtime")
 outside the fault model."""
 
 TARGETS: Final = ("node", "nodes", "from_", "to")
-"""Fields that say whom a fault hits."""
+"""Fields that name the nodes that a fault affects."""
 ROUND_US: Final = 10_000
 """Times are rounded to a multiple of this if the run still fails."""
 
@@ -57,9 +57,8 @@ def spelt_out(scenario: Scenario) -> Scenario:
 
 
 def _only(scenario: Scenario, index: int) -> Scenario:
-    """Only workload ``index``. Earlier ones are emptied, not removed, because its random draws
-    depend on its place. Faults are left out, because changes of the committee would submit
-    transactions of their own."""
+    """Isolate workload ``index``. Earlier ones are emptied rather than removed, since its draws
+    depend on its position. Faults are dropped, since reconfigurations submit transactions."""
     kept = [
         workload if place == index else Script(steps=())
         for place, workload in enumerate(scenario.workload[: index + 1])
@@ -78,8 +77,7 @@ def _step(submission: Any) -> Step:
 
 
 def without_parts(items: Sequence[T]) -> Iterator[tuple[T, ...]]:
-    """The items without all, without each half, without each quarter, and so on to without each
-    single one."""
+    """Yield copies of ``items`` with a slice removed: everything, each half, each quarter, etc."""
     size = len(items)
     while size:
         for start in range(0, len(items), size):
@@ -88,13 +86,13 @@ def without_parts(items: Sequence[T]) -> Iterator[tuple[T, ...]]:
 
 
 def drop_faults(scenario: Scenario) -> Iterator[Scenario]:
-    """Fewer faults."""
+    """Yield candidates with fewer faults."""
     for faults in without_parts(scenario.faults):
         yield msgspec.structs.replace(scenario, faults=faults)
 
 
 def drop_workload(scenario: Scenario) -> Iterator[Scenario]:
-    """Fewer workloads, then fewer transactions of each script."""
+    """Yield candidates with fewer workloads, then with fewer steps in each script."""
     for workload in without_parts(scenario.workload):
         yield msgspec.structs.replace(scenario, workload=workload)
     for index, script in enumerate(scenario.workload):
@@ -106,8 +104,7 @@ def drop_workload(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
-    """Without unused observers, then without one validator at a time, down to four. Fewer tolerate
-    no fault."""
+    """Yield candidates without unused nodes, then with one validator fewer, down to four."""
     yield without_idle_intruder(without_idle_observers(scenario))
     if len(scenario.validators) <= 4:
         return
@@ -120,13 +117,13 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def shorten(scenario: Scenario) -> Iterator[Scenario]:
-    """Less virtual time."""
+    """Yield candidates with a shorter duration."""
     for share in (8, 4, 2):
         yield msgspec.structs.replace(scenario, duration=max(1, scenario.duration // share))
 
 
 def narrow_windows(scenario: Scenario) -> Iterator[Scenario]:
-    """Let faults last half as long, or begin at a rounder time."""
+    """Yield candidates in which one fault lasts half as long or has rounder times."""
     for index, fault in enumerate(scenario.faults):
         for name in ("for_", "downtime"):
             length_us = getattr(fault, name, None)
@@ -139,7 +136,7 @@ def narrow_windows(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def fewer_nodes(scenario: Scenario) -> Iterator[Scenario]:
-    """Faults that hit fewer nodes, and liars that change fewer things."""
+    """Yield candidates in which one fault affects fewer nodes, message types or fields."""
     for index, fault in enumerate(scenario.faults):
         for name in ("nodes", "from_", "to", "receivers", "types", "changes"):
             several = getattr(fault, name, ())
@@ -150,7 +147,7 @@ def fewer_nodes(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
-    """Divide twins in fewer views, or let them talk to everybody in one."""
+    """Yield candidates in which twins are partitioned in fewer views."""
     for index, fault in enumerate(scenario.faults):
         groups = getattr(fault, "groups", ())
         if getattr(fault, "behaviour", "") != "twins" or len(groups) <= 2:
@@ -158,22 +155,22 @@ def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
         for kept in range(2, len(groups), 2):
             if all(groups[:kept]) or kept > 2:
                 yield with_changed_fault(scenario, index, {"groups": groups[:kept]})
-        everybody = tuple(v.id for v in scenario.validators if v.id not in fault.selectors())
+        peers = tuple(v.id for v in scenario.validators if v.id not in fault.selectors())
         for place in range(0, len(groups), 2):
-            pair = (everybody, everybody)
+            pair = (peers, peers)
             if groups[place : place + 2] != pair:
                 changed = (*groups[:place], *pair, *groups[place + 2 :])
                 yield with_changed_fault(scenario, index, {"groups": changed})
 
 
 def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
-    """Reset single fields of a fault to their defaults, including the options of hostile nodes."""
+    """Reset single fields of a fault to their defaults, including Byzantine options."""
     for index, fault in enumerate(scenario.faults):
         for field in msgspec.structs.fields(fault):
             if field.name in TIMES or field.required:
                 continue
             if field.name == "changes" and hasattr(fault, "behaviour"):
-                continue  # without any a liar draws them; ``fewer_nodes`` finds which one matters
+                continue  # if empty, they are drawn; ``fewer_nodes`` finds which one matters
             default = field.default
             if default is msgspec.NODEFAULT or getattr(fault, field.name) == default:
                 continue
@@ -193,11 +190,11 @@ PASSES: Final[dict[str, Pass]] = {
     "fewer nodes": fewer_nodes,
     "narrower windows": narrow_windows,
 }
-"""In the order in which they are tried."""
+"""Shrinking passes by display name, in the order in which they are tried."""
 
 
 def size_of(scenario: Scenario) -> int:
-    """Faults, validators, transactions, and fields of faults that aren't at their defaults."""
+    """Return a scenario's size: faults + validators + transactions + non-default fault options."""
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     genesis = make_genesis(scenario, keys)
     transactions = sum(1 for _ in submissions(scenario, genesis, keys))
@@ -217,7 +214,7 @@ def _rounded(time_us: int) -> int:
 
 
 def _without_node(fault: Fault, gone: str) -> Fault | None:
-    """The fault without a validator that was removed; None if it hits nobody any more."""
+    """Remove a validator from a fault's fields; return None if the fault has no target left."""
     changes: dict[str, Any] = {}
     for name in (*TARGETS, "receivers", "bridge", "groups", "members", "order"):
         value = getattr(fault, name, None)

@@ -26,7 +26,7 @@ OTHER_SEEDS: Final = 12
 seed."""
 RESEEDED: Final = ("fewer faults", "less work", "fewer validators", "simpler faults", "fewer nodes")
 """The passes for which other seeds are tried."""
-MOST_SEED: Final = 2**63
+MAX_SEED: Final = 2**63
 
 
 class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
@@ -34,7 +34,7 @@ class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
 
     scenario: Scenario
     outcome: Outcome
-    """Of the small scenario."""
+    """The outcome of the shrunk scenario."""
     check: str
     size_before: int
     size_after: int
@@ -43,20 +43,20 @@ class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
     complete: bool
     """True if no pass finds anything smaller, False if time ran out."""
     category: str = ""
-    """The class of the failure, where the check tells several apart."""
+    """The failure's category, if its check has several."""
 
 
 class Step(msgspec.Struct, frozen=True):
-    """How far shrinking is."""
+    """A progress report during shrinking."""
 
     name: str
-    """Of the pass."""
+    """The name of the current pass."""
     runs: int
     faults: int
     validators: int
 
 
-Tell = Callable[[Step], None]
+OnProgress = Callable[[Step], None]
 
 
 class _OutOfTime(Exception):
@@ -69,18 +69,19 @@ def shrink(
     *,
     limit_s: float = LIMIT_S,
     run: Runner | None = None,
-    tell: Tell | None = None,
+    tell: OnProgress | None = None,
 ) -> Shrunk:
-    """Make ``scenario`` smaller while ``check`` (by default its first violation) stays violated in
-    the same way: a livelock must not become a network without a quorum. Raises ``NothingFails``.
+    """Minimise ``scenario`` while ``check`` (default: the worst violated) fails in the same
+    category.
 
-    ``run``: by default each run is judged by what exploring has for ``check``."""
+    ``run`` defaults to a run with the checks of a sweep. Raises ``NothingFails``.
+    """
     start_ns = wall_clock.now_ns()
     outcome = (run or _judged(scenario, check))(scenario)
     failure = outcome.failure(check)
     run = run or _judged(scenario, failure.check)
-    work = _Work(scenario, outcome, failure, run, start_ns + int(limit_s * 1e9), tell)
-    complete = work.go()
+    work = _Shrinker(scenario, outcome, failure, run, start_ns + int(limit_s * 1e9), tell)
+    complete = work.minimise()
     return Shrunk(
         scenario=work.scenario,
         outcome=work.outcome,
@@ -98,8 +99,8 @@ def _judged(scenario: Scenario, check: str) -> Runner:
     return partial(run_scenario, further=judges_of(scenario, check))
 
 
-class _Work:
-    """The smallest scenario so far."""
+class _Shrinker:
+    """The state of a greedy search for the smallest failing scenario."""
 
     def __init__(
         self,
@@ -108,7 +109,7 @@ class _Work:
         failure: Found,
         run: Runner,
         until_ns: int,
-        tell: Tell | None,
+        tell: OnProgress | None,
     ) -> None:
         self.scenario = scenario
         self.outcome = outcome
@@ -116,15 +117,15 @@ class _Work:
         self._failure = failure
         self._run = run
         self._until_ns = until_ns
-        self._tell = tell
-        self._hostile_within = len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
+        self._on_progress = tell
+        self._within_budget = len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
         self._refused: set[bytes] = set()
         """Candidates that didn't fail. Passes are repeated, and may propose them again."""
 
-    def go(self) -> bool:
+    def minimise(self) -> bool:
         """Run all passes. True if nothing smaller is left to try."""
         try:
-            self._take(spelt_out(self.scenario), "single transactions")
+            self._try_candidate(spelt_out(self.scenario), "single transactions")
             while True:
                 better = [self._pass(name) for name in PASSES]
                 if not any(better) and not self._with_other_seeds():
@@ -135,26 +136,27 @@ class _Work:
     def _pass(self, name: str) -> bool:
         """Repeat a pass until no candidate fails in the same way. True if one did."""
         better = False
-        while any(self._take(candidate, name) for candidate in PASSES[name](self.scenario)):
+        while any(
+            self._try_candidate(candidate, name) for candidate in PASSES[name](self.scenario)
+        ):
             better = True
         return better
 
     def _with_other_seeds(self) -> bool:
-        """Try candidates that didn't fail under some other seeds. True if one of them fails.
+        """Retry rejected candidates under other seeds; return whether one fails.
 
-        Under one seed a race may need a helper, for instance a fault that only delays a message or
-        two. Under another seed it may not.
+        A race that needs an extra fault under one seed may not need it under another.
         """
         for name in RESEEDED:
             for candidate in PASSES[name](self.scenario):
                 for step in range(1, OTHER_SEEDS + 1):
-                    seed = (self.scenario.seed + step) % MOST_SEED
+                    seed = (self.scenario.seed + step) % MAX_SEED
                     other = msgspec.structs.replace(candidate, seed=seed)
-                    if candidate != self.scenario and self._take(other, name):
+                    if candidate != self.scenario and self._try_candidate(other, name):
                         return True
         return False
 
-    def _take(self, candidate: Scenario, name: str) -> bool:
+    def _try_candidate(self, candidate: Scenario, name: str) -> bool:
         if candidate == self.scenario:
             return False
         key = msgspec.msgpack.encode(candidate)
@@ -164,8 +166,10 @@ class _Work:
             raise _OutOfTime
         self.runs += 1
         outcome = self._run(candidate)
-        if self._tell is not None:
-            self._tell(Step(name, self.runs, len(candidate.faults), len(candidate.validators)))
+        if self._on_progress is not None:
+            self._on_progress(
+                Step(name, self.runs, len(candidate.faults), len(candidate.validators))
+            )
         if not outcome.fails_like(self._failure):
             self._refused.add(key)
             return False
@@ -175,6 +179,6 @@ class _Work:
     def _allowed(self, candidate: Scenario) -> bool:
         """Whether a scenario can be loaded, and is within the fault budget if the first one was."""
         hostile = len(hostile_in(candidate))
-        if self._hostile_within and hostile > max_faulty(len(candidate.validators)):
+        if self._within_budget and hostile > max_faulty(len(candidate.validators)):
             return False
         return not problems(candidate)

@@ -1,7 +1,6 @@
-"""Runs a chunk of neighbouring seeds in a worker, and sums them up.
+"""Runs a chunk of consecutive seeds in a worker and aggregates their outcomes.
 
-The result doesn't depend on which worker runs a chunk, or when. It is small, however many seeds
-there are.
+The result doesn't depend on which worker runs the chunk, or when.
 """
 
 from __future__ import annotations
@@ -25,9 +24,9 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 CHUNK: Final = 16
-"""Seeds of a full chunk."""
+"""The number of seeds in a full chunk."""
 BUCKET: Final = 50
-"""Width of the histogram of deliveries."""
+"""Bucket width of the histogram of message deliveries per run."""
 COLLECT_EVERY: Final = 4
 """The garbage collector runs after this many seeds. Simulated worlds contain reference cycles, and
 fit into the caches of a CPU if they don't pile up."""
@@ -48,13 +47,13 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     backwards: bool = False
     """Run the last seed first. The result must not depend on this."""
     further: tuple[str, ...] = ()
-    """Checks of ``chainsim.checks.ON_REQUEST`` besides all others."""
+    """Optional checks to enable, from ``chainsim.checks.ON_REQUEST``."""
     fail_late: bool = False
     """Whether a miss of ``expect.within`` counts as a failure."""
 
 
 class Chunk(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of the seeds from ``first``."""
+    """The aggregated outcomes of consecutive seeds, starting at ``first``."""
 
     first: int
     runs: int
@@ -81,9 +80,9 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def run_chunk(job: Job, first: int, count: int, parents: tuple[Parents, ...] = ()) -> Chunk:
-    """Runs ``count`` seeds from ``first``; with ``stop_on_failure`` up to the first failure.
+    """Run ``count`` seeds from ``first``; with ``stop_on_failure``, up to the first failure.
 
-    ``parents``: for each seed, as ``guided`` takes them.
+    ``parents`` holds each seed's corpus scenarios for the ``coverage`` strategy.
     """
     start_ns = wall_clock.cpu_ns()
     with resting_collector(), planted(job.mutant):
@@ -123,10 +122,10 @@ def _run(
     outcomes: list[Outcome] = []
     states: list[tuple[int, ...]] = []
     known: set[int] = set()
-    memoise = job.mutant is None  # a planted bug may be in the ledger: all execute for themselves
+    memoise = job.mutant is None  # a mutant may be in the ledger: all execute for themselves
     seeds = list(zip(range(first, first + count), parents, strict=True))
-    for seed, its in reversed(seeds) if job.backwards else seeds:
-        scenario = drawn(job.base, job.strategy, job.model, seed, its)
+    for seed, seed_parents in reversed(seeds) if job.backwards else seeds:
+        scenario = drawn(job.base, job.strategy, job.model, seed, seed_parents)
         if job.strategy == COVERAGE:
             reached = ProtocolStates()
             outcome = run_scenario(
@@ -149,6 +148,6 @@ def _run(
 
 
 def _in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
-    """Under the sweep's seed, which needn't be the scenario's; a failure with the scenario."""
+    """Label an outcome with the sweep's seed, and attach the scenario if the run failed."""
     toml = resolved_toml(scenario) if outcome.found else ""
     return msgspec.structs.replace(outcome, seed=seed, scenario=toml)

@@ -25,14 +25,15 @@ class NoCluster(Exception):
 
 @contextmanager
 def dask_executor(address: str, say: Callable[[str], None]) -> Iterator[tuple[Executor, int]]:
-    """The executor of the cluster whose scheduler is at ``address`` (``tcp://host:8786``), and
-    how many chunks it runs at once. ``say`` is told of workers that are refused. Raises
-    ``NoCluster``."""
+    """Connect to the dask scheduler at ``address``; yield an executor and its worker count.
+
+    ``say`` reports rejected workers. Raises ``NoCluster``.
+    """
     try:
         import distributed
     except ImportError:
         raise NoCluster(
-            'dask.distributed isn\'t installed: pip install "chainsim[cluster]"'
+            'dask.distributed isn\'t installed: in a clone, run pip install ".[cluster]"'
         ) from None
     _silence()
     try:
@@ -45,7 +46,7 @@ def dask_executor(address: str, say: Callable[[str], None]) -> Iterator[tuple[Ex
         with ClusterWorkers(client, address, workers, say) as executor:
             yield executor, len(workers)
     finally:
-        with suppress(OSError):  # a dead scheduler can't be told
+        with suppress(OSError):  # the scheduler may be gone
             client.close(timeout=CLOSE_S)
 
 
@@ -65,7 +66,7 @@ def _first_workers(client: Any, address: str, say: Callable[[str], None]) -> fro
 
 
 def _silence() -> None:
-    """Its client logs the traceback of a lost connection; a sweep says itself what it means."""
+    """Suppress dask's logged tracebacks; the sweep reports a lost connection itself."""
     for name in ("distributed", "distributed.client"):
         logger = logging.getLogger(name)
         for handler in logger.handlers:

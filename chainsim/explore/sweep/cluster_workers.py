@@ -1,8 +1,7 @@
-"""The workers of a cluster that may run seeds: those with the same code as this process.
+"""An executor that uses only the cluster workers whose source code matches this process.
 
-Workers come and go during a sweep. Who comes late is looked at before it gets anything, and chunks
-whose workers are all gone are handed to others. If nobody is left, or the scheduler is gone, every
-chunk under way ends with ``BrokenExecutor``, whose message says what happened.
+Workers that join during a sweep are verified first, and chunks of lost workers are resubmitted. If
+all workers or the scheduler are lost, pending chunks fail with ``BrokenExecutor``.
 """
 
 from __future__ import annotations
@@ -21,22 +20,22 @@ import msgspec
 from chainsim import wall_clock
 
 PACKAGES: Final = ("chainsim", "consensus", "nodes", "scenarios")
-LOOK_S: Final = 1.0
-"""Between two looks at who is there."""
-PATIENCE_S: Final = 15.0
-"""For how long a sweep waits for a worker if none is left: a nanny starts a dead one again."""
+POLL_S: Final = 1.0
+"""The interval between polls of the worker list."""
+WORKER_WAIT_S: Final = 15.0
+"""Time to wait after the last worker is lost, since dask's nanny may restart it."""
 ANSWER_S: Final = 60
-"""What a scheduler may take to answer."""
+"""The time-out for a reply from the scheduler."""
 
 
 def start_line(address: str) -> str:
-    """How workers are started."""
+    """Return a hint with the command that starts workers."""
     return f"start workers with: dask worker {address} --nthreads 1"
 
 
 def admitted(client: Any, threads: Mapping[str, int]) -> tuple[frozenset[str], dict[str, str]]:
-    """Of workers with so many threads each: those that may run seeds, and why others may not."""
-    # A planted bug is in all threads of a process, and threads don't make Python quicker.
+    """Given each worker's thread count, return the usable workers and reasons for the others."""
+    # A mutant patches all threads of a process, and threads don't speed up Python.
     refused = {worker: "has more than one thread" for worker, n in threads.items() if n > 1}
     asked = [worker for worker in threads if worker not in refused]
     fingerprints = client.run(fingerprint, workers=asked, on_error="return") if asked else {}
@@ -46,7 +45,7 @@ def admitted(client: Any, threads: Mapping[str, int]) -> tuple[frozenset[str], d
         if isinstance(code, Exception):
             refused[worker] = f"can't import chainsim ({type(code).__name__}: {code})"
         elif code != fingerprint():
-            refused[worker] = "has another version of chainsim: seeds would be other runs there"
+            refused[worker] = "has another version of chainsim: its runs would differ"
     good = (worker for worker, code in fingerprints.items() if code == fingerprint())
     return frozenset(good), refused
 
@@ -64,13 +63,13 @@ def fingerprint() -> str:
 
 
 class _Call(msgspec.Struct):
-    """A chunk under way."""
+    """A call that is pending on the cluster."""
 
     arguments: tuple[Any, ...]
-    """With its function."""
-    there: Future[Any]
+    """The function, followed by its arguments."""
+    remote: Future[Any]
     workers: frozenset[str]
-    """Who may run it."""
+    """The workers that may run the call."""
 
 
 class ClusterWorkers(Executor):
@@ -82,29 +81,29 @@ class ClusterWorkers(Executor):
         self._client: Final = client
         self._address: Final = address
         self._say: Final = say
-        self._executor: Final = client.get_executor(pure=False)  # nobody need remember a result
+        self._executor: Final = client.get_executor(pure=False)  # results need no caching
         self._workers = workers
         self._refused: set[str] = set()
         self._calls: dict[Future[Any], _Call] = {}
         self._broken = ""
         self._lock: Final = RLock()
         self._end: Final = Event()
-        self._watch: Final = Thread(target=self._watching, name="cluster-workers", daemon=True)
+        self._watch: Final = Thread(target=self._monitor, name="cluster-workers", daemon=True)
         self._watch.start()
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        """``fn`` is a function of chainsim, without named arguments."""
+        """Submit a chainsim function to the admitted workers, without keyword arguments."""
         assert not kwargs
         future: Future[Any] = Future()
         with self._lock:
             if self._broken:
                 raise BrokenExecutor(self._broken)
-            self._hand_out(future, (fn, *args))
+            self._dispatch(future, (fn, *args))
         future.add_done_callback(self._drop_cancelled)
         return future
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
-        """Stops looking after the cluster; what is under way is given up."""
+        """Stop monitoring the cluster and abandon pending calls."""
         self._end.set()
         if wait:
             self._watch.join()
@@ -112,32 +111,32 @@ class ClusterWorkers(Executor):
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         self.shutdown(wait=kind is not KeyboardInterrupt)
 
-    def _hand_out(self, future: Future[Any], arguments: tuple[Any, ...]) -> None:
+    def _dispatch(self, future: Future[Any], arguments: tuple[Any, ...]) -> None:
         try:
-            there = self._executor.submit(_checked, fingerprint(), *arguments,
+            remote = self._executor.submit(_checked, fingerprint(), *arguments,
                                           workers=sorted(self._workers))  # fmt: skip
-        except Exception as error:  # the client's own, of a connection that is lost
-            raise BrokenExecutor(self._break_up(self._no_scheduler())) from error
-        self._calls[future] = _Call(arguments, there, self._workers)
-        there.add_done_callback(lambda done: self._done(future, done))
+        except Exception as error:  # dask raises various types on a lost connection
+            raise BrokenExecutor(self._fail_all(self._no_scheduler())) from error
+        self._calls[future] = _Call(arguments, remote, self._workers)
+        remote.add_done_callback(lambda done: self._done(future, done))
 
-    def _done(self, future: Future[Any], there: Future[Any]) -> None:
+    def _done(self, future: Future[Any], remote: Future[Any]) -> None:
         with self._lock:
             call = self._calls.get(future)
-            if call is None or call.there is not there:
+            if call is None or call.remote is not remote:
                 return  # handed to others meanwhile
-            if there.cancelled():
-                self._break_up(self._no_scheduler())
+            if remote.cancelled():
+                self._fail_all(self._no_scheduler())
                 return
             del self._calls[future]
         if not future.set_running_or_notify_cancel():
             return
-        trouble = there.exception()
+        trouble = remote.exception()
         if trouble is not None:  # what the call itself raises comes as a value
             name = type(trouble).__name__
             future.set_exception(BrokenExecutor(f"{name}: {trouble}".splitlines()[0]))
             return
-        value, raised = there.result()
+        value, raised = remote.result()
         if raised is None:
             future.set_result(value)
         else:
@@ -147,15 +146,15 @@ class ClusterWorkers(Executor):
         with self._lock:
             call = self._calls.pop(future, None) if future.cancelled() else None
         if call is not None:
-            call.there.cancel()
+            call.remote.cancel()
 
-    def _break_up(self, why: str) -> str:
-        """Every call under way ends with ``why``, and later ones at once."""
+    def _fail_all(self, why: str) -> str:
+        """Fail all pending and future calls with ``BrokenExecutor(why)``."""
         with self._lock:
             self._broken = self._broken or why
             calls, self._calls = self._calls, {}
         for future, call in calls.items():
-            call.there.cancel()
+            call.remote.cancel()
             if future.set_running_or_notify_cancel():
                 future.set_exception(BrokenExecutor(self._broken))
         return self._broken
@@ -163,48 +162,46 @@ class ClusterWorkers(Executor):
     def _no_scheduler(self) -> str:
         return f"the scheduler at {self._address} is gone"
 
-    # -- who is there --------------------------------------------------------------------
-
-    def _watching(self) -> None:
+    def _monitor(self) -> None:
         seen_ns = wall_clock.now_ns()
-        while not self._end.wait(LOOK_S) and not self._broken:
+        while not self._end.wait(POLL_S) and not self._broken:
             try:
-                there = self._client.nthreads(callback_timeout=ANSWER_S)
-                self._look(there)
-            except Exception:  # the client's own, of a connection that is lost
+                remote = self._client.nthreads(callback_timeout=ANSWER_S)
+                self._update_workers(remote)
+            except Exception:  # dask raises various types on a lost connection
                 if not self._end.is_set():
-                    self._break_up(self._no_scheduler())
+                    self._fail_all(self._no_scheduler())
                 return
             if self._workers:
                 seen_ns = wall_clock.now_ns()
-            elif wall_clock.seconds_since(seen_ns) >= PATIENCE_S:
-                others = " that may run seeds" if there else ""
-                self._break_up(f"no workers{others} are left; {start_line(self._address)}")
+            elif wall_clock.seconds_since(seen_ns) >= WORKER_WAIT_S:
+                others = " that may run seeds" if remote else ""
+                self._fail_all(f"no workers{others} are left; {start_line(self._address)}")
 
-    def _look(self, there: Mapping[str, int]) -> None:
+    def _update_workers(self, remote: Mapping[str, int]) -> None:
         known = self._workers | self._refused
-        late = {worker: threads for worker, threads in there.items() if worker not in known}
+        late = {worker: threads for worker, threads in remote.items() if worker not in known}
         more, refused = admitted(self._client, late)
         for worker, why in refused.items():
             self._say(f"Worker {worker} came late and gets no seeds: it {why}.")
-        self._refused = (self._refused | refused.keys()) & there.keys()
+        self._refused = (self._refused | refused.keys()) & remote.keys()
         with self._lock:
-            self._workers = (self._workers & there.keys()) | more
+            self._workers = (self._workers & remote.keys()) | more
             if not self._workers:
                 return
             lost = [f for f, call in self._calls.items() if not call.workers & self._workers]
             for future in lost:
                 before = self._calls[future]
-                self._hand_out(future, before.arguments)
-                before.there.cancel()
+                self._dispatch(future, before.arguments)
+                before.remote.cancel()
 
 
 def _checked(code: str, fn: Callable[..., Any], *args: Any) -> tuple[Any, Exception | None]:
-    """Runs on a worker: what ``fn`` returns, or what it raises."""
+    """On a worker, verify the code fingerprint, call ``fn`` and return (result, exception)."""
     if fingerprint() != code:
         raise RuntimeError("a worker was started again with another version of chainsim")
     try:
         return fn(*args), None
     except Exception as error:
-        error.add_note(traceback.format_exc())  # which doesn't travel with it
+        error.add_note(traceback.format_exc())  # tracebacks are not pickled
         return None, error

@@ -40,7 +40,7 @@ class Coverage:
             recorder.subscribe(kind, self._on_record)
 
     def seen(self, result: RunResult) -> tuple[str, ...]:
-        """All names, sorted, once the run is over."""
+        """Return the sorted names of all events that occurred in the finished run."""
         messages = result.messages
         names = [f"message:{kind}" for kind, count in messages.sent.items() if count]
         names += [f"dropped:{cause}" for cause, count in messages.dropped_by_cause.items() if count]

@@ -17,8 +17,7 @@ from chainsim.explore.sweep.chunks import Chunk, Job
 from chainsim.explore.sweep.outcome import Found, Outcome
 
 CHECK: Final = "determinism"
-"""Takes the place of a check's name: the same scenario, seed and version must give the same run
-(law 3)."""
+"""The check name reported when two runs of one seed have different digests."""
 DETAIL: Final = "run a second time, in another process, the seed gave another digest"
 
 
@@ -31,12 +30,12 @@ class Twice(Executor):
         self._second: Final = second
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        """``fn`` is ``run_chunk``."""
+        """Submit a ``run_chunk`` call to both executors, in opposite seed orders."""
         job, *rest = args
         assert isinstance(job, Job)
         once = msgspec.structs.replace(job, digests=True)
         again = msgspec.structs.replace(once, backwards=True, stop_on_failure=False, further=())
-        # The second is first to be handed out: the first may be this very process (``Here``).
+        # Submit the repeat first, because the first executor may block (``Here``).
         second = self._second.submit(fn, again, *rest, **kwargs)
         return _Both(self._first.submit(fn, once, *rest, **kwargs), second)
 
@@ -56,7 +55,7 @@ class _Both(Future[Any]):
         first, second = self._pair
         if not second.cancel():
             return False
-        done = super().cancel()  # first, so that nobody waits for the pair any more
+        done = super().cancel()  # first, to release the waiters
         first.cancel()
         return done
 
@@ -76,7 +75,7 @@ class _Both(Future[Any]):
 
 
 def compared(first: Chunk, second: Chunk) -> Chunk:
-    """The first chunk, with the seeds whose digests differ among its failures."""
+    """Return the first chunk, adding a failure for each seed whose digest differs in the second."""
     pairs = zip(first.digests, second.digests, strict=False)
     odd = [seed for seed, (one, other) in enumerate(pairs, first.first) if one != other]
     if not odd:

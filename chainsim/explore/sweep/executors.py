@@ -1,4 +1,4 @@
-"""Where chunks of seeds run: in this process, in others, or on a cluster.
+"""Executors for chunks of seeds: in-process, a process pool, or a cluster.
 
 A sweep takes any ``concurrent.futures.Executor``; these are those that the command line offers.
 """
@@ -17,19 +17,18 @@ from chainsim.explore.sweep.runner import Workers, executor_for
 
 LOCAL: Final = "local"
 HASH_SEEDS: Final = ("1", "2")
-"""PYTHONHASHSEED of the processes for the first and the second run. They are fixed, because
-otherwise the seeds that are found out would change from call to call."""
+"""PYTHONHASHSEED for the first and second run; fixed so that failures are reproducible."""
 
 
 class Processes(Workers):
-    """New processes with a given PYTHONHASHSEED."""
+    """A process pool whose workers have a given PYTHONHASHSEED."""
 
     def __init__(self, count: int, hash_seed: str) -> None:
         super().__init__(count)
         self._hash_seed: Final = hash_seed
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        """Processes are started from here, as they are needed."""
+        """Submit a task with PYTHONHASHSEED set, because workers are spawned on demand."""
         before = os.environ.get("PYTHONHASHSEED")
         os.environ["PYTHONHASHSEED"] = self._hash_seed
         try:
@@ -45,13 +44,15 @@ class Processes(Workers):
 def opened(
     where: str, jobs: int, *, twice: bool = False, say: Callable[[str], None] = print
 ) -> Iterator[tuple[Executor, int]]:
-    """The executor that ``--executor`` names (``local`` or ``dask:ADDRESS``), and how many chunks
-    it runs at once. With ``twice`` it runs each chunk a second time elsewhere, and compares.
-    ``say`` is told of refused workers. Raises ``NoCluster``."""
+    """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its worker count.
+
+    ``twice`` repeats each chunk and compares digests. ``say`` reports rejected workers. Raises
+    ``NoCluster``.
+    """
     with ExitStack() as stack:
         if where.startswith(PREFIX):
-            executor, room = stack.enter_context(dask_executor(where[len(PREFIX) :], say))
-            yield (Twice(executor, executor) if twice else executor), room
+            executor, workers = stack.enter_context(dask_executor(where[len(PREFIX) :], say))
+            yield (Twice(executor, executor) if twice else executor), workers
             return
         if where != LOCAL:
             raise NoCluster(f'wanted {LOCAL} or {PREFIX}ADDRESS, got "{where}"')

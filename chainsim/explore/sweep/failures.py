@@ -11,22 +11,21 @@ import msgspec
 from chainsim.explore.sweep.outcome import SEVERITY, Outcome
 
 GROUPS: Final = 64
-"""The maximum number of groups; failures beyond are only counted."""
+"""Beyond this number of groups, only a new failure class opens another; the rest are counted."""
 
 Key = tuple[str, str, str, tuple[str, ...]]
 
 
 class Group(msgspec.Struct, kw_only=True):
-    """Failures with the same first violated check, violated in the same way, under the same kinds
-    of faults."""
+    """Failing runs that share their worst violation (check and category) and their fault kinds."""
 
     check: str
     kind: str
-    """Of the check: safety, money, liveness or error."""
+    """The violation's kind: safety, money, liveness or error."""
     faults: tuple[str, ...]
     count: int
     seed: int
-    """Of the first one."""
+    """The first failing seed."""
     detail: str
     also: tuple[str, ...]
     """Other checks that its first failure violates."""
@@ -37,23 +36,23 @@ class Group(msgspec.Struct, kw_only=True):
     """The scenario of its first failure as TOML, if the seed alone doesn't determine it
     (``coverage``)."""
     category: str = ""
-    """The class of the failure, where the check tells several apart."""
+    """The failure's category, if its check has several."""
 
 
 class Findings:
-    """Groups in the order in which they were found."""
+    """Counts and groups the failing runs of a sweep."""
 
     def __init__(self) -> None:
         self._groups: dict[Key, Group] = {}
         self._classes: dict[tuple[str, ...], Group] = {}
         self.kinds: Counter[str] = Counter()
-        """How many violations of each kind of check."""
+        """The number of runs with a violation of each kind."""
         self.ungrouped = 0
         """Failures beyond the maximum number of groups."""
 
     @property
     def groups(self) -> tuple[Group, ...]:
-        """All groups, first found first."""
+        """All failure groups, in order of discovery."""
         return tuple(self._groups.values())
 
     @property

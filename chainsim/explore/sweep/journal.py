@@ -34,8 +34,7 @@ class WrongJournal(Refused):
 
 
 class Header(msgspec.Struct, frozen=True, kw_only=True):
-    """What the chunks of a journal were made from. Only a sweep with the same header may continue
-    it."""
+    """Identifies the sweep that wrote a journal; resuming requires an equal header."""
 
     version: str
     job: str
@@ -63,7 +62,7 @@ def job_digest(job: Job) -> str:
 
 
 class Journal:
-    """The journal of one sweep in ``folder``. Raises ``WrongJournal`` as soon as something is."""
+    """An append-only file of a sweep's finished chunks. Raises ``WrongJournal`` if unusable."""
 
     def __init__(self, folder: Path, job: Job, *, resume: bool) -> None:
         self.path: Final = folder / NAME
@@ -86,11 +85,10 @@ class Journal:
         return self._done.get((first, count))
 
     def add(self, chunk: Chunk, count: int) -> None:
-        """A chunk of ``count`` seeds is finished; on disk when this returns."""
+        """Append and flush the result of a chunk of ``count`` seeds."""
         self._write(Line(count=count, chunk=chunk, format=FORMAT))
 
     def close(self) -> None:
-        """Closes the file."""
         self._file.close()
 
     def _write(self, line: msgspec.Struct) -> None:
@@ -105,30 +103,30 @@ class Journal:
             raise WrongJournal(f"{self.path} isn't the journal of a sweep") from None
         if header != self._header:
             raise WrongJournal(
-                f"{self.path} is of another sweep: its scenario, strategy, model or version differs"
+                f"{self.path} belongs to another sweep: scenario, settings or version differ"
             )
-        for line in whole_lines(lines, Line):
+        for line in complete_lines(lines, Line):
             if line.format == FORMAT or (line.count > 1 and not line.chunk.failures):
                 self._done[line.chunk.first, line.count] = line.chunk
 
 
 class Line(msgspec.Struct, frozen=True):
-    """A finished chunk; ``count`` seeds were asked of it."""
+    """A journal entry: a finished chunk and the number of seeds requested for it."""
 
     count: int
     chunk: Chunk
     format: int = 1
 
 
-def whole_lines(lines: Iterable[bytes], kind: type[T]) -> Iterator[T]:
-    """The decoded lines of a journal, without those that an interrupt tore."""
+def complete_lines(lines: Iterable[bytes], kind: type[T]) -> Iterator[T]:
+    """Decode the lines of a journal, skipping incomplete ones."""
     for line in lines:
         with suppress(msgspec.DecodeError):
             yield msgspec.json.decode(line, type=kind)
 
 
 def as_begun(runs: Path, job: Job) -> Job:
-    """The job as the sweep began that is to be continued: maybe without its further checks."""
+    """Return the job to resume: without optional checks if only that variant has a journal."""
     plain = msgspec.structs.replace(job, further=())
     if (folder_of(runs, job) / NAME).exists() or not (folder_of(runs, plain) / NAME).exists():
         return job

@@ -21,15 +21,14 @@ from consensus.protocol import declaration_of
 from scenarios.schema import Scenario
 
 BROKEN: Final = "internal-error"
-"""Takes the place of a check's name if the code raised an exception, or one of our assertions
-failed."""
+"""The check name reported when a run raises an exception."""
 
 LATE: Final = "late"
 """The category of a liveness finding that is a miss of ``expect.within``."""
 SEVERITY: Final = {"error": 3, "safety": 2, "money": 2, "liveness": 1}
 """Ranks the kinds of violations as their exit codes are ranked."""
 DETAIL: Final = 400
-"""Characters kept of what a check says."""
+"""Maximum length of a violation's message, in characters."""
 
 
 class NothingFails(Exception):
@@ -37,7 +36,7 @@ class NothingFails(Exception):
 
 
 class Found(msgspec.Struct, frozen=True):
-    """A broken property: the check, ``safety``, ``money``, ``liveness`` or ``error``, its words."""
+    """A violation: the check's name, its kind (safety, money, liveness, error) and its message."""
 
     check: str
     kind: str
@@ -51,7 +50,7 @@ class Found(msgspec.Struct, frozen=True):
         return (self.kind, self.category) == ("liveness", LATE)
 
     def alike(self, other: Found) -> bool:
-        """Whether both are the same failure as far as code can tell: same check and same class."""
+        """Whether two violations have the same check and category."""
         return (self.check, self.category) == (other.check, other.category)
 
 
@@ -60,11 +59,11 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     seed: int
     digest: str = ""
-    """Of the milestone stream; empty if the run broke."""
+    """The digest of the milestone trace; empty if the run raised an exception."""
     found: tuple[Found, ...]
-    """Violated properties that the scenario doesn't expect to break, in the order of the checks."""
+    """Unexpected violations, in check order, with a miss of ``expect.within`` last."""
     kinds: tuple[str, ...] = ()
-    """Kinds of the scenario's faults, sorted; for hostile validators their behaviours."""
+    """Kinds of the scenario's faults, sorted; for Byzantine validators their behaviours."""
     validators: int = 0
     height: int = 0
     deliveries: int = 0
@@ -79,13 +78,13 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def key(self) -> tuple[str, str, str, tuple[str, ...]]:
-        """Failures with equal keys are grouped: the first violated check, the class of its failure,
-        and the kinds of faults; for an exception only its place in the code."""
+        """The grouping key: the worst violation's kind, check and category, and the fault kinds
+        (omitted for an exception)."""
         first = self.worst
         return first.kind, first.check, first.category, () if first.kind == "error" else self.kinds
 
     def failure(self, check: str = "") -> Found:
-        """What it violates of ``check``, by default the first there is. Raises ``NothingFails``."""
+        """Return the violation of ``check``, by default the worst one. Raises ``NothingFails``."""
         if not self.found:
             raise NothingFails(
                 "it violates nothing beyond what its scenario expects "
@@ -98,7 +97,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         raise NothingFails(f"it violates {self.found[0].check}, not {check}")
 
     def fails_like(self, failure: Found) -> bool:
-        """Whether the same check is violated in the same way."""
+        """Whether the run has a violation with the check and category of ``failure``."""
         return any(found.alike(failure) for found in self.found)
 
 
@@ -128,11 +127,11 @@ def run_scenario(
     further: tuple[str, ...] = (),
     begin: Callable[[Simulation], None] | None = None,
 ) -> Outcome:
-    """Run a scenario as it is.
+    """Run a scenario with all checks and return its outcome.
 
-    An exception of our code is reported as the first failure, followed by whatever checks had found
-    by then. ``memoise`` and ``further`` are those of ``build``. ``listen`` is given the recorder
-    before the run; ``begin`` may run a part of it.
+    An exception becomes the first violation, followed by those found before it. ``memoise`` and
+    ``further`` go to ``build``. ``listen`` gets the recorder before the run; ``begin`` may advance
+    the simulation.
     """
     kinds, validators = fault_kinds(scenario), len(scenario.validators)
     outcome = partial(Outcome, seed=scenario.seed, kinds=kinds, validators=validators)
@@ -150,9 +149,9 @@ def run_scenario(
         place = _where(error)
         broken = Found(BROKEN, "error", f"{place}: {error}"[:DETAIL], category=place)
         before = () if simulation is None else simulation.suite.so_far()
-        return outcome(found=(broken, *_against(scenario, before)))
+        return outcome(found=(broken, *_unexpected(scenario, before)))
     simulation.discard()
-    found = _against(scenario, result.checks)
+    found = _unexpected(scenario, result.checks)
     if scenario.expect.within is not None and any(map(_full_of_misses, result.checks)):
         expect = msgspec.structs.replace(scenario.expect, within=None)
         relaxed = msgspec.structs.replace(scenario, expect=expect)
@@ -172,7 +171,7 @@ def _full_of_misses(check: CheckResult) -> bool:
     return sum(finding.category == LATE for finding in check.findings) >= FINDINGS_KEPT
 
 
-def _against(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
+def _unexpected(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
     """Return the violations that the scenario doesn't expect, misses of ``within`` last."""
     found = (
         violation
@@ -194,7 +193,7 @@ def _violations(check: CheckResult) -> Iterator[Found]:
 
 
 def fault_kinds(scenario: Scenario) -> tuple[str, ...]:
-    """The kinds of a scenario's faults, each once; of hostile validators the behaviour."""
+    """Return a scenario's distinct fault kinds, naming Byzantine faults by their behaviour."""
     return tuple(sorted({getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}))
 
 
@@ -206,10 +205,10 @@ def _where(error: Exception) -> str:
 
 
 def judges(scenario: Scenario) -> tuple[str, ...]:
-    """The further checks for runs of ``scenario``."""
+    """Return the optional checks for a sweep: the specification, if the protocol has one."""
     return (SPECIFICATION,) if declaration_of(scenario.consensus.protocol).specified else ()
 
 
 def judges_of(scenario: Scenario, check: str) -> tuple[str, ...]:
-    """Those that a run needs which is repeated for ``check`` alone (empty: for whatever fails)."""
+    """Return the optional checks needed to reproduce a failure of ``check`` (empty: any check)."""
     return tuple(name for name in judges(scenario) if check in ("", name))

@@ -24,7 +24,7 @@ GROUPS_SHOWN = 12
 
 
 class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
-    """One sweep; the object that ``explore --json`` prints holds one for each combination."""
+    """The result of one sweep; ``explore --json`` prints one per combination of ``--vary``."""
 
     scenario: str
     strategy: str
@@ -35,7 +35,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     failures: int
     exit_code: int
     digest: str
-    """Over the digests of all runs in order of seeds."""
+    """A hash of all run digests, in seed order."""
     groups: tuple[Group, ...]
     ungrouped: int
     coverage: dict[str, int]
@@ -67,13 +67,13 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def title(self) -> str:
-        """For people: the scenario, and what was varied."""
+        """The sweep's heading: its varied settings, or else the scenario's name."""
         varied = ", ".join(f"{path}={value}" for path, value in self.varied.items())
         return varied or self.scenario
 
 
 def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> SweepReport:
-    """The plain value of a sweep."""
+    """Build the serialisable report of a finished sweep."""
     seconds = max(1, found.wall_ns) / 1e9
     share = 1 - found.resumed / max(1, found.runs)  # runs from the journal took no time now
     expect = job.base.expect
@@ -109,7 +109,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
 
 
 def exit_code(found: Sweep) -> ExitCode:
-    """What the process ends with: 0 if nothing was found."""
+    """Return the exit code for a sweep's most severe result; 0 if no run failed."""
     kinds = found.findings.kinds
     codes = []
     if kinds.get("error"):
@@ -138,7 +138,7 @@ def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
 
 
 def render(reports: Sequence[SweepReport], shrink_line: str) -> RenderableType:
-    """For people: each sweep's verdict, what was found, and what was never seen."""
+    """Render each sweep's verdict, failures and coverage gaps for the terminal."""
     parts: list[RenderableType] = []
     if len(reports) > 1:
         parts.append(_table(reports))
@@ -175,8 +175,8 @@ def _table(reports: Sequence[SweepReport]) -> Table:
 def _sweep(one: SweepReport, shrink_line: str) -> RenderableType:
     lines: list[RenderableType] = [_verdict(one)]
     if one.lost:
-        kept = "What was done is kept: the same command with --resume goes on."
-        lines.append(Text(f"  Broken off: {one.lost}. {kept}", style="bold red"))
+        kept = "Finished seeds are kept: repeat the command with --resume."
+        lines.append(Text(f"  Aborted: {one.lost}. {kept}", style="bold red"))
     if one.groups:
         lines.append(_groups(one))
     for group in one.groups[:GROUPS_SHOWN]:
@@ -202,7 +202,7 @@ def _caveats(one: SweepReport) -> Iterator[str]:
     if one.groups and not one.groups[0].run_dir:
         yield "no time was left to save the failing run: repeat the command with --resume"
     if one.never_seen:
-        yield f"never seen: {', '.join(one.never_seen)}: the sweep shows nothing of that"
+        yield f"never seen: {', '.join(one.never_seen)}: not tested by this sweep"
 
 
 def _verdict(one: SweepReport) -> Text:
@@ -217,7 +217,7 @@ def _verdict(one: SweepReport) -> Text:
 
 
 def _groups(one: SweepReport) -> Table:
-    table = grid("violated", ">runs", ">seed", "faults", "first says")
+    table = grid("violated", ">runs", ">seed", "faults", "first message")
     for group in one.groups[:GROUPS_SHOWN]:
         faults = ", ".join(group.faults)
         what = group.check
@@ -235,12 +235,12 @@ def _groups(one: SweepReport) -> Table:
 
 
 def _speed(one: SweepReport) -> str:
-    words = (
+    text = (
         f"{one.seeds_per_s:,} seeds/s, {one.seeds_per_core_s:,} per core and second; "
         f"median {one.median_deliveries:,} deliveries a run, {one.deliveries_per_s:,} a second"
     )
     if one.states:
-        words += f"; {one.states:,} protocol states"
+        text += f"; {one.states:,} protocol states"
     if one.resumed:
-        words += f"; {one.resumed:,} runs taken from the journal"
-    return f"{words}; digest {one.digest[:16]}"
+        text += f"; {one.resumed:,} runs taken from the journal"
+    return f"{text}; digest {one.digest[:16]}"

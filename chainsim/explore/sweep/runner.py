@@ -37,16 +37,16 @@ AHEAD: Final = 3
 """Chunks per worker that are handed out at a time, including the one in progress."""
 LATE_LISTED: Final = 20
 """The maximum number of late seeds that a sweep lists; all are counted."""
-LOOK_S: Final = 0.1
+POLL_S: Final = 0.1
 """The interval of progress reports while no chunk finishes."""
 
 
-class _Lost(Exception):
+class _ExecutorLost(Exception):
     """The executor has stopped working."""
 
 
 class Sweep:
-    """What a sweep found so far: chunks merged in order of seeds."""
+    """The running totals and failures of a sweep, merged in seed order."""
 
     def __init__(self) -> None:
         self.runs = 0
@@ -72,7 +72,7 @@ class Sweep:
         """The digest so far of a chunk that arrives one seed at a time."""
 
     def merge(self, chunk: Chunk) -> None:
-        """Takes the next chunk in order of seeds."""
+        """Add a chunk's results; chunks must arrive in seed order."""
         self.runs += chunk.runs
         self.failures += chunk.failures
         self.findings.add(chunk.outcomes)
@@ -94,12 +94,12 @@ class Sweep:
 
     @property
     def digest(self) -> str:
-        """Over all runs in order of seeds: equal sweeps have equal digests."""
+        """A hash of all run digests in seed order, independent of how seeds were distributed."""
         return sha256("\n".join(self._digests.values()).encode()).hexdigest()
 
     @property
     def median_deliveries(self) -> int:
-        """Of a run, to the width of a bucket."""
+        """The median number of message deliveries per run, rounded down to a histogram bucket."""
         passed = 0
         for bucket in sorted(self._buckets):
             passed += self._buckets[bucket]
@@ -113,8 +113,8 @@ class Sweep:
         return round(self.runs * 1e9 / max(1, self.busy_ns), 1)
 
 
-Tell = Callable[[Sweep], None]
-"""Called now and then with the progress; may raise ``Interrupted``."""
+OnProgress = Callable[[Sweep], None]
+"""A periodic progress callback; it may raise ``Interrupted``."""
 
 
 def sweep(
@@ -126,15 +126,18 @@ def sweep(
     jobs: int = 1,
     journal: Journal | None = None,
     limit_s: float | None = None,
-    tell: Tell | None = None,
+    tell: OnProgress | None = None,
 ) -> Sweep:
-    """Runs the seeds from ``first`` to before ``last``; ``jobs`` is how many the executor runs at
-    once."""
-    return _Run(job, first, last, executor, jobs, journal, limit_s, tell).go()
+    """Run seeds ``first`` to ``last - 1`` on an executor with ``jobs`` workers.
+
+    With ``limit_s``, seeds are submitted singly and never queued, so that no run starts after the
+    limit and workers need no common clock.
+    """
+    return _Dispatcher(job, first, last, executor, jobs, journal, limit_s, tell).run()
 
 
-class _Run:
-    """A sweep under way."""
+class _Dispatcher:
+    """Submits a sweep's chunks to the executor and merges their results."""
 
     def __init__(
         self,
@@ -145,7 +148,7 @@ class _Run:
         jobs: int,
         journal: Journal | None,
         limit_s: float | None,
-        tell: Tell | None,
+        tell: OnProgress | None,
     ) -> None:
         self._job = job
         self._spans = _spans(first, last, journal, singly=limit_s is not None)
@@ -153,11 +156,11 @@ class _Run:
         """The next span to hand out."""
         self._corpus = Corpus(first) if job.strategy == COVERAGE else None
         self._parents: dict[int, tuple[Parents, ...]] = {}
-        """By first seed, of chunks that aren't merged yet."""
+        """Corpus parents of unmerged chunks, keyed by first seed."""
         self._executor = executor
-        self._room = jobs if jobs == 1 or limit_s is not None else jobs * AHEAD
+        self._capacity = jobs if jobs == 1 or limit_s is not None else jobs * AHEAD
         self._journal = journal
-        self._tell = tell
+        self._on_progress = tell
         self._start_ns = wall_clock.now_ns()
         self._limit_ns = None if limit_s is None else int(limit_s * 1e9)
         self._sweep = Sweep()
@@ -167,18 +170,18 @@ class _Run:
         self._next = 0
         self._stopped = False
 
-    def go(self) -> Sweep:
+    def run(self) -> Sweep:
         try:
-            self._go_through()
-        except _Lost as error:
+            self._run_all()
+        except _ExecutorLost as error:
             self._sweep.interrupted = True
             self._sweep.lost = str(error)
         self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
         return self._sweep
 
-    def _go_through(self) -> None:
+    def _run_all(self) -> None:
         try:
-            while self._hand_out() or self._pending:
+            while self._fill_queue() or self._pending:
                 self._collect()
                 self._report_progress()
         except Interrupted:
@@ -187,9 +190,9 @@ class _Run:
             while self._pending:
                 self._collect()
 
-    def _hand_out(self) -> bool:
-        """Submits as many chunks as there is room for; False when there is nothing more."""
-        while len(self._pending) < self._room:
+    def _fill_queue(self) -> bool:
+        """Submit chunks until the queue is full; return False if no more can be submitted now."""
+        while len(self._pending) < self._capacity:
             if self._stopped:
                 return False
             span = self._due
@@ -217,7 +220,7 @@ class _Run:
                 run_chunk, self._job, first, count, self._parents.get(first, ())
             )
         except (BrokenExecutor, OSError) as error:
-            raise _Lost(_words(error)) from None
+            raise _ExecutorLost(_describe(error)) from None
 
     def _out_of_time(self) -> bool:
         if self._limit_ns is None:
@@ -225,7 +228,7 @@ class _Run:
         return wall_clock.now_ns() - self._start_ns >= self._limit_ns
 
     def _collect(self) -> None:
-        done, _ = wait(self._pending, timeout=LOOK_S, return_when=FIRST_COMPLETED)
+        done, _ = wait(self._pending, timeout=POLL_S, return_when=FIRST_COMPLETED)
         for future in done:
             number, _, count = self._pending.pop(future)
             chunk = self._result(future)
@@ -239,7 +242,7 @@ class _Run:
         try:
             return future.result()
         except (BrokenExecutor, CancelledError, OSError) as error:
-            raise _Lost(_words(error)) from None
+            raise _ExecutorLost(_describe(error)) from None
 
     def _merge(self, number: int, chunk: Chunk) -> None:
         self._finished[number] = chunk
@@ -254,7 +257,7 @@ class _Run:
                 self._cancel_queued()
 
     def _learn(self, corpus: Corpus, chunk: Chunk) -> None:
-        """Scenarios are drawn a second time here, which costs less than sending them."""
+        """Add a chunk's new states to the corpus, redrawing scenarios to avoid sending them."""
         job, parents = self._job, self._parents.pop(chunk.first)
 
         def scenario_of(seed: int) -> Scenario:
@@ -264,18 +267,18 @@ class _Run:
         self._sweep.states = corpus.states
 
     def _cancel_queued(self) -> None:
-        """Takes back the chunks that haven't begun."""
+        """Cancel the chunks that haven't started."""
         self._pending = {
             future: span for future, span in self._pending.items() if not future.cancel()
         }
 
     def _report_progress(self) -> None:
-        if self._tell is not None:
+        if self._on_progress is not None:
             self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
-            self._tell(self._sweep)
+            self._on_progress(self._sweep)
 
 
-def _words(error: BaseException) -> str:
+def _describe(error: BaseException) -> str:
     name = "" if type(error) is BrokenExecutor else f"{type(error).__name__}: "
     return f"{name}{error}".rstrip(": ").splitlines()[0]
 
@@ -313,13 +316,13 @@ class Here(Executor):
 
 
 class Workers(ProcessPoolExecutor):
-    """New processes. After a ``KeyboardInterrupt`` they aren't waited for."""
+    """A process pool that terminates its workers on ``KeyboardInterrupt``."""
 
     def __init__(self, count: int) -> None:
         super().__init__(count, mp_context=get_context("spawn"))
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        """Processes start when they are needed, and ignore Ctrl-C from the start."""
+        """Submit a task; any worker process that it spawns ignores Ctrl-C."""
         with _sigint_ignored():
             return super().submit(fn, *args, **kwargs)
 
@@ -327,8 +330,8 @@ class Workers(ProcessPoolExecutor):
         if kind is not KeyboardInterrupt:
             super().__exit__(kind, *details)
         else:
-            # Shutting down forgets both. It comes first, and is waited for: of what was cancelled
-            # nobody must be told that its process died.
+            # shutdown() clears both attributes. Call it before terminating the workers, so that
+            # cancelled futures aren't also failed as broken.
             processes = dict(self._processes or {})
             manager: Any = self._executor_manager_thread
             self.shutdown(wait=False, cancel_futures=True)
@@ -339,8 +342,7 @@ class Workers(ProcessPoolExecutor):
 
 
 def executor_for(jobs: int) -> Executor:
-    """This process for one job, otherwise that many new processes. ``executors`` has further
-    kinds."""
+    """Return an in-process executor for one job, or else a pool of ``jobs`` processes."""
     if jobs == 1:
         return Here()
     return Workers(jobs)

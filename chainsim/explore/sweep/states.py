@@ -24,7 +24,7 @@ MAX_BLOCK_LAG: Final = 2
 TIMERS: Final = ("request", "new-view")
 """Timers whose expiry is an event; the others expire regularly."""
 
-Stand = tuple[int, bool, int, bool]
+Position = tuple[int, bool, int, bool]
 """(views behind, changing views, blocks behind, up)."""
 
 
@@ -40,16 +40,16 @@ class _Validator(msgspec.Struct):
 
 
 class ProtocolStates:
-    """Collects the states of one run, as numbers of 64 bits."""
+    """Collects the distinct protocol states of one run, as 63-bit hashes."""
 
     def __init__(self) -> None:
         self.seen: Final[dict[int, None]] = {}
-        """In the order in which they were reached."""
+        """State hashes, in order of first occurrence."""
         self._known: Final[dict[Any, int]] = {}
         self._validators: Final[dict[str, _Validator]] = {}
 
     def listen(self, recorder: Recorder) -> None:
-        """Takes the records of a run that is about to begin."""
+        """Subscribe to the trace; call this before the run starts."""
         recorder.subscribe(Reached, self._reached)
         recorder.subscribe(Executed, self._executed)
         recorder.subscribe(Installed, self._executed)
@@ -82,7 +82,7 @@ class ProtocolStates:
 
     def _node(self, record: NodeChanged) -> None:
         known = self._validators.get(record.node)
-        if known is not None:  # clients never said anything
+        if known is not None:  # clients have no entry
             known.up = record.state in ("up", "resumed")
             self._note(record.state, known)
 
@@ -96,15 +96,15 @@ class ProtocolStates:
         all_ = list(self._validators.values())
         view = max(each.view for each in all_)
         height = max(each.executed for each in all_)
-        stands = sorted({_stand(each, view, height) for each in all_})
-        state = (event, _progress(mover), _stand(mover, view, height), tuple(stands))
+        positions = sorted({_position(each, view, height) for each in all_})
+        state = (event, _progress(mover), _position(mover, view, height), tuple(positions))
         number = self._known.get(state)
         if number is None:
             number = self._known[state] = _number(state)
             self.seen[number] = None
 
 
-def _stand(validator: _Validator, view: int, height: int) -> Stand:
+def _position(validator: _Validator, view: int, height: int) -> Position:
     return (
         min(MAX_VIEW_LAG, view - validator.view),
         validator.changing,

@@ -1,5 +1,4 @@
-"""A run by all short ways (votes that only count, CPUs that go ahead, blocks executed once), and by
-none of them: it must come to the same."""
+"""Compares a run on all fast paths (vote counting, CPU lookahead, memo) with a plain run."""
 
 from __future__ import annotations
 
@@ -18,14 +17,14 @@ from tests.unit.explore.support import shipped_base
 
 
 def came_to(scenario: Scenario, *, plain: bool) -> tuple[Any, ...]:
-    """All that a run comes to, and whether CPUs went ahead in it."""
+    """Return a run's comparable results, and whether it used CPU lookahead."""
     simulation = build(scenario, memoise=not plain, plain=plain)
     result = simulation.run()
     return seen(result), went_ahead(simulation)
 
 
 def seen(result: RunResult) -> tuple[Any, ...]:
-    """What must be the same."""
+    """Return the parts of a result that fast paths must not change."""
     return (
         result.digest,
         result.messages,
@@ -42,14 +41,13 @@ def went_ahead(simulation: Simulation) -> bool:
 
 
 def drawn_foreseen(strategy: str, seed: int) -> Scenario:
-    """A faulty run of the shipped base in which no fault waits for something to happen: else CPUs
-    never go ahead."""
+    """Draw a scenario without event-triggered faults, which would disable CPU lookahead."""
     base = shipped_base()
     return STRATEGIES[strategy](base, replace(model_of(base), triggered=0), seed)
 
 
 def compared(strategy: str, seed: int) -> tuple[bool, bool]:
-    """(whether both ways come to the same, whether CPUs went ahead) of one seed."""
+    """Return (fast and plain paths agree, CPU lookahead was used) for one seed."""
     scenario = drawn_foreseen(strategy, seed)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(world, "AHEAD_FROM", 1)

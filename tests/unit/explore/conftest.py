@@ -1,4 +1,4 @@
-"""The command line's fixtures serve here too."""
+"""Fixtures for the explore tests, including those of the command line."""
 
 import pytest
 

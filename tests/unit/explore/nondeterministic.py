@@ -1,4 +1,4 @@
-"""Nodes that aren't deterministic, planted like bugs: exploring twice must find them out."""
+"""Nondeterministic mutants that ``--twice`` must detect."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _SELECT = Mempool.select
 
 
 def by_hash() -> AbstractContextManager[None]:
-    """A block's requests in the order of a set: another under another PYTHONHASHSEED."""
+    """Order a block's requests by set iteration, which depends on PYTHONHASHSEED."""
 
     def select(self: Mempool, limit: int) -> tuple[Request, ...]:
         chosen = {request.digest: request for request in _SELECT(self, limit)}
@@ -25,7 +25,7 @@ def by_hash() -> AbstractContextManager[None]:
 
 @contextmanager
 def by_what_was_left() -> Iterator[None]:
-    """Every fortieth time it overlooks what waits, counted over all runs of a chunk."""
+    """Skip every fortieth selection from the mempool, counting across the runs of a chunk."""
     blocks = 0
 
     def select(self: Mempool, limit: int) -> tuple[Request, ...]:
@@ -38,7 +38,7 @@ def by_what_was_left() -> Iterator[None]:
 
 
 def by_nothing() -> AbstractContextManager[None]:
-    """A node as it should be."""
+    """Change nothing; the control case."""
     return swapped()
 
 

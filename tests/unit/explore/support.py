@@ -1,4 +1,4 @@
-"""A base that runs in a few milliseconds, and models without hostile validators."""
+"""A base that runs in a few milliseconds, and models without Byzantine validators."""
 
 from __future__ import annotations
 

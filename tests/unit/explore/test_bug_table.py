@@ -1,4 +1,4 @@
-"""The table of planted bugs: its figures, and what it says when a property is switched off."""
+"""Statistics of the mutation table, and the campaign journal."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_wilson_gives_the_published_intervals(
     assert wilson(finds, trials) == (pytest.approx(low, abs=5e-5), pytest.approx(high, abs=5e-5))
 
 
-def test_nothing_tried_says_nothing() -> None:
+def test_the_wilson_interval_of_zero_trials_spans_zero_to_one() -> None:
     assert wilson(0, 0) == (0.0, 1.0)
     assert wilson(7, 7)[1] == pytest.approx(1.0)
 
@@ -57,7 +57,7 @@ def test_nothing_tried_says_nothing() -> None:
         ([4, 7], 5.5),
     ],
 )
-def test_sweeps_that_found_nothing_needed_more_than_any(
+def test_the_median_treats_a_sweep_without_detection_as_infinite(
     needed: list[int | None], middle: float | None
 ) -> None:
     assert median_seeds(needed) == middle
@@ -99,7 +99,7 @@ TABLE = BugTable(
 )
 
 
-def test_a_cell_sums_up_its_sweeps() -> None:
+def test_a_table_cell_aggregates_detections_runs_and_median_over_sweeps() -> None:
     (cell,) = ROWS[0].cells
     assert (cell.sweeps, cell.finds, cell.runs, cell.median) == (2, 2, 8, 4.0)
     assert cell.checks == ("agreement", "liveness")
@@ -111,12 +111,12 @@ def test_a_cell_sums_up_its_sweeps() -> None:
     assert rate_of(ROWS[3].cells[0]).endswith(" to ∞")
 
 
-def test_what_was_cut_short_is_no_sweep() -> None:
+def test_an_interrupted_search_is_left_out_of_the_table() -> None:
     cut = msgspec.structs.replace(a_hunt("swarm", 0, 9), interrupted=True)
     assert cells([cut]) == ()
 
 
-def test_a_property_alone_and_what_survives_without_it() -> None:
+def test_shares_list_the_mutants_each_check_detects_and_those_only_it_detects() -> None:
     found = {share.check: (share.alone, share.lost) for share in shares(ROWS)}
     assert found == {
         "agreement": ((2,), ()),  # one of its finds violates liveness too
@@ -126,7 +126,7 @@ def test_a_property_alone_and_what_survives_without_it() -> None:
     assert shares(ROWS)[0].check == "liveness"
 
 
-def test_switching_a_property_off_leaves_what_others_show() -> None:
+def test_disabling_a_check_keeps_detections_by_other_checks() -> None:
     blind = TABLE.without(frozenset({"liveness"}))
     assert [row.found for row in blind.mutants] == [True, False, True, False]
     assert blind.mutants[2].hunts[1].violated == ("validity",)
@@ -136,27 +136,24 @@ def test_switching_a_property_off_leaves_what_others_show() -> None:
     assert "2 of 4 found; not 21, 9" in verdict(blind)
 
 
-def test_the_best_strategy_finds_most_and_then_soonest() -> None:
+def test_the_best_strategy_is_ranked_by_detections_then_median_seeds() -> None:
     assert best_strategy(ROWS[:2]) == "swarm"  # two found, against one
     assert best_strategy(ROWS) == "random"  # two each, and a middle one of 50 against none
     assert best_strategy(ROWS[1:2]) == "random"  # 10 against 30
     assert best_strategy(()) == ""
 
 
-def test_a_kept_table_reads_back_without_the_words() -> None:
+def test_a_saved_table_keeps_its_statistics_and_omits_failure_details() -> None:
     back = msgspec.json.decode(encoded(TABLE), type=BugTable)
     assert back.mutants[0].cells == TABLE.mutants[0].cells
     assert back.mutants[0].hunts[0].detail == ""
     assert shares(back.mutants) == shares(TABLE.mutants)
 
 
-def test_many_numbers_are_a_count() -> None:
+def test_a_long_list_of_mutant_numbers_is_shown_as_a_count() -> None:
     assert numbers((1, 2)) == "2: 1, 2"
     assert numbers(tuple(range(20))) == "20"
     assert numbers(()) == "none"
-
-
-# -- hunting ---------------------------------------------------------------------------
 
 
 def a_plan(**changes: object) -> Plan:
@@ -171,7 +168,7 @@ def a_plan(**changes: object) -> Plan:
 
 
 class Watched:
-    """Counts the sweeps that are begun; raises where it is told to."""
+    """A progress display that records the title of each sweep."""
 
     def __init__(self) -> None:
         self.titles: list[str] = []
@@ -212,7 +209,7 @@ def test_all_mutants_get_a_sweep_before_one_gets_two(tmp_path: Path) -> None:
     assert HuntJournal(path, fresh=True).hunts == {}
 
 
-def test_other_settings_are_another_journal() -> None:
+def test_the_campaign_digest_changes_with_seeds_and_bases_but_not_with_sweeps() -> None:
     plan = a_plan()
     assert plan.digest == a_plan(sweeps=5, strategies=("swarm",), commit="x").digest
     assert plan.digest != a_plan(seeds=41).digest

@@ -1,4 +1,4 @@
-"""What a person would write to show a bug does show it, and is what shrinking comes near to."""
+"""Minimal reference scenarios detect their mutants, and shrinking approaches their size."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.unit.explore.support import NETWORK_KINDS, quick_base
 
 
 @pytest.mark.parametrize("number", sorted(BY_HAND))
-def test_it_breaks_a_property_with_the_bug_and_none_without(number: int) -> None:
+def test_a_reference_scenario_fails_only_with_its_mutant(number: int) -> None:
     scenario = load_text(BY_HAND[number])
     with planted(Planted("tests.mutants", number)):
         assert run_scenario(scenario).found
@@ -36,14 +36,13 @@ def test_it_breaks_a_property_with_the_bug_and_none_without(number: int) -> None
         (26, "too few: the client took less than f+1 answers"),
     ],
 )
-def test_the_message_leads_to_the_bug(number: int, words: str) -> None:
-    """Whoever doesn't know the bug reads what is missing, and which rule brings it."""
+def test_the_failure_message_names_the_cause_of_a_mutant(number: int, words: str) -> None:
     with planted(Planted("tests.mutants", number)):
         found = run_scenario(load_text(BY_HAND[number])).found
     assert any(words in each.detail for each in found), [each.detail for each in found]
 
 
-def test_a_find_shrinks_to_about_the_size_by_hand() -> None:
+def test_a_failure_shrinks_to_about_the_size_of_its_reference_scenario() -> None:
     base, model = quick_base(), FaultModel(kinds=NETWORK_KINDS)
     found = Hunt(strategy="random", runs=1, seed=1, check="durability")
     small = shrunk(Planted("tests.mutants", 23), base, model, found)

@@ -32,7 +32,7 @@ from tests.unit.explore.support import QUICK, a_job
 pytest.importorskip("distributed", reason="the extra cluster is wanted")
 
 BOUND_S = 120
-"""For anything that is waited for."""
+"""The time-out of every wait."""
 ASKED = ("explore", "./base.toml", "--kinds", "partition,crash", "--no-shrink", "--json")
 SHORT = ("--set", "expect.within=40ms", "--fail-late")
 """Too short to recover in: many seeds fail."""
@@ -49,7 +49,7 @@ class Cluster(NamedTuple):
 
 @contextmanager
 def started(*command: str, folder: Path, root: Path = ROOT) -> Iterator[Process]:
-    """A process that is gone afterwards, whatever happened. ``root``: where its packages are."""
+    """Start a process with the packages in ``root``, and kill it on exit."""
     with (folder / "log").open("ab") as log:
         process = subprocess.Popen(
             [sys.executable, "-m", *command], cwd=root, env=environment(PYTHONPATH=str(root)),
@@ -103,7 +103,7 @@ def wait_for(what: object) -> None:
 
 @pytest.fixture(autouse=True)
 def _watchful(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(cluster_workers, "LOOK_S", 0.1)
+    monkeypatch.setattr(cluster_workers, "POLL_S", 0.1)
 
 
 @pytest.fixture
@@ -112,7 +112,7 @@ def base(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_the_same_finds_as_here_though_a_worker_is_killed_in_mid_sweep(
+def test_a_cluster_sweep_equals_a_local_one_despite_a_killed_worker(
     chainsim: Chainsim, base: Path
 ) -> None:
     seeds = ("--seeds", str(5 * CHUNK), *SHORT)
@@ -165,12 +165,12 @@ def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
         wait_for(lambda: said)
         found = sweep(job, 0, CHUNK + 1, executor, jobs=2)  # one for each, if both may run them
     assert [line.partition(" came late and gets no seeds: ")[2] for line in said] == [
-        "it has another version of chainsim: seeds would be other runs there."
+        "it has another version of chainsim: its runs would differ."
     ]
     assert (found.lost, found.digest) == ("", sweep(job, 0, CHUNK + 1, Here()).digest)
 
 
-def test_a_late_worker_takes_over_and_without_any_the_sweep_says_how_to_go_on(
+def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with (
@@ -186,7 +186,7 @@ def test_a_late_worker_takes_over_and_without_any_the_sweep_says_how_to_go_on(
                 wait_for(lambda: registered(tmp_path) == 2)
                 first.kill()
             elif found.runs >= 3 * CHUNK:
-                monkeypatch.setattr(cluster_workers, "PATIENCE_S", 0.0)
+                monkeypatch.setattr(cluster_workers, "WORKER_WAIT_S", 0.0)
                 late[0].kill()
 
         found = sweep(a_job(), 0, 1000 * CHUNK, executor, jobs=room, tell=tell)
@@ -195,10 +195,10 @@ def test_a_late_worker_takes_over_and_without_any_the_sweep_says_how_to_go_on(
     console = Console(width=300, file=StringIO())
     console.print(render([report(a_job(), 0, {}, found)], "shrink"))
     told = console.file.getvalue()  # type: ignore[attr-defined]
-    assert f"{found.lost}. What was done is kept: the same command with --resume goes on." in told
+    assert f"{found.lost}. Finished seeds are kept: repeat the command with --resume." in told
 
 
-def test_a_dead_scheduler_is_no_bug(base: Path) -> None:
+def test_a_killed_scheduler_exits_70_without_a_traceback(base: Path) -> None:
     with cluster(base, workers=1) as (address, _, scheduler):
         asked = ("explore", "./base.toml", "--seeds", "9999", "--executor", f"dask:{address}")
         process = subprocess.Popen(
@@ -212,12 +212,12 @@ def test_a_dead_scheduler_is_no_bug(base: Path) -> None:
             told, complaints = (text.decode() for text in process.communicate(timeout=BOUND_S))
         finally:
             process.kill()
-    assert f"Broken off: the scheduler at {address} is gone. What was done is kept" in told
+    assert f"Aborted: the scheduler at {address} is gone. Finished seeds are kept" in told
     assert process.returncode == 70
     assert all(line.startswith("quick-base: ") for line in complaints.splitlines()), complaints
 
 
-def test_a_cluster_that_can_t_be_used_is_refused(chainsim: Chainsim, base: Path) -> None:
+def test_a_cluster_of_multithreaded_workers_is_refused(chainsim: Chainsim, base: Path) -> None:
     with cluster(base, threads="2", workers=1) as (address, *_):
         done = chainsim(*ASKED, "--executor", f"dask:{address}")
     assert done.returncode == 2
@@ -233,7 +233,7 @@ def test_a_cluster_that_can_t_be_used_is_refused(chainsim: Chainsim, base: Path)
         (("--executor", "dask:tcp://127.0.0.1:1", "--jobs", "2"), "--jobs is for processes here"),
     ],
 )
-def test_no_cluster_is_bad_usage(
+def test_an_invalid_executor_option_exits_2(
     chainsim: Chainsim, base: Path, arguments: tuple[str, ...], says: str
 ) -> None:
     done = chainsim(*ASKED, *arguments)
@@ -242,7 +242,7 @@ def test_no_cluster_is_bad_usage(
     assert "Traceback" not in done.stderr
 
 
-def test_without_the_extra_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_dask_package_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "distributed", None)
-    with pytest.raises(NoCluster, match=r"chainsim\[cluster\]"), opened("dask:tcp://x:1", 1):
+    with pytest.raises(NoCluster, match=r"\.\[cluster\]"), opened("dask:tcp://x:1", 1):
         pass

@@ -1,4 +1,4 @@
-"""explore, shrink and mutants as a person meets them."""
+"""The ``explore`` and ``shrink`` commands."""
 
 from __future__ import annotations
 
@@ -31,16 +31,18 @@ def base(tmp_path: Path) -> str:
     return "./base.toml"
 
 
-def test_nothing_found_is_zero_and_says_what_was_never_seen(chainsim: Chainsim, base: str) -> None:
+def test_a_clean_sweep_exits_0_and_lists_unseen_events(chainsim: Chainsim, base: str) -> None:
     done = chainsim("explore", base, "--seeds", "4", "--kinds", "partition")
     assert done.returncode == 0
     assert "nothing found in 4 runs" in done.stdout
-    assert "crash, restart: the sweep shows nothing of that" in " ".join(done.stdout.split())
+    assert "crash, restart: not tested by this sweep" in " ".join(done.stdout.split())
     assert "per core and second" in " ".join(done.stdout.split())
     assert not [path for path in Path("runs").iterdir() if not path.name.startswith(".")]
 
 
-def test_a_fork_is_three_and_its_run_replays_and_shrinks(chainsim: Chainsim, base: str) -> None:
+def test_a_fork_exits_3_and_its_saved_run_replays_and_shrinks(
+    chainsim: Chainsim, base: str
+) -> None:
     with planted(FORK):
         asked = ("--seeds", "200", "--stop-on-failure", "--json", "--no-shrink")
         done = chainsim("explore", base, *NARROW, *asked, "--no-spec")  # that sees it before a fork
@@ -66,7 +68,9 @@ def test_a_fork_is_three_and_its_run_replays_and_shrinks(chainsim: Chainsim, bas
     assert chainsim("shrink", str(folder)).returncode == 2, "the code as it is doesn't fail"
 
 
-def test_a_stall_is_four_and_every_check_is_shrunk_once(chainsim: Chainsim, base: str) -> None:
+def test_a_stall_exits_4_and_is_shrunk_and_saved_as_a_regression(
+    chainsim: Chainsim, base: str
+) -> None:
     with planted(STALL):
         asked = ("--kinds", "crash", "--seeds", "40", "--stop-on-failure", "--save-regressions")
         done = chainsim("explore", base, *asked)
@@ -95,7 +99,7 @@ def test_vary_gives_a_row_for_each_combination(chainsim: Chainsim, base: str) ->
     assert "view changes" in table.stdout
 
 
-def test_resume_takes_what_is_done_from_the_journal(chainsim: Chainsim, base: str) -> None:
+def test_resume_reads_finished_seeds_from_the_journal(chainsim: Chainsim, base: str) -> None:
     asked = ("explore", base, "--seeds", "20", *NARROW, "--json")
     first = json.loads(chainsim(*asked).stdout)["sweeps"][0]
     again = json.loads(chainsim(*asked, "--resume").stdout)["sweeps"][0]
@@ -103,7 +107,7 @@ def test_resume_takes_what_is_done_from_the_journal(chainsim: Chainsim, base: st
     assert first["digest"] == again["digest"]
 
 
-def test_an_interrupt_keeps_what_is_done(tmp_path: Path, base: str) -> None:
+def test_ctrl_c_ends_a_sweep_with_a_partial_report_and_exit_130(tmp_path: Path, base: str) -> None:
     asked = [sys.executable, "-m", "chainsim", "explore", base, "--seeds", "100000", *NARROW]
     with subprocess.Popen(
         asked, cwd=tmp_path, env=environment(), stdout=subprocess.PIPE, stderr=subprocess.PIPE
@@ -132,11 +136,12 @@ def test_an_interrupt_keeps_what_is_done(tmp_path: Path, base: str) -> None:
         (("--kinds", "crsh"), 'there is no "crsh"; did you mean "crash"'),
         (("--behaviours", "liar"), 'there is no "liar"'),
         (("--sizes", "four"), "wanted numbers of validators"),
+        (("--set", 'explore.kinds=["crsh"]'), 'explore.kinds: there is no "crsh"'),
         (("--jobs", "0"), "Usage"),
         (("--strategy", "twins", "--sizes", "4,3"), "3 validators tolerate none"),
     ],
 )
-def test_bad_usage_is_two(
+def test_invalid_explore_options_exit_2_with_a_message(
     chainsim: Chainsim, base: str, arguments: tuple[str, ...], says: str
 ) -> None:
     done = chainsim("explore", base, *arguments)
@@ -145,7 +150,7 @@ def test_bad_usage_is_two(
     assert "Traceback" not in done.stderr
 
 
-def test_seeds_and_combinations() -> None:
+def test_seeds_and_vary_options_parse_into_ranges_and_combinations() -> None:
     assert (seed_range("3"), seed_range("5:9")) == ((0, 3), (5, 9))
     assert combinations(()) == [{}]
     assert combinations(("a=1,2", "b=[1,2],[3]")) == [
@@ -155,7 +160,9 @@ def test_seeds_and_combinations() -> None:
         combinations(("a=1", "a=2"))
 
 
-def test_a_wrong_value_names_its_own_option_or_file(chainsim: Chainsim, base: str) -> None:
+def test_the_error_for_an_invalid_value_names_the_option_or_file(
+    chainsim: Chainsim, base: str
+) -> None:
     assert "--limit: " in chainsim("shrink", base, "--limit", "soon").stderr
     done = chainsim("bench", "replicas-4", "--save", "nowhere/bench.json")
     assert (done.returncode, done.stdout) == (2, "")

@@ -1,4 +1,4 @@
-"""The second table of planted bugs: each plants, goes without a trace, and some show at once."""
+"""The second table of mutants: they apply, revert cleanly and are detected."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from tests.unit.explore.support import a_job
 MODULE = "tests.mutants.further"
 
 
-def test_the_tables_share_no_number() -> None:
+def test_further_mutant_numbers_do_not_collide_with_the_main_table() -> None:
     assert list(load(MODULE)) == sorted(further.MUTANTS)
     assert not set(further.MUTANTS) & set(MUTANTS)
     assert all(mutant.number == number for number, mutant in further.MUTANTS.items())
 
 
 @pytest.mark.parametrize("number", sorted(further.MUTANTS))
-def test_it_goes_without_a_trace(number: int, clean: Outcome) -> None:
+def test_a_further_mutant_applies_and_reverts_cleanly(number: int, clean: Outcome) -> None:
     job = a_job()
     with planted(Planted(MODULE, number)):
         found = run_seed(job.base, job.strategy, job.model, 1).found
@@ -52,7 +52,7 @@ for = "1s"
 """
 
 
-def test_a_true_proof_of_another_checkpoint_shows_whoever_believes_it() -> None:
+def test_accepting_a_proof_of_the_wrong_checkpoint_violates_the_specification() -> None:
     (number,) = [n for n, m in further.MUTANTS.items() if "proof may be of another" in m.name]
     faults = MADE_UP.replace("150ms", "750ms").replace("chance = 1.0", "chance = 0.0")
     steps = tuple(f"{tenth}00ms" for tenth in range(1, 13))
@@ -71,7 +71,9 @@ def test_a_true_proof_of_another_checkpoint_shows_whoever_believes_it() -> None:
         ("C of a VIEW-CHANGE not checked", MADE_UP, 6, "liveness"),
     ],
 )
-def test_some_show_at_once(name: str, faults: str, seed: int, check: str) -> None:
+def test_a_targeted_scenario_fails_only_with_its_mutant(
+    name: str, faults: str, seed: int, check: str
+) -> None:
     (number,) = [n for n, mutant in further.MUTANTS.items() if mutant.name == name]
     scenario = load_text(by_hand.written(faults, seed=seed, at=("100ms", "200ms", "600ms")))
     with planted(Planted(MODULE, number)):

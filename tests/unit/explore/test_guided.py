@@ -1,4 +1,4 @@
-"""The strategy ``coverage``: what it keeps, what it changes, and that nothing else decides."""
+"""The ``coverage`` strategy: corpus, mutations and protocol states."""
 
 from __future__ import annotations
 
@@ -36,22 +36,24 @@ SEEDS = 3 * CHUNK
 
 @pytest.fixture(autouse=True)
 def _small_generations(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of one small chunk: a sweep of three generations is short."""
+    """Use one small chunk per generation, to keep sweeps short."""
     monkeypatch.setattr(runner, "CHUNK", CHUNK)
     monkeypatch.setattr(guided, "GENERATION", CHUNK)
 
 
 @cache
 def whole() -> Sweep:
-    """Three generations with a planted bug."""
+    """Three generations with a mutant."""
     return sweep(a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, Here())
 
 
-def test_a_sweep_comes_to_the_same_whatever_the_jobs(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_coverage_sweep_has_the_same_result_with_any_number_of_jobs(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(guided, "GENERATION", 2 * CHUNK)  # so that chunks come back out of order
 
     class Pairs(Backwards):
-        """Two are all that it is given before a generation ends."""
+        """Reverses the two chunks of each generation."""
 
         WAITS = 2
 
@@ -62,7 +64,7 @@ def test_a_sweep_comes_to_the_same_whatever_the_jobs(monkeypatch: pytest.MonkeyP
     assert one.states == several.states > 0
 
 
-def test_an_interrupted_sweep_goes_on_and_comes_to_the_same(tmp_path: Path) -> None:
+def test_a_resumed_coverage_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     job = a_job(COVERAGE, mutant=COMMIT_BUG)
     uncut = whole()
 
@@ -81,7 +83,7 @@ def test_an_interrupted_sweep_goes_on_and_comes_to_the_same(tmp_path: Path) -> N
     assert rest.resumed == part.runs
 
 
-def test_its_seeds_hang_on_where_the_sweep_began() -> None:
+def test_only_a_coverage_journal_depends_on_the_first_seed() -> None:
     from msgspec.structs import replace
 
     job = a_job(COVERAGE)
@@ -90,7 +92,7 @@ def test_its_seeds_hang_on_where_the_sweep_began() -> None:
     assert job_digest(plain) == job_digest(replace(plain, origin=CHUNK))
 
 
-def test_later_generations_change_what_earlier_ones_found() -> None:
+def test_later_generations_mix_corpus_mutations_with_fresh_draws() -> None:
     job = a_job(COVERAGE)
     given: list[tuple[int, int]] = []
 
@@ -106,7 +108,7 @@ def test_later_generations_change_what_earlier_ones_found() -> None:
     assert all(0 < changed < CHUNK for _, changed in given[1:]), "some seeds are drawn anew"
 
 
-def test_a_find_keeps_the_scenario_that_fails() -> None:
+def test_a_coverage_failure_stores_a_scenario_that_reproduces_it() -> None:
     groups = whole().findings.groups
     later = [group for group in groups if group.seed >= CHUNK]
     assert later, "a bug that is found again and again"
@@ -117,7 +119,7 @@ def test_a_find_keeps_the_scenario_that_fails() -> None:
         assert again.kinds == group.faults
 
 
-def test_the_corpus_keeps_what_was_first_somewhere_and_forgets_the_least(
+def test_a_full_corpus_evicts_the_scenario_with_the_fewest_new_states(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(guided, "KEPT", 2)
@@ -133,7 +135,7 @@ def test_the_corpus_keeps_what_was_first_somewhere_and_forgets_the_least(
     assert all(first.seed == 3 or second.seed == 0 for first, second in parents), "novelty leads"
 
 
-def test_changed_scenarios_load_and_keep_the_fault_budget() -> None:
+def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
     base = shipped_base()
     model = model_of(base)
     different = leaving = 0
@@ -154,25 +156,25 @@ def test_changed_scenarios_load_and_keep_the_fault_budget() -> None:
     assert leaving
 
 
-def test_a_liar_gets_other_lies() -> None:
-    liar = ByzantineFault(node="v1", behaviour="wrong-field", changes=("commit.epoch=next",))
-    scenario = msgspec.structs.replace(quick_base(), faults=(liar,))
+def test_mutation_redraws_the_changes_of_a_wrong_field_validator() -> None:
+    byzantine = ByzantineFault(node="v1", behaviour="wrong-field", changes=("commit.epoch=next",))
+    scenario = msgspec.structs.replace(quick_base(), faults=(byzantine,))
     changed = [
         mutated(quick_base(), scenario, scenario, FaultModel(), Stream(s, "test"))
         for s in range(40)
     ]
-    lies = {
+    changes = {
         fault.changes
         for each in changed
         for fault in each.faults
         if isinstance(fault, ByzantineFault)
     }
-    assert len(lies) > 3
-    assert liar.changes in lies
+    assert len(changes) > 3
+    assert byzantine.changes in changes
 
 
 def _ends(fault: object) -> bool:
-    """Changes of the committee are an order, over when it is given."""
+    """Whether a fault is an instantaneous membership change."""
     return fault.kind in ("add-validator", "remove-validator", "rotate-key")  # type: ignore[attr-defined]
 
 
@@ -191,13 +193,13 @@ def reached(node: str, event: str, view: int = 0, sequence: int = 1) -> Reached:
     return Reached(5, node, event, view, sequence, b"d")
 
 
-def test_names_and_sequences_make_no_state() -> None:
+def test_protocol_states_ignore_node_names_and_sequence_numbers() -> None:
     assert states_of(reached("a", "prepared")) == states_of(reached("b", "prepared", 0, 77))
     both = reached("a", "prepared"), reached("b", "prepared")
     assert len(states_of(*both)) == len(states_of(*both, reached("c", "prepared"))) == 1
 
 
-def test_events_views_and_who_is_down_do() -> None:
+def test_protocol_states_distinguish_events_views_and_crashed_validators() -> None:
     base = (reached("a", "prepared"), reached("b", "prepared"))
     assert len(states_of(*base, reached("a", "committed"))) == 2
     assert len(states_of(*base, reached("a", "view-change-started", 1))) == 2
@@ -207,7 +209,7 @@ def test_events_views_and_who_is_down_do() -> None:
     assert len(states_of(*base, NodeChanged(5, "client", "down"))) == 1
 
 
-def test_a_state_has_the_same_number_in_every_process() -> None:
+def test_a_protocol_state_has_the_same_hash_in_every_process() -> None:
     assert states_of(reached("a", "prepared")) == [GOLDEN]
 
 

@@ -1,4 +1,4 @@
-"""The specification judges what is explored, and what only it sees can be followed up."""
+"""The specification check in sweeps, replay and shrinking."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def asked(base: str, *more: str) -> tuple[str, ...]:
     return ("explore", base, "--seeds", "1", "--kinds", "crash", *more)
 
 
-def test_what_only_the_specification_sees_is_saved_replayed_and_shrunk(
+def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
     chainsim: Chainsim, base: str
 ) -> None:
     with planted(WEAK):
@@ -58,7 +58,7 @@ def test_what_only_the_specification_sees_is_saved_replayed_and_shrunk(
         assert json.loads(likely.stdout)["check"] == SPECIFICATION
 
 
-def test_other_protocols_are_swept_without_it_and_the_output_says_so(
+def test_a_sweep_without_the_specification_says_so_in_its_output(
     chainsim: Chainsim, base: str
 ) -> None:
     assert UNJUDGED not in chainsim(*asked(base)).stdout
@@ -70,7 +70,7 @@ def test_other_protocols_are_swept_without_it_and_the_output_says_so(
     assert "the specification is of PBFT" in " ".join(refused.stderr.split())
 
 
-def test_a_sweep_goes_on_as_it_began(chainsim: Chainsim, base: str) -> None:
+def test_a_resumed_sweep_keeps_its_original_spec_setting(chainsim: Chainsim, base: str) -> None:
     def sweep(*more: str) -> tuple[int, bool]:
         (found,) = json.loads(chainsim(*asked(base, "--json", *more)).stdout)["sweeps"]
         return found["resumed"], found["specification"]
@@ -81,7 +81,7 @@ def test_a_sweep_goes_on_as_it_began(chainsim: Chainsim, base: str) -> None:
     assert sweep("--resume") == (1, True), "there is one of either kind now"
 
 
-def test_a_run_is_judged_again_only_by_what_matters() -> None:
+def test_reproducing_a_failure_enables_the_specification_only_if_needed() -> None:
     scenario = load("quick")
     assert judges(scenario) == judges_of(scenario, "") == (SPECIFICATION,)
     assert judges_of(scenario, SPECIFICATION) == (SPECIFICATION,)
@@ -89,6 +89,6 @@ def test_a_run_is_judged_again_only_by_what_matters() -> None:
     assert judges(load("quick", (OTHER,))) == ()
 
 
-def test_rules_that_differ_from_pbft_are_not_judged_by_its_own() -> None:
+def test_a_protocol_derived_from_pbft_is_not_checked_against_the_specification() -> None:
     derived = "consensus.protocol=tests.unit.goals.hash_dependent:HashDependent"
     assert judges(load("quick", (derived,))) == ()

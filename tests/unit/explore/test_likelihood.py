@@ -1,4 +1,4 @@
-"""When a failure became likely: chance anew from a moment, the share of runs that still fail."""
+"""Failure probability of a run that is reseeded at different times."""
 
 from __future__ import annotations
 
@@ -64,11 +64,11 @@ def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
     return records
 
 
-def test_up_to_the_moment_all_is_as_it_was_and_then_chance_is_another() -> None:
+def test_reseeding_changes_the_trace_only_after_the_given_time() -> None:
     scenario = STRATEGIES["random"](quick_base(), FaultModel(hostile=1_000_000), 1)
     at_us = 150_000
 
-    def anew(name: str) -> Any:
+    def reseeding(name: str) -> Any:
         def begin(simulation: Simulation) -> None:
             simulation.world.run(at_us, stop=simulation.world.settled)
             if name:
@@ -76,12 +76,12 @@ def test_up_to_the_moment_all_is_as_it_was_and_then_chance_is_another() -> None:
 
         return begin
 
-    plain, stopped = trace(scenario), trace(scenario, anew(""))
+    plain, stopped = trace(scenario), trace(scenario, reseeding(""))
     assert stopped == plain, "to stop in between changes nothing"
     first, again, other = (
-        trace(scenario, anew("1")),
-        trace(scenario, anew("1")),
-        trace(scenario, anew("2")),
+        trace(scenario, reseeding("1")),
+        trace(scenario, reseeding("1")),
+        trace(scenario, reseeding("2")),
     )
     assert first == again
     assert plain != first != other != plain
@@ -91,7 +91,7 @@ def test_up_to_the_moment_all_is_as_it_was_and_then_chance_is_another() -> None:
         assert [record for record in records if record.at_us <= at_us] == before
 
 
-def test_the_share_rises_to_one_at_the_violation() -> None:
+def test_failure_probability_reaches_one_at_the_time_of_the_violation() -> None:
     found = curve()
     assert found.check == "agreement"
     assert len(found.points) == 4 + 2
@@ -102,7 +102,7 @@ def test_the_share_rises_to_one_at_the_violation() -> None:
     assert [point.at_us for point in found.points] == sorted({p.at_us for p in found.points})
 
 
-def test_a_point_is_a_function_of_run_and_moment() -> None:
+def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
     from chainsim.explore.shrink.likelihood import Task
 
     point = curve().points[1]
@@ -114,7 +114,7 @@ def test_a_point_is_a_function_of_run_and_moment() -> None:
     assert 0 <= low <= point.share <= high <= 1
 
 
-def test_right_code_is_not_made_to_fail() -> None:
+def test_likelihood_rejects_a_run_that_does_not_violate_the_check() -> None:
     assert reseeded(failing(), 100_000, 1).found == ()
     with pytest.raises(NothingFails, match="it violates nothing"):
         likelihood(failing(), "", Here(), points=2, tries=1)
@@ -122,9 +122,9 @@ def test_right_code_is_not_made_to_fail() -> None:
         likelihood(failing(), "money", Here(), points=2, tries=1)
 
 
-def test_an_interrupt_keeps_the_points_that_are_done() -> None:
+def test_an_interrupted_likelihood_curve_keeps_its_finished_points() -> None:
     class OneByOne(Here):
-        """The first at once, the others never."""
+        """Runs the first task and leaves the others pending."""
 
         given = 0
 
@@ -141,7 +141,7 @@ def test_an_interrupt_keeps_the_points_that_are_done() -> None:
     assert [point.at_us for point in found.points] == [0]
 
 
-def test_the_steepest_step_is_the_earliest_of_equals() -> None:
+def test_the_earliest_of_equally_steep_rises_is_reported() -> None:
     points = tuple(
         Point(at_us=at_us, runs=4, fails=fails) for at_us, fails in enumerate((0, 2, 2, 4))
     )
@@ -149,7 +149,9 @@ def test_the_steepest_step_is_the_earliest_of_equals() -> None:
     assert found.rise == (points[0], points[1])
 
 
-def test_a_share_that_never_rises_is_said_to(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_flat_curve_is_reported_as_failing_from_the_start(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     points = tuple(Point(at_us=at_us, runs=4, fails=4) for at_us in range(3))
     found = Likelihood(check="c", detail="d", failed_us=2, points=points, events=())
     output.console().print(when.render(found))
@@ -158,7 +160,9 @@ def test_a_share_that_never_rises_is_said_to(capsys: pytest.CaptureFixture[str])
     assert "rises most" not in told
 
 
-def test_the_command(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_the_when_command_plots_a_failing_run_and_rejects_a_passing_one(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     (tmp_path / "failing.toml").write_text(resolved_toml(failing()))
     asked = ("when", "failing.toml", "--points", "3", "--tries", "2")
     with planted(FORK):

@@ -1,4 +1,4 @@
-"""Sharing what executing a block gave changes nothing but the time that a sweep takes."""
+"""Memoised block execution gives the same results as executing at every validator."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-re
 
 
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
-def test_outcomes_are_those_of_the_plain_path(strategy: str) -> None:
-    """Crashes, wiped disks, twins and liars: the same digests, findings and coverage."""
+def test_memoised_and_plain_runs_have_equal_outcomes(strategy: str) -> None:
     for base, model, seeds in (
         (a_job().base, FaultModel(), range(10)),
         (shipped_base(), model_of(shipped_base()), range(3)),
@@ -36,7 +35,7 @@ def test_outcomes_are_those_of_the_plain_path(strategy: str) -> None:
 
 
 class Counting(ExecutionMemo):
-    """Counts what is taken and given."""
+    """Counts memo hits and insertions."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -66,8 +65,9 @@ def test_a_block_is_executed_once_and_a_restart_executes_nothing() -> None:
     assert memo.recalled > 3 * height, "three others, and what v1 replays"
 
 
-def test_a_validator_that_is_ever_hostile_poisons_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its ledger comes to roots of its own; as it may only read, nobody takes them over."""
+def test_a_byzantine_validators_wrong_state_roots_never_enter_the_memo(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     ledgers: list[Ledger] = []
     made, whole = Validator.__init__, Ledger._execution
 
@@ -95,8 +95,8 @@ def test_a_validator_that_is_ever_hostile_poisons_nobody(monkeypatch: pytest.Mon
     assert first, "it was the first to execute a block at least once"
 
 
-def test_a_planted_bug_runs_on_the_plain_path(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It may be one of the ledger, which the roots that are compared don't show."""
+def test_a_sweep_with_a_mutant_does_not_use_the_memo(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Sharing execution results could hide a ledger mutant."""
     asked: list[Place] = []
     monkeypatch.setattr(ExecutionMemo, "recall", lambda self, place, batch: asked.append(place))
     run_chunk(a_job(mutant=8), 0, 2)

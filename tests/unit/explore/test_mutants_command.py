@@ -1,4 +1,4 @@
-"""``chainsim mutants`` as a person meets it: quick, in several sweeps, saved, a property off."""
+"""The ``chainsim mutants`` command."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.unit.cli.conftest import Chainsim
 BOTH = ("--strategy", "random", "--strategy", "swarm")
 
 
-def test_mutants_are_found_in_a_table(chainsim: Chainsim) -> None:
+def test_mutants_json_has_a_row_per_mutant_and_a_cell_per_strategy(chainsim: Chainsim) -> None:
     done = chainsim("mutants", "--only", "23,31", "--seeds", "60", *BOTH, "--json")
     assert done.returncode == 0, done.stderr
     rows = json.loads(done.stdout)["mutants"]
@@ -26,7 +26,7 @@ def test_mutants_are_found_in_a_table(chainsim: Chainsim) -> None:
         assert row["shrunk"] == ""
 
 
-def test_a_mutant_that_cannot_be_planted_says_why(chainsim: Chainsim) -> None:
+def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) -> None:
     done = chainsim("mutants", "--module", "tests.unit.explore.unplantable", "--json")
     assert done.returncode == 0, done.stderr
     [row] = json.loads(done.stdout)["mutants"]
@@ -34,7 +34,7 @@ def test_a_mutant_that_cannot_be_planted_says_why(chainsim: Chainsim) -> None:
     assert row["note"] == "nothing to break yet"
 
 
-def test_a_mutant_that_is_missed_is_one(chainsim: Chainsim) -> None:
+def test_a_surviving_mutant_exits_1(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "30", "--seeds", "1", "--strategy", "random")
     done = chainsim(*asked, COLUMNS="200")
     assert done.returncode == 1
@@ -42,12 +42,12 @@ def test_a_mutant_that_is_missed_is_one(chainsim: Chainsim) -> None:
     assert "0 of 1 found" in done.stdout
 
 
-def test_mutants_that_are_not_there_are_named(chainsim: Chainsim) -> None:
+def test_an_unknown_mutant_or_module_gives_an_explanatory_error(chainsim: Chainsim) -> None:
     assert "run from the root" in chainsim("mutants", "--module", "no_tests.mutants").stderr
     assert 'no mutant "99"' in chainsim("mutants", "--only", "99").stderr
 
 
-def test_a_full_table_goes_on_where_it_stopped_and_is_printed_again(
+def test_a_full_campaign_resumes_and_its_saved_table_prints_identically(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The second call asks for one more sweep: the first two come from the journal."""
@@ -69,7 +69,7 @@ def test_a_full_table_goes_on_where_it_stopped_and_is_printed_again(
     assert fresh.stderr.count("23 fsync skipped: swarm ") == 1
 
 
-def test_without_what_showed_it_a_bug_survives(chainsim: Chainsim) -> None:
+def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "21", "--seeds", "40")
     assert chainsim(*asked, "--save", "table.json").returncode == 0
     seen_by = "liveness,specification"
@@ -84,13 +84,15 @@ def test_without_what_showed_it_a_bug_survives(chainsim: Chainsim) -> None:
     ("arguments", "says"),
     [
         (("--without", "livenes"), 'there is no "livenes"; did you mean "liveness"'),
-        (("--from", "not-json.txt"), "isn't a table of planted bugs"),
+        (("--from", "not-json.txt"), "isn't a table of mutants"),
         (("--from", "nothing.json"), "does not exist"),
         (("--save", "no/such/folder/table.json", "--only", "23", "--seeds", "1"), "can't write"),
         (("--seeds", "0"), "holds no seeds"),
     ],
 )
-def test_bad_usage_is_two(chainsim: Chainsim, arguments: tuple[str, ...], says: str) -> None:
+def test_invalid_mutants_options_exit_2_with_a_message(
+    chainsim: Chainsim, arguments: tuple[str, ...], says: str
+) -> None:
     Path("not-json.txt").write_text("hello")
     done = chainsim("mutants", *arguments)
     assert done.returncode == 2

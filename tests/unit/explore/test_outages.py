@@ -1,4 +1,4 @@
-"""Outages: power cuts in the middle of rewriting, drawn beside everything else."""
+"""Drawn power cuts during file compaction."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from consensus.effects import Compact
 from tests.unit.explore.support import shipped_base
 
 
-def test_some_runs_have_them_and_rewrite_their_files_all_the_time() -> None:
+def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> None:
     base = shipped_base()
     drawn = [random(base, model_of(base), seed) for seed in range(300)]
     with_outages = [s for s in drawn if s.disk.rewrite_after == OFTEN]
@@ -28,14 +28,14 @@ def test_some_runs_have_them_and_rewrite_their_files_all_the_time() -> None:
         assert kinds.count("power-loss") >= 2
 
 
-def test_a_model_without_power_cuts_has_none() -> None:
+def test_a_model_without_power_loss_draws_no_outages() -> None:
     base = shipped_base()
     model = FaultModel(kinds=("torn-write", "crash"))
     assert all(random(base, model, s).disk.rewrite_after != OFTEN for s in range(300))
 
 
 @pytest.mark.parametrize(("after", "least"), [(512, 0), (OFTEN, 4)])
-def test_how_often_files_are_rewritten_is_a_setting_of_the_disk(
+def test_a_short_run_compacts_blocks_only_with_a_low_rewrite_after(
     after: int, least: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """With the default a run of the base is too short for it: no sweep would ever see one."""

@@ -1,4 +1,4 @@
-"""The planted bugs of QBFT: each plants, and goes without a trace."""
+"""QBFT mutants apply, revert cleanly and are detected."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ def clean() -> Outcome:
     return played()
 
 
-def test_no_table_shares_a_number() -> None:
+def test_qbft_mutant_numbers_do_not_collide_with_other_tables() -> None:
     assert list(load(MODULE)) == sorted(qbft.MUTANTS)
     assert not set(qbft.MUTANTS) & {*MUTANTS, *further.MUTANTS}
 
 
 @pytest.mark.parametrize("number", sorted(qbft.MUTANTS))
-def test_it_goes_without_a_trace(number: int, clean: Outcome) -> None:
+def test_a_qbft_mutant_applies_and_reverts_cleanly(number: int, clean: Outcome) -> None:
     with planted(Planted(MODULE, number)):
         found = played().found
     assert BROKEN not in {each.check for each in found}, "the patch no longer fits the code"
@@ -53,7 +53,9 @@ def test_it_goes_without_a_trace(number: int, clean: Outcome) -> None:
         (410, 11, "counts one signer's PREPARE more than once"),
     ],
 )
-def test_a_wrong_justification_shows_before_any_fork(number: int, seed: int, flaw: str) -> None:
+def test_an_unjustified_proposal_is_detected_without_a_fork(
+    number: int, seed: int, flaw: str
+) -> None:
     base = loader.load("explore-base", ["consensus.protocol=qbft"])
     with planted(Planted(MODULE, number)):
         (found,) = run_seed(base, "swarm", model_of(base), seed).found

@@ -1,4 +1,4 @@
-"""Wrong clocks and hostile clients, drawn beside all else."""
+"""Drawn clock faults and malicious clients."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def others(scenario: Scenario) -> list[Fault]:
 
 
 @pytest.mark.parametrize("strategy", DRAWING)
-def test_what_else_a_seed_draws_stays_as_it_is(strategy: str) -> None:
+def test_rare_faults_leave_the_other_draws_of_a_seed_unchanged(strategy: str) -> None:
     for seed in range(40):
         with chance(0):
             without = drawn(strategy, seed)
@@ -54,7 +54,7 @@ def test_what_else_a_seed_draws_stays_as_it_is(strategy: str) -> None:
 
 
 @pytest.mark.parametrize("strategy", DRAWING)
-def test_it_is_within_the_budget_ends_and_loads(strategy: str) -> None:
+def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) -> None:
     with chance(1_000_000):
         for seed in range(40):
             scenario = drawn(strategy, seed)
@@ -65,21 +65,21 @@ def test_it_is_within_the_budget_ends_and_loads(strategy: str) -> None:
     assert load_text(resolved_toml(scenario)) == scenario
 
 
-def test_few_seeds_have_any() -> None:
+def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     with_some = sum(
         len(others(s)) < len(s.faults) for s in (drawn("random", i) for i in range(300))
     )
     assert 20 < with_some < 100
 
 
-def test_a_model_of_nothing_else_always_draws_them() -> None:
+def test_a_model_of_only_rare_kinds_draws_them_in_every_seed() -> None:
     model = FaultModel(kinds=("skew", "flood"))
     for seed in range(10):
         kinds = {fault.kind for fault in drawn("swarm", seed, model).faults}
         assert kinds == {"skew", "flood"}
 
 
-def test_only_what_the_model_allows_is_drawn() -> None:
+def test_rare_kinds_outside_the_model_are_never_drawn() -> None:
     with chance(1_000_000):
         for seed in range(20):
             assert others(s := drawn("random", seed, FaultModel(kinds=("crash",)))) == list(
@@ -87,7 +87,7 @@ def test_only_what_the_model_allows_is_drawn() -> None:
             )
 
 
-def test_where_nobody_keeps_accounts_no_client_attacks() -> None:
+def test_no_client_attack_is_drawn_without_a_dealer() -> None:
     bare = msgspec.structs.replace(
         BASE, genesis=msgspec.structs.replace(BASE.genesis, include="none", parties=(), accounts=())
     )
@@ -97,7 +97,7 @@ def test_where_nobody_keeps_accounts_no_client_attacks() -> None:
             assert not kinds & set(ATTACKS)
 
 
-def test_who_attacks_no_more_is_taken_out_of_a_smaller_scenario() -> None:
+def test_shrinking_removes_the_attacker_once_no_fault_names_it() -> None:
     with chance(1_000_000):
         scenario = drawn("random", 1)
     assert any(party.id == INTRUDER for party in scenario.genesis.parties)
@@ -108,10 +108,10 @@ def test_who_attacks_no_more_is_taken_out_of_a_smaller_scenario() -> None:
 
 @pytest.mark.parametrize("loss", [0, 1])
 @pytest.mark.parametrize(("bug", "seed"), [(320, 382), (321, 1)])
-def test_a_view_that_a_locked_out_client_costs_shows_once_all_is_calm(
+def test_a_spurious_view_change_for_a_locked_out_client_is_detected(
     bug: int, seed: int, loss: int
 ) -> None:
-    """On lines that may lose a request, only the replaced key shows that nothing waits."""
+    """On lossy links, only the replaced key proves that no request is pending."""
     scenario = drawn("random", seed, FaultModel(kinds=tuple(ATTACKS), begin_us=1_500_000))
     network = msgspec.structs.replace(scenario.network, loss=loss)
     scenario = msgspec.structs.replace(scenario, network=network)

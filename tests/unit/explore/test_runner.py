@@ -1,4 +1,4 @@
-"""Sweeps: the same whatever the jobs, whatever was interrupted."""
+"""A sweep's result is independent of its executor and of interruptions."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def uncut() -> Sweep:
     return sweep(a_job(mutant=COMMIT_BUG), 0, SEEDS, Here())
 
 
-def test_two_jobs_find_what_one_finds() -> None:
+def test_a_sweep_has_the_same_result_with_one_or_two_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG)
     alone = uncut()
     with executor_for(2) as executor:
@@ -45,7 +45,7 @@ def test_two_jobs_find_what_one_finds() -> None:
 
 
 class Backwards(Here):
-    """Finishes what it was given last first."""
+    """An executor that completes tasks in reverse order."""
 
     WAITS = 3
 
@@ -62,18 +62,18 @@ class Backwards(Here):
         return future
 
 
-def test_results_are_merged_in_order_of_seeds_whatever_comes_first() -> None:
+def test_chunks_that_finish_out_of_order_are_merged_in_seed_order() -> None:
     job = a_job()
     assert facts(sweep(job, 12, 36, Backwards(), jobs=3)) == facts(sweep(job, 12, 36, Here()))
 
 
-def test_any_executor_will_do() -> None:
+def test_a_thread_pool_gives_the_same_sweep_as_the_inline_executor() -> None:
     job = a_job()
     with ThreadPoolExecutor(1) as executor:
         assert facts(sweep(job, 3, 12, executor)) == facts(sweep(job, 3, 12, Here()))
 
 
-def test_an_interrupted_sweep_goes_on_and_comes_to_the_same(tmp_path: Path) -> None:
+def test_a_resumed_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     job = a_job(mutant=COMMIT_BUG)
     whole = uncut()
 
@@ -115,7 +115,7 @@ class Breaking(Here):
         return future
 
 
-def test_a_sweep_whose_workers_die_keeps_what_is_done_and_says_so(tmp_path: Path) -> None:
+def test_a_sweep_whose_workers_die_exits_70_and_can_be_resumed(tmp_path: Path) -> None:
     job = a_job()
     journal = Journal(folder_of(tmp_path, job), job, resume=False)
     part = sweep(job, 0, SEEDS, Breaking(), journal=journal)
@@ -131,7 +131,7 @@ def test_a_sweep_whose_workers_die_keeps_what_is_done_and_says_so(tmp_path: Path
     assert facts(rest) == facts(sweep(job, 0, SEEDS, Here()))
 
 
-def test_workers_that_die_after_an_interrupt_are_no_error() -> None:
+def test_worker_loss_after_an_interrupt_is_reported_without_raising() -> None:
     def interrupt(_: Sweep) -> None:
         raise Interrupted
 
@@ -165,7 +165,7 @@ def test_the_journal_of_another_sweep_is_refused(tmp_path: Path) -> None:
         Journal(tmp_path, a_job("random"), resume=True)
 
 
-def test_a_sweep_ends_with_its_first_failure_whatever_the_jobs() -> None:
+def test_stop_on_failure_ends_at_the_same_seed_with_any_number_of_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
     alone = sweep(job, 0, 1000, Here())
     assert alone.failures == 1
@@ -173,7 +173,7 @@ def test_a_sweep_ends_with_its_first_failure_whatever_the_jobs() -> None:
     assert facts(sweep(job, 0, 1000, Backwards(), jobs=3)) == facts(alone)
 
 
-def test_no_time_no_runs() -> None:
+def test_a_zero_time_limit_runs_no_seeds() -> None:
     found = sweep(a_job(), 0, 1000, Here(), limit_s=0.0)
     assert (found.runs, found.failures) == (0, 0)
 
@@ -190,7 +190,7 @@ def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> 
     assert seeds == [(10, 6), (16, 16), (32, 2)]
 
 
-def test_an_outcome_is_that_of_the_recorded_run(tmp_path: Path) -> None:
+def test_a_seeds_outcome_has_the_digest_of_its_recorded_run(tmp_path: Path) -> None:
     from chainsim.explore.generate.strategies import STRATEGIES
 
     job = a_job()
@@ -200,7 +200,7 @@ def test_an_outcome_is_that_of_the_recorded_run(tmp_path: Path) -> None:
     assert run_recorded(drawn, tmp_path, "milestones").digest == outcome.digest
 
 
-def test_what_our_code_raises_is_found_and_named() -> None:
+def test_an_exception_in_a_run_is_reported_with_its_location_and_exits_70() -> None:
     from chainsim.simulation.swaps import swapped
     from consensus.pbft.slot import Slot
 
@@ -215,7 +215,7 @@ def test_what_our_code_raises_is_found_and_named() -> None:
     assert report(a_job(), 0, {}, found).exit_code == 70
 
 
-def test_a_sweep_in_which_nothing_happened_says_so() -> None:
+def test_a_sweep_lists_the_events_that_never_occurred() -> None:
     from chainsim.explore.generate.model import FaultModel
 
     job = a_job(model=FaultModel(kinds=("slow",), least=1, most=1, fsyncs_us=()))
@@ -226,7 +226,7 @@ def test_a_sweep_in_which_nothing_happened_says_so() -> None:
 
 
 @pytest.mark.usefixtures("collector")
-def test_a_chunk_leaves_the_collector_as_it_was() -> None:
+def test_running_a_chunk_restores_the_garbage_collector() -> None:
     import gc
 
     assert gc.isenabled()

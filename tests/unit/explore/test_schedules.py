@@ -1,4 +1,4 @@
-"""The strategies that draw schedules, not faults of all kinds: twins, byzzfuzz and pct."""
+"""The schedule-based strategies: twins, byzzfuzz and pct."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.cli.explore import STRATEGIES as OFFERED
 from chainsim.explore.generate.budget import CantDraw
-from chainsim.explore.generate.byzzfuzz import NETWORK, PROCESS, lies
+from chainsim.explore.generate.byzzfuzz import NETWORK, PROCESS, mutable_fields
 from chainsim.explore.generate.model import (
     BYZANTINE,
     SECONDARY,
@@ -16,7 +16,7 @@ from chainsim.explore.generate.model import (
     hostile_in,
     model_of,
 )
-from chainsim.explore.generate.priorities import DEPTH, MOST_OTHERS
+from chainsim.explore.generate.priorities import DEPTH, MAX_OTHERS
 from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.generate.twin_rounds import ROUNDS
 from chainsim.explore.mutants import Planted, planted
@@ -31,7 +31,7 @@ SEEDS = range(60)
 SCHEDULES = ("twins", "byzzfuzz", "pct")
 
 
-def test_the_command_offers_every_strategy() -> None:
+def test_the_explore_command_offers_every_strategy() -> None:
     assert set(STRATEGIES) <= set(OFFERED)
 
 
@@ -39,7 +39,7 @@ def test_the_command_offers_every_strategy() -> None:
 
 
 @pytest.mark.parametrize("n", [4, 7])
-def test_every_process_is_in_one_of_two_partitions_in_each_view(n: int) -> None:
+def test_twins_assigns_every_process_to_one_of_two_partitions_per_view(n: int) -> None:
     model = FaultModel(sizes=(n,))
     both = taken = 0
     for seed in SEEDS:
@@ -76,7 +76,7 @@ def _sides(cuts: list[Mangle], view: int) -> list[set[str]]:
     return [set(cut.to) for cut in here]
 
 
-def test_twins_find_a_quorum_that_is_too_small_and_nothing_in_right_code() -> None:
+def test_twins_detects_an_undersized_quorum_and_passes_correct_code() -> None:
     base, model = quick_base(), FaultModel()
     with planted(Planted("tests.mutants", 2)):
         found = [run_seed(base, "twins", model, seed).found for seed in range(12)]
@@ -85,7 +85,7 @@ def test_twins_find_a_quorum_that_is_too_small_and_nothing_in_right_code() -> No
         assert run_seed(base, "twins", model, seed).found == ()
 
 
-def test_twins_of_nobody_are_refused() -> None:
+def test_twins_rejects_a_network_that_tolerates_no_byzantine_validator() -> None:
     with pytest.raises(CantDraw, match="3 validators tolerate none"):
         STRATEGIES["twins"](quick_base(), FaultModel(sizes=(3,)), 1)
 
@@ -95,23 +95,23 @@ def test_twins_of_nobody_are_refused() -> None:
 
 def test_byzzfuzz_draws_few_faults_each_in_one_round() -> None:
     base = shipped_base()
-    fields, network, known = set(), 0, lies(declaration_of(DEFAULT))
+    fields, network, known = set(), 0, mutable_fields(declaration_of(DEFAULT))
     for seed in SEEDS:
         scenario = STRATEGIES["byzzfuzz"](base, model_of(base), seed)
-        liars = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
+        byzantine = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
         cuts = [fault for fault in scenario.faults if isinstance(fault, Mangle)]
-        assert len(liars) + len(cuts) == len(scenario.faults) > 0
-        assert len([lie for lie in liars if lie.behaviour not in SECONDARY]) <= PROCESS
+        assert len(byzantine) + len(cuts) == len(scenario.faults) > 0
+        assert len([fault for fault in byzantine if fault.behaviour not in SECONDARY]) <= PROCESS
         assert len(cuts) <= 2 * NETWORK
         assert len(hostile_in(scenario)) <= 1
         assert all(cut.view is not None and isinstance(cut.type, str) for cut in cuts)
-        for lie in liars:
-            if lie.behaviour in SECONDARY:
+        for fault in byzantine:
+            if fault.behaviour in SECONDARY:
                 continue
-            (kind,) = lie.types
-            assert lie.field in known[kind]
-            assert (lie.view is None) == (kind == "checkpoint")
-            fields.add(lie.field)
+            (kind,) = fault.types
+            assert fault.field in known[kind]
+            assert (fault.view is None) == (kind == "checkpoint")
+            fields.add(fault.field)
         network += len(cuts)
     assert fields == {field for several in known.values() for field in several}
     assert network
@@ -129,11 +129,11 @@ def test_pct_orders_all_validators_with_few_change_points() -> None:
         assert sorted(order.order) == sorted(cast_of(scenario).ids)
         points.add(len(order.changes))
         others = [f for f in scenario.faults if f.kind not in (BYZANTINE, "priorities")]
-        assert len(others) <= MOST_OTHERS
+        assert len(others) <= MAX_OTHERS
     assert points == set(range(DEPTH))
 
 
-def test_an_order_of_priorities_changes_the_run_and_its_change_points_do_too() -> None:
+def test_priorities_and_change_points_each_change_the_run_digest() -> None:
     base = quick_base()
     fields = {"order": ("v2", "v0", "v3", "v1"), "step": 20_000, "at": 1, "for_": 2_000_000}
     plain = run_scenario(base).digest
@@ -145,7 +145,7 @@ def test_an_order_of_priorities_changes_the_run_and_its_change_points_do_too() -
 
 
 @pytest.mark.parametrize("strategy", SCHEDULES)
-def test_right_code_gives_no_alarm(strategy: str) -> None:
+def test_schedule_strategies_find_no_violation_in_correct_code(strategy: str) -> None:
     base = shipped_base()
     for seed in range(3):
         assert run_seed(base, strategy, model_of(base), seed, memoise=True).found == (), seed

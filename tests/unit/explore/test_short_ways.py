@@ -1,4 +1,4 @@
-"""Votes that only count, and CPUs that go ahead of the run, change only the time that it takes.
+"""The fast paths (vote counting and CPU lookahead) don't change a run's result.
 
 `make acceptance AREA=speed` compares thousands of seeds like these.
 """
@@ -53,8 +53,7 @@ def _few_validators_go_ahead_too(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
-def test_faulty_runs_are_the_same(strategy: str) -> None:
-    """Crashes, pauses, slow CPUs, liars, wrong clocks, clogged lines: whatever may be foreseen."""
+def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
     found = [compared(strategy, seed) for seed in range(8)]
     assert [seed for seed, (same, _) in enumerate(found) if not same] == []
     assert sum(ahead for _, ahead in found) > 3, "some faults are always waited for"
@@ -63,7 +62,7 @@ def test_faulty_runs_are_the_same(strategy: str) -> None:
 
 @pytest.mark.parametrize("verify", ["1us", "150us", "2ms"])
 @pytest.mark.parametrize("n", [4, 7, 13])
-def test_long_queues_are_worked_off_in_the_same_order(n: int, verify: str) -> None:
+def test_fast_and_plain_paths_agree_with_long_cpu_queues(n: int, verify: str) -> None:
     """With slow CPUs several messages of one sender wait, and clients wait behind consensus."""
     scenario = load_text(BUSY.format(seed=n, n=n, verify=verify), "busy")
     short, ahead = came_to(scenario, plain=False)
@@ -81,11 +80,10 @@ by = "-40ms"
 
 
 @pytest.mark.parametrize("ahead_from", [1, 16])
-def test_a_vote_that_only_counts_tells_the_time_like_any_other(
+def test_fast_and_plain_paths_agree_when_a_clock_is_set_back(
     ahead_from: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Local time that passed is what was read of the clock before it was set back: a reading that
-    the short way kept to itself would be missing (a fresh reader's find)."""
+    """Elapsed local time depends on the last clock read before the jump, on the fast path too."""
     monkeypatch.setattr(world, "AHEAD_FROM", ahead_from)
     for seed in range(16):
         text = BUSY.format(seed=seed, n=4, verify="150us").replace('"1s"', '"50ms"')
@@ -94,7 +92,7 @@ def test_a_vote_that_only_counts_tells_the_time_like_any_other(
         assert came_to(scenario, plain=False)[0] == came_to(scenario, plain=True)[0], seed
 
 
-def test_faults_that_wait_for_something_keep_cpus_in_the_present() -> None:
+def test_an_event_triggered_fault_disables_cpu_lookahead() -> None:
     text = BUSY.format(seed=1, n=4, verify="150us") + (
         '[[faults]]\nkind = "crash"\nnodes = ["v1"]\nfor = "1s"\n'
         'when = { event = "prepared", node = "v2", sequence = 3 }\n'
@@ -104,7 +102,7 @@ def test_faults_that_wait_for_something_keep_cpus_in_the_present() -> None:
     assert not went_ahead(simulation)
 
 
-def test_whoever_wants_every_message_gets_the_long_way() -> None:
+def test_message_level_tracing_disables_cpu_lookahead() -> None:
     scenario = load_text(BUSY.format(seed=1, n=4, verify="150us"), "busy")
     recorder = Recorder("messages")
     simulation = build(scenario, recorder)
@@ -113,7 +111,9 @@ def test_whoever_wants_every_message_gets_the_long_way() -> None:
     assert result.digest == came_to(scenario, plain=False)[0][0]
 
 
-def test_most_votes_go_the_short_way_and_cpus_go_far_ahead(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_most_votes_take_the_fast_path_and_are_processed_in_batches(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     counted: list[int] = []
     looks: list[int] = []
     count, advance = Tally.count, Inbox.advance
@@ -134,8 +134,8 @@ def test_most_votes_go_the_short_way_and_cpus_go_far_ahead(monkeypatch: pytest.M
     assert len(looks) < delivered * 2 // 5, "several messages at each look"
 
 
-def test_planted_bugs_go_the_long_way() -> None:
-    """What a planted bug breaks may be just what the short way does otherwise."""
+def test_an_applied_mutant_disables_the_fast_paths() -> None:
+    """A fast path could bypass the mutated code."""
     scenario = load_text(BUSY.format(seed=1, n=4, verify="150us"), "busy")
     with planted(Planted("tests.mutants", 3)):
         simulation = build(scenario)
@@ -143,7 +143,9 @@ def test_planted_bugs_go_the_long_way() -> None:
     assert not build(scenario).world.plain
 
 
-def test_few_validators_stay_in_the_present(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cpu_lookahead_is_off_below_the_validator_threshold(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(world, "AHEAD_FROM", 5)
     for n, ahead in ((4, False), (5, True)):
         assert (

@@ -1,4 +1,4 @@
-"""Shrinking: smaller, still failing alike, written to a file that fails alike too."""
+"""Shrinking yields a smaller, loadable scenario with the same failure."""
 
 from __future__ import annotations
 
@@ -28,8 +28,7 @@ EMPTY = '\nname = "faults"\nduration = "1s"\nvalidators = 4\n'
 MODEL = FaultModel(kinds=NETWORK_KINDS, sizes=(4, 5), least=3, most=5)
 
 
-def test_schedules_of_twins_and_orders_shrink_and_load() -> None:
-    """Their own fields: pairs of groups, an order, change points."""
+def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
     for strategy, n in (("twins", 5), ("pct", 5)):
         scenario = STRATEGIES[strategy](quick_base(), FaultModel(sizes=(n,)), 4)
         offered = [each for name in PASSES for each in PASSES[name](scenario)]
@@ -51,7 +50,7 @@ def test_schedules_of_twins_and_orders_shrink_and_load() -> None:
     )
 
 
-def test_a_find_shrinks_to_a_file_that_reproduces_it() -> None:
+def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
     with planted(Planted("tests.mutants", 2)):
         seed = next(s for s in range(200) if run_seed(quick_base(), "random", MODEL, s).found)
         drawn = STRATEGIES["random"](quick_base(), MODEL, seed)
@@ -66,8 +65,7 @@ def test_a_find_shrinks_to_a_file_that_reproduces_it() -> None:
     assert not run_scenario(reloaded).found, "the code as it is passes it"
 
 
-def test_the_same_property_stays_violated() -> None:
-    """A candidate that violates something else is no smaller failure of the same kind."""
+def test_shrinking_preserves_the_violated_check() -> None:
 
     def fake(scenario: Scenario) -> Outcome:
         check = "agreement" if len(scenario.faults) >= 2 else "liveness"
@@ -80,8 +78,7 @@ def test_the_same_property_stays_violated() -> None:
     assert not small.scenario.workload or small.size_after < small.size_before
 
 
-def test_the_class_of_the_failure_stays() -> None:
-    """A livelock isn't made smaller into a network that is dead."""
+def test_shrinking_preserves_the_failure_category() -> None:
 
     def fake(scenario: Scenario) -> Outcome:
         category = "livelock" if len(scenario.faults) >= 2 else "no-quorum"
@@ -92,8 +89,7 @@ def test_the_class_of_the_failure_stays() -> None:
     assert (small.check, small.category, len(small.scenario.faults)) == ("liveness", "livelock", 2)
 
 
-def test_a_livelock_is_another_failure_than_a_dead_network() -> None:
-    """In one, views change for ever, as no NEW-VIEW arrives; in the other nobody is there."""
+def test_livelock_and_loss_of_quorum_are_different_failures() -> None:
     base = quick_base()
     gone = load_text('faults = [{ kind = "crash", nodes = ["v0", "v1"], at = "0s" }]' + EMPTY)
     text = '{ kind = "mangle", type = "new-view", drop = true, at = "0s" }'
@@ -105,8 +101,7 @@ def test_a_livelock_is_another_failure_than_a_dead_network() -> None:
     assert not dead.fails_like(livelock.failure())
 
 
-def test_an_error_stays_the_error_that_it_was() -> None:
-    """Another place that raises is another bug."""
+def test_shrinking_preserves_the_location_of_an_exception() -> None:
 
     def fake(scenario: Scenario) -> Outcome:
         place = "ValueError in handle" if len(scenario.faults) >= 2 else "KeyError in start"
@@ -117,8 +112,7 @@ def test_an_error_stays_the_error_that_it_was() -> None:
     assert (small.category, len(small.scenario.faults)) == ("ValueError in handle", 2)
 
 
-def test_what_one_seed_needs_another_may_not() -> None:
-    """Under the seed that was drawn two faults are needed, under the third one after it one."""
+def test_shrinking_switches_to_a_seed_that_needs_fewer_faults() -> None:
     drawn = STRATEGIES["random"](quick_base(), MODEL, 1)
 
     def lucky(scenario: Scenario) -> Outcome:
@@ -130,22 +124,21 @@ def test_what_one_seed_needs_another_may_not() -> None:
     assert (len(small.scenario.faults), small.scenario.seed) == (1, drawn.seed + 3)
 
 
-def test_what_violates_nothing_is_refused() -> None:
+def test_shrinking_rejects_a_scenario_that_does_not_violate_the_check() -> None:
     with pytest.raises(NothingFails, match="violates nothing"):
         shrink(quick_base())
     with pytest.raises(NothingFails, match="violates liveness, not agreement"):
         shrink(quick_base(), "agreement", run=lambda s: _outcome(s, "liveness"))
 
 
-def test_time_runs_out_with_what_there_is() -> None:
+def test_shrinking_without_time_returns_the_input_marked_incomplete() -> None:
     drawn = STRATEGIES["random"](quick_base(), MODEL, 1)
     small = shrink(drawn, run=lambda s: _outcome(s, "agreement"), limit_s=0.0)
     assert not small.complete
     assert small.scenario == drawn
 
 
-def test_the_fault_budget_is_kept() -> None:
-    """With all five seats a hostile one is within it; shrinking must not make it too many."""
+def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
     model = FaultModel(sizes=(7,), hostile=1_000_000, kinds=("byzantine", "crash"))
     scenarios = [STRATEGIES["random"](quick_base(), model, seed) for seed in range(30)]
     drawn = next(s for s in scenarios if len(hostile_in(s)) == 2)
@@ -158,7 +151,7 @@ def test_the_fault_budget_is_kept() -> None:
     assert len(hostile_in(small.scenario)) == 2 == max_faulty(len(small.scenario.validators))
 
 
-def test_single_transactions_run_like_the_workload_that_drew_them() -> None:
+def test_expanding_transfers_into_a_script_keeps_the_digest() -> None:
     drawn = STRATEGIES["random"](quick_base(), MODEL, 3)
     spelt = spelt_out(drawn)
     assert spelt != drawn
@@ -166,7 +159,7 @@ def test_single_transactions_run_like_the_workload_that_drew_them() -> None:
 
 
 @pytest.mark.parametrize("name", sorted(PASSES))
-def test_what_a_pass_offers_is_a_scenario(name: str) -> None:
+def test_every_shrink_pass_yields_valid_scenarios(name: str) -> None:
     offered = 0
     for seed in range(3):
         strategy = "twins" if name == "fewer views" else "random"
@@ -178,7 +171,7 @@ def test_what_a_pass_offers_is_a_scenario(name: str) -> None:
     assert offered
 
 
-def test_parts_are_left_out_from_all_to_one() -> None:
+def test_without_parts_removes_everything_then_halves_then_single_items() -> None:
     assert list(without_parts("abcd")) == [
         (),
         ("c", "d"),

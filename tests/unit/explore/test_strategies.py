@@ -1,4 +1,4 @@
-"""What strategies draw: the same for a seed, in files too, and within the fault budget."""
+"""Strategies draw deterministic, loadable scenarios within the fault budget."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SEEDS = range(20)
 
 
 @pytest.mark.parametrize("strategy", sorted(STRATEGIES))
-def test_a_seed_always_draws_the_same_and_the_file_of_it_loads_as_the_same(strategy: str) -> None:
+def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy: str) -> None:
     base = shipped_base()
     model = model_of(base)
     draw = STRATEGIES[strategy]
@@ -52,7 +52,7 @@ def test_every_draw_keeps_the_fault_budget(strategy: str) -> None:
                 assert fault.length_us() is not None, f"seed {seed}: {fault} never ends"
 
 
-def test_the_budget_counts_who_is_hostile_already() -> None:
+def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:
     base = quick_base()
     crash = FAULTS["crash"](node="v2", mode="amnesia", at=1000, for_=1000)  # type: ignore[call-arg]
     base = msgspec.structs.replace(base, faults=(crash,))
@@ -62,7 +62,7 @@ def test_the_budget_counts_who_is_hostile_already() -> None:
         assert scenario.faults[0] == crash
 
 
-def test_everything_that_can_go_wrong_is_drawn() -> None:
+def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> None:
     base = shipped_base()
     seen: set[str] = set()
     sizes: set[int] = set()
@@ -83,7 +83,7 @@ def test_every_kind_of_fault_that_exists_can_be_drawn() -> None:
     assert kinds == set(FAULTS) - set(RARE)
 
 
-def test_a_part_of_the_seeds_breaks_view_after_view() -> None:
+def test_aligned_draws_drop_messages_in_successive_views() -> None:
     base = shipped_base()
     only = msgspec.structs.replace(model_of(base), aligned=1_000_000, kinds=("mangle",), least=0)
     for seed in SEEDS:
@@ -97,7 +97,7 @@ def test_a_part_of_the_seeds_breaks_view_after_view() -> None:
     assert all(fault.view is None for fault in faults)  # type: ignore[attr-defined]
 
 
-def test_some_are_shown_both_of_an_equivocators_lies() -> None:
+def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     base = shipped_base()
     model = FaultModel(sizes=(4, 7), behaviours=("equivocate",), hostile=1_000_000)
     shared = apart = 0
@@ -113,7 +113,7 @@ def test_some_are_shown_both_of_an_equivocators_lies() -> None:
     assert apart > 10
 
 
-def test_swarm_leaves_kinds_out() -> None:
+def test_swarm_uses_fewer_fault_kinds_per_run_than_random() -> None:
     base = shipped_base()
     several = [
         {fault.kind for fault in STRATEGIES["swarm"](base, model_of(base), seed).faults}
@@ -129,7 +129,7 @@ def test_swarm_leaves_kinds_out() -> None:
         assert kinds <= {*drawn_kinds(model_of(base)), *RARE, "crash"}
 
 
-def test_a_model_that_is_narrowed_draws_nothing_else() -> None:
+def test_a_restricted_model_draws_only_its_kinds_and_sizes() -> None:
     model = FaultModel(kinds=("partition",), sizes=(6,))
     for seed in SEEDS:
         scenario = STRATEGIES["random"](quick_base(), model, seed)

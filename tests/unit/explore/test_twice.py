@@ -1,4 +1,4 @@
-"""Seeds that are run twice: a node that isn't deterministic is caught."""
+"""``--twice`` detects nondeterministic nodes."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def elsewhere(job: Job) -> Sweep:
         return sweep(job, 0, SEEDS, executor, jobs=room)
 
 
-def test_a_node_that_hangs_on_the_order_of_a_set_is_caught_under_another_hash_seed() -> None:
+def test_twice_detects_dependence_on_set_order() -> None:
     found = elsewhere(suspect(2))
     (group,) = found.findings.groups
     assert (group.check, group.kind) == (CHECK, "error")
@@ -42,13 +42,13 @@ def test_a_node_that_hangs_on_the_order_of_a_set_is_caught_under_another_hash_se
     assert elsewhere(suspect(1)).failures == 0
 
 
-def test_a_node_that_hangs_on_earlier_runs_is_caught_as_seeds_run_backwards() -> None:
+def test_twice_detects_state_that_leaks_between_runs() -> None:
     assert sweep(suspect(3), 0, SEEDS, Twice(Here(), Here())).failures
     assert sweep(suspect(1), 0, SEEDS, Twice(Here(), Here())).failures == 0
     assert sweep(suspect(3), 0, SEEDS, Here()).failures == 0, "once is not enough"
 
 
-def test_what_is_found_besides_stays_as_it_is() -> None:
+def test_twice_reports_the_same_violations_as_a_single_sweep() -> None:
     job = a_job(mutant=COMMIT_BUG)
     assert facts(sweep(job, 0, SEEDS, Twice(Here(), Here()))) == facts(sweep(job, 0, SEEDS, Here()))
     first = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
@@ -56,7 +56,7 @@ def test_what_is_found_besides_stays_as_it_is() -> None:
     assert facts(twice) == facts(sweep(first, 0, SEEDS, Here()))
 
 
-def test_an_odd_seed_is_a_failure_beside_the_others() -> None:
+def test_a_digest_mismatch_is_added_to_a_chunks_failures() -> None:
     job = a_job(mutant=COMMIT_BUG, digests=True)
     chunk = run_chunk(job, 0, SEEDS)
     other = list(chunk.digests)
@@ -69,7 +69,7 @@ def test_an_odd_seed_is_a_failure_beside_the_others() -> None:
 
 
 class Waiting(Here):
-    """Never begins."""
+    """An executor whose tasks never start."""
 
     def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
         return Future()
@@ -82,7 +82,7 @@ class Broken(Here):
         return future
 
 
-def test_both_are_cancelled_and_an_error_of_either_comes_through() -> None:
+def test_a_twice_future_cancels_both_chunks_and_propagates_errors() -> None:
     pair: Future[Chunk] = Twice(Waiting(), Waiting()).submit(run_chunk, a_job(), 0, 1)
     assert pair.cancel()
     half: Future[Chunk] = Twice(Waiting(), Broken()).submit(run_chunk, a_job(), 0, 1)
@@ -91,13 +91,14 @@ def test_both_are_cancelled_and_an_error_of_either_comes_through() -> None:
         Twice(Here(), Broken()).submit(run_chunk, a_job(), 0, 1).result(timeout=5)
 
 
-def test_seeds_that_ran_once_are_not_taken_for_twice() -> None:
-    """From a journal: ``--twice --resume`` after a sweep without it."""
+def test_a_sweep_with_twice_uses_a_separate_journal() -> None:
     job = a_job()
     assert job_digest(job) != job_digest(replace(job, digests=True))
 
 
-def test_the_command(chainsim: Chainsim, tmp_path: Any) -> None:
+def test_explore_twice_passes_correct_code_with_an_unchanged_digest(
+    chainsim: Chainsim, tmp_path: Any
+) -> None:
     (tmp_path / "base.toml").write_text(QUICK)
     asked = ("explore", "./base.toml", "--seeds", "4", "--json", "--kinds", "crash,partition")
     once, twice = chainsim(*asked), chainsim(*asked, "--twice")

@@ -1,4 +1,4 @@
-"""A table of planted bugs whose only row can't be planted."""
+"""A table whose only mutant can't be applied."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What surrounds the drawn faults: traffic that goes on after them, and slow networks."""
+"""The environment of drawn faults: continuing traffic and slow networks."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.unit.explore.support import quick_base, shipped_base
 
 
 @pytest.mark.parametrize("name", ["explore-base", "explore-money", "explore-twins"])
-def test_traffic_goes_on_after_the_faults(name: str) -> None:
+def test_shipped_bases_have_traffic_after_the_fault_window(name: str) -> None:
     base = load(name)
     model, cast = model_of(base), cast_of(base)
     begin_us = last_beginning_us(cast, model)
@@ -30,13 +30,13 @@ def test_traffic_goes_on_after_the_faults(name: str) -> None:
     assert begin_us // 2 < max(moments) <= begin_us + 2 * cast.timeout_us
 
 
-def test_without_a_limit_faults_begin_as_long_as_anything_is_submitted() -> None:
+def test_the_fault_window_ends_with_the_workload_by_default() -> None:
     cast = cast_of(quick_base())
     assert last_beginning_us(cast, FaultModel()) == cast.busy_us
     assert last_beginning_us(cast, FaultModel(begin_us=10**9)) == cast.busy_us
 
 
-def test_some_networks_are_slower_than_the_time_outs() -> None:
+def test_some_seeds_draw_a_latency_as_long_as_the_time_outs() -> None:
     base, latencies = shipped_base(), set()
     for seed in range(50):
         scenario = STRATEGIES["random"](base, model_of(base), seed)
@@ -49,7 +49,7 @@ def test_some_networks_are_slower_than_the_time_outs() -> None:
 
 
 @pytest.mark.parametrize("mutant", [None, 116])
-def test_only_growing_time_outs_get_a_slow_network_through(mutant: int | None) -> None:
+def test_a_slow_network_livelocks_unless_time_outs_grow(mutant: int | None) -> None:
     model = FaultModel(slow=PPM, hostile=0, least=0, most=1)
     what = None if mutant is None else Planted("tests.mutants.further", mutant)
     with planted(what):
@@ -58,7 +58,7 @@ def test_only_growing_time_outs_get_a_slow_network_through(mutant: int | None) -
         assert ("livelock" in classes) if mutant else not list(classes)
 
 
-def test_a_censor_has_others_requests_to_hide_behind() -> None:
+def test_steady_traffic_is_added_when_a_validator_censors() -> None:
     base = shipped_base()
     censor = FAULTS["byzantine"](node="v0", behaviour="censor")  # type: ignore[call-arg]
     never = FaultModel(kinds=("crash",), hostile=0, least=0, most=0)
@@ -72,7 +72,7 @@ def test_a_censor_has_others_requests_to_hide_behind() -> None:
     assert last.stop > 7_000_000
 
 
-def test_nobody_else_stops_while_a_client_is_ignored() -> None:
+def test_steady_traffic_excludes_the_censored_client() -> None:
     censor = FAULTS["byzantine"](node="v0", behaviour="censor")  # type: ignore[call-arg]
     base = msgspec.structs.replace(shipped_base(), faults=(censor,))
     ignored = set()
@@ -88,7 +88,7 @@ def test_nobody_else_stops_while_a_client_is_ignored() -> None:
     assert len(ignored) == 4
 
 
-def test_a_slow_network_has_traffic_for_as_long_as_its_time_outs_need() -> None:
+def test_steady_traffic_on_a_slow_network_scales_with_the_latency() -> None:
     model = FaultModel(slow=PPM, hostile=0, least=0, most=0, steady=1, begin_us=1_500_000)
     for seed in range(6):
         scenario = STRATEGIES["random"](shipped_base(), model, seed)

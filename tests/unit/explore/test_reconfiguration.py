@@ -1,4 +1,4 @@
-"""Drawn changes of the committee: files that load, budgets that hold, epochs that begin."""
+"""Drawn reconfigurations are valid, keep the fault budget and start new epochs."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ SEEDS = range(200)
 
 
 @cache
-def reseated(seed: int) -> Scenario:
+def reconfigured(seed: int) -> Scenario:
     return STRATEGIES["random"](shipped_base(), ONLY, seed)
 
 
-def test_only_what_a_file_may_ask_for_is_drawn() -> None:
+def test_drawn_reconfigurations_pass_scenario_validation() -> None:
     together = 0
     for seed in SEEDS:
-        scenario = reseated(seed)
+        scenario = reconfigured(seed)
         assert not problems(scenario), seed
         kinds = [fault.kind for fault in scenario.faults]
         assert kinds.count("add-validator") <= 1
@@ -44,10 +44,10 @@ def test_only_what_a_file_may_ask_for_is_drawn() -> None:
     assert together > len(SEEDS) // 2
 
 
-def test_the_hostile_budget_holds_for_the_smallest_committee() -> None:
+def test_the_byzantine_budget_holds_in_the_smallest_validator_set() -> None:
     spent = 0
     for seed in SEEDS:
-        scenario = reseated(seed)
+        scenario = reconfigured(seed)
         n = len(scenario.validators)
         leaving = sum(fault.kind in LEAVING for fault in scenario.faults)
         smallest = min(n, max(4, n - leaving))
@@ -56,15 +56,17 @@ def test_the_hostile_budget_holds_for_the_smallest_committee() -> None:
     assert spent, "the budget never matters"
 
 
-def test_who_leaves_is_part_of_nothing_else() -> None:
+def test_a_removed_validator_has_no_other_membership_change() -> None:
     for seed in SEEDS:
-        changes = [fault for fault in reseated(seed).faults if isinstance(fault, MembershipFault)]
+        changes = [
+            fault for fault in reconfigured(seed).faults if isinstance(fault, MembershipFault)
+        ]
         for gone in (fault.about for fault in changes if fault.CHANGE == "remove"):
             assert [fault.CHANGE for fault in changes if fault.about == gone] == ["remove"]
 
 
 @pytest.mark.parametrize("kind", CHANGES)
-def test_each_kind_brings_a_new_epoch(kind: str) -> None:
+def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
     model = FaultModel(kinds=(kind,), sizes=(5,), hostile=0, least=1, most=1)
     base = msgspec.structs.replace(quick_base(), duration=40_000_000)
     outcomes = [run_seed(base, "random", model, seed) for seed in range(3)]
@@ -89,7 +91,7 @@ def test_committees_shrink_to_four_and_no_further() -> None:
     assert min(smallest) == 4
 
 
-def test_shrinking_drops_an_observer_that_nothing_is_about() -> None:
+def test_shrinking_drops_an_observer_that_no_fault_names() -> None:
     scenario = load("add-and-remove-validator")
     kept = next(PASSES["fewer validators"](msgspec.structs.replace(scenario, faults=())))
     assert kept.observers == ()

@@ -1,4 +1,4 @@
-"""Planted bugs: every row plants, breaks something of its own, and leaves no trace."""
+"""The main table of mutants: they apply, revert cleanly and are detected."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from tests.unit.explore.support import a_job
 APPLICABLE = [number for number, mutant in MUTANTS.items() if mutant.apply is not None]
 
 
-def test_the_table_has_every_row_and_a_reason_for_those_that_do_not_apply() -> None:
+def test_the_mutant_table_is_complete_and_explains_inapplicable_rows() -> None:
     assert list(load()) == list(range(1, 33))
     assert all(mutant.number == number for number, mutant in MUTANTS.items())
     assert all(mutant.note for mutant in MUTANTS.values() if mutant.apply is None)
 
 
 @pytest.mark.parametrize("number", APPLICABLE)
-def test_a_mutant_goes_without_a_trace(number: int, clean: Outcome) -> None:
+def test_a_mutant_applies_and_reverts_cleanly(number: int, clean: Outcome) -> None:
     job = a_job()
     with planted(Planted("tests.mutants", number)):
         found = run_seed(job.base, job.strategy, job.model, 1).found
@@ -40,7 +40,9 @@ def test_a_mutant_goes_without_a_trace(number: int, clean: Outcome) -> None:
         (23, {"one-signed-digest", "agreement", "durability"}),
     ],
 )
-def test_bugs_that_need_no_hostile_validator_are_found_soon(number: int, checks: set[str]) -> None:
+def test_crash_and_network_faults_detect_simple_mutants_within_150_seeds(
+    number: int, checks: set[str]
+) -> None:
     job = a_job("random")
     with planted(Planted("tests.mutants", number)):
         for seed in range(150):
@@ -51,9 +53,8 @@ def test_bugs_that_need_no_hostile_validator_are_found_soon(number: int, checks:
     pytest.fail("not found in 150 seeds")
 
 
-def test_what_was_found_before_something_raised_is_kept() -> None:
-    """Without watermarks, a new epoch's first slots are in use already: an assertion fails there.
-    The wrong steps that led to it were told long before."""
+def test_violations_found_before_an_exception_are_reported_with_it() -> None:
+    """Without watermarks, the specification is violated long before an assertion fails."""
     base = load_scenario("explore-base")
     with planted(Planted("tests.mutants", 17)):
         outcomes = (run_seed(base, "random", model_of(base), seed) for seed in range(2024, 2300))
@@ -68,7 +69,7 @@ def test_what_was_found_before_something_raised_is_kept() -> None:
 
 
 @pytest.mark.parametrize(("number", "check"), [(31, "coupons"), (32, "delivery-versus-payment")])
-def test_bugs_of_money_break_a_property_of_money(number: int, check: str) -> None:
+def test_ledger_mutants_violate_a_money_check(number: int, check: str) -> None:
     base = load_scenario(MUTANTS[number].base)
     for seed in range(40):
         with planted(Planted("tests.mutants", number)):
@@ -79,7 +80,7 @@ def test_bugs_of_money_break_a_property_of_money(number: int, check: str) -> Non
     pytest.fail("not found in 40 seeds")
 
 
-def test_without_the_tests_there_is_a_clear_message() -> None:
+def test_loading_a_missing_mutant_table_gives_a_clear_error() -> None:
     with pytest.raises(NoMutants, match="run from the root of a checkout"):
         load("no_such_package.mutants")
     with pytest.raises(NoMutants, match="has no table MUTANTS"):
