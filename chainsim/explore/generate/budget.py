@@ -21,13 +21,14 @@ from scenarios.faults.base import LineFault
 from scenarios.faults.clog import Clog
 from scenarios.faults.link import Link
 from scenarios.faults.mangle import Mangle
-from scenarios.faults.membership import MembershipFault
+from scenarios.faults.membership import LASTING, MembershipFault
 from scenarios.faults.partition import Partition
 from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.revoke_licence import RevokeLicence
 from scenarios.faults.windows import windows
+from scenarios.plan.attackers import client_parties
 from scenarios.rng import PPM
-from scenarios.schema import Scenario, selected
+from scenarios.schema import Scenario, ledger_nodes, selected
 from scenarios.validation.fault_budget import FEWEST, clocks_apart, is_foreseen
 from scenarios.validation.rules import problems
 
@@ -76,6 +77,17 @@ class Usage:
         """The number of additional faulty validators that leaves an honest quorum."""
         return min(n - quorum_size(n) - count for n, count in self._worst_sets(self.faulty))
 
+    def strands(self, fault: Fault, clients: Iterable[str]) -> bool:
+        """Whether a fault may permanently stop one of ``clients`` or cut it off from the quorum."""
+        if not _is_permanent_outage(fault):
+            return False
+        hit = set(fault.selectors())
+        if isinstance(fault, Partition):  # an operator's client stays with its validator
+            minority = self._unavailable(fault)
+            hosts = self._voters if minority & self.unresolved else minority
+            hit |= {f"{node}.desk" for node in hosts}
+        return any(name.startswith("city:") for name in hit) or not hit.isdisjoint(clients)
+
     def _worst_sets(self, bad: set[str]) -> Iterator[tuple[int, int]]:
         """Yield (size, bad members) of validator sets if bad nodes join first and leave last."""
         initial = len(self._members)
@@ -101,7 +113,7 @@ class Usage:
 
     def _unavailable(self, fault: Fault) -> set[str]:
         """Return the validators that a fault may stop or disconnect permanently."""
-        if fault.length_us() is not None or fault.until or (fault.ENDS_THEN and not fault.when):
+        if not _is_permanent_outage(fault):
             return set()
         if fault.kind in _STOPPING:
             return self._resolve(fault.selectors(), fault) - self._restarted(fault)
@@ -110,7 +122,7 @@ class Usage:
             named, bridge = set().union(*groups), self._resolve(fault.bridge, fault)
             groups.append(self._voters - named)
             return min(((self._voters | named) - group - bridge for group in groups), key=len)
-        if isinstance(fault, LineFault) and _blocks_messages(fault):
+        if isinstance(fault, LineFault):
             ends = (self._resolve(end, fault) for end in (fault.sources(), fault.targets()))
             fewer, more = sorted(ends, key=len)
             # A client needs f + 1 replies, so the validators that it can't reach count too.
@@ -130,14 +142,16 @@ class Usage:
         }
 
 
-def _blocks_messages(fault: LineFault) -> bool:
-    """Whether a link fault also stops every retransmission, in every view."""
+def _is_permanent_outage(fault: Fault) -> bool:
+    """Whether a fault may forever stop nodes, or block messages and all their retransmissions."""
+    if fault.length_us() is not None or fault.until or (fault.ENDS_THEN and not fault.when):
+        return False
     if isinstance(fault, Mangle):
         always = fault.probability == PPM and fault.nth is None and fault.view is None
         return always and bool(fault.drop or fault.corrupt)
     if isinstance(fault, Link):
         return PPM in (fault.loss, fault.corrupt)
-    return isinstance(fault, Clog)
+    return isinstance(fault, Clog | Partition) or fault.kind in _STOPPING
 
 
 def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
@@ -170,6 +184,20 @@ class Budget:
             self.spare = min(self.spare, own.quorum_margin)
             if own.quorum_margin < 0:
                 self.earliest_us = self._decided_us()
+        clients = client_parties(base) if base.faults else {}
+        operators = [f"{node.id}.desk" for node in ledger_nodes(base)]
+        self._excluded: set[str] = set()
+        """Fault kinds that conflict with the base's own faults."""
+        for fault in base.faults:
+            # A request that is delayed until its client is lost would never become final.
+            if base.expect.liveness == "recovers" and fault.at and own.strands(fault, clients):
+                self.earliest_us = max(self.earliest_us, fault.at + 1)
+            # Membership changes are requests too, and need a working client.
+            if own.strands(fault, (*clients, *operators)):
+                self._excluded |= LASTING
+            # Clock errors add up, and the sum is unknown if the run decides whose clock is wrong.
+            if fault.kind in _CLOCKS and not is_foreseen(fault):
+                self._excluded.update(_CLOCKS)
 
     def _decided_us(self) -> int:
         """Return the time from which drawn faults can't change whether the base keeps a quorum."""
@@ -194,10 +222,7 @@ class Budget:
         drawn = scenario.faults[len(self._base.faults) :]
         if any((fault.begins_us() or 0) < self.earliest_us for fault in drawn):
             return False
-        # Clock errors add up, and the sum is unknown if the run decides whose clock is wrong.
-        if any(fault.kind in _CLOCKS for fault in drawn) and any(
-            fault.kind in _CLOCKS and not is_foreseen(fault) for fault in self._base.faults
-        ):
+        if any(fault.kind in self._excluded for fault in drawn):
             return False
         own, total = self._own, Usage(scenario)
         same_set = (own.joining, own.leaving) == (total.joining, total.leaving)

@@ -47,6 +47,8 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
     changes: dict[str, object] = {"seed": seed}
     if model.sizes and not size_problem(base, n := stream.pick(model.sizes)):
         base = resized(base, n)
+    if base.faults and Budget(base).earliest_us:  # slower disks or links would act before then
+        return msgspec.structs.replace(base, seed=seed)
     if model.fsyncs_us:
         changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs_us))
     return _slowed(msgspec.structs.replace(base, **changes), model)
@@ -166,10 +168,10 @@ def with_faults(
 
 
 def _postponed(fault: Fault, earliest_us: int) -> Fault:
-    if fault.at is None or fault.at >= earliest_us:
+    if fault.when or (fault.at or 0) >= earliest_us:
         return fault
     until_us = fault.until and fault.until + earliest_us
-    return msgspec.structs.replace(fault, at=fault.at + earliest_us, until=until_us)
+    return msgspec.structs.replace(fault, at=(fault.at or 0) + earliest_us, until=until_us)
 
 
 def round_losses(

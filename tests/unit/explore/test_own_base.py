@@ -132,3 +132,20 @@ def test_resizing_keeps_names_and_cities():
 def test_a_size_that_conflicts_with_own_faults_is_reported():
     assert "no honest quorum" in size_problem(base_with(7, CRASH, fault("crash", "v1")), 4)
     assert '"v6"' in size_problem(base_with(7, fault("crash", "v6")), 4)
+
+
+def test_a_run_is_undisturbed_until_a_client_has_crashed_permanently():
+    base = base_with(4, fault("crash", "dealer-a", "1s"))
+    for strategy in ("random", "twins", "byzzfuzz", "pct"):
+        scenario = drawn(base, strategy, FaultModel(slow=10**6, hostile=10**6), 1)
+        assert (scenario.network, scenario.disk) == (base.network, base.disk)
+        assert min(f.begins_us() for f in scenario.faults[1:]) > 1_000_000
+
+
+def test_no_membership_change_is_allowed_if_an_operator_is_partitioned_permanently():
+    cut, change = (
+        fault("partition", more='groups=[["v1"],["v0","v2","v3"]]'),
+        fault("rotate-key", "v0", "1s"),
+    )
+    assert not Budget(base_with(4, cut)).allows(base_with(4, cut, change))
+    assert Budget(base_with(4, CRASH)).allows(base_with(4, CRASH, change))
