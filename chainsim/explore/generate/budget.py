@@ -186,6 +186,7 @@ class Budget:
                 self.earliest_us = self._decided_us()
         clients = client_parties(base) if base.faults else {}
         operators = [f"{node.id}.desk" for node in ledger_nodes(base)]
+        self._loses_client = any(own.strands(fault, clients) for fault in base.faults)
         self._excluded: set[str] = set()
         """Fault kinds that conflict with the base's own faults."""
         for fault in base.faults:
@@ -224,6 +225,8 @@ class Budget:
             return False
         if any(fault.kind in self._excluded for fault in drawn):
             return False
+        if self._loses_client and scenario.workload != self._base.workload:
+            return False  # the lost client might have to send the added traffic
         own, total = self._own, Usage(scenario)
         same_set = (own.joining, own.leaving) == (total.joining, total.leaving)
         safe = total.safety_margin >= 0 or (same_set and total.byzantine <= own.byzantine)

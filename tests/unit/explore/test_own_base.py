@@ -149,3 +149,8 @@ def test_no_membership_change_is_allowed_if_an_operator_is_partitioned_permanent
     )
     assert not Budget(base_with(4, cut)).allows(base_with(4, cut, change))
     assert Budget(base_with(4, CRASH)).allows(base_with(4, CRASH, change))
+
+
+def test_no_traffic_is_added_if_a_client_crashes_permanently():
+    base = base_with(4, fault("crash", "dealer-a", "1s"))
+    assert drawn(base, "random", FaultModel(steady=10**6), 1).workload == base.workload
