@@ -26,7 +26,6 @@ def test_time_outs_that_still_have_to_grow_are_no_livelock(network: tuple[str, .
 def test_time_outs_that_fall_below_the_floor_are_named() -> None:
     with planted(Planted("tests.mutants.further", 308)):
         detail = alarms(Run("", settings=(*SPARSE, *SLOW)))["liveness"]
-    assert "still changing views" in detail
     assert "its time-outs expired often enough to double" in detail
 
 

@@ -105,8 +105,12 @@ class ClusterState:
 
     @property
     def blocks_per_turn(self) -> int:
-        """The number of blocks that it takes to serve one request of every client."""
-        return max(1, -(-len(self.context.clients) // self.context.parameters.block_max_txs))
+        """The number of successive agreements that it takes to serve each client once. Within a
+        view, PBFT agrees on all blocks that its window has room for at the same time."""
+        parameters = self.context.parameters
+        room = parameters.window - parameters.checkpoint_interval
+        capacity = parameters.block_max_txs * (room if self.context.protocol.specified else 1)
+        return max(1, -(-len(self.context.clients) // capacity))
 
     def leader(self, epoch: int, view: View) -> NodeId:
         """The leader of a view, for protocols in which it doesn't depend on the last block."""
@@ -157,12 +161,23 @@ class ClusterState:
             validators, since_us, max(since_us, self.active_us) + grace_us
         )
         timeout_us = max(timeout_us, bounds.needed_timeout_us(conditions, self.blocks_per_turn))
-        bound_us = bounds.progress_us(conditions, timeout_us, quorum.failed_leaders)
+        # Under PBFT rule 18, the first failed primary is left after one time-out.
+        is_changing = any(self.validators[node].left_us >= since_us for node in quorum.members)
+        failed = quorum.failed_leaders if is_changing or not self.context.protocol.specified else 0
+        bound_us = bounds.progress_us(conditions, timeout_us, failed) * self._heights(since_us)
         by_us = max(since_us, self.executed_us) + grace_us
         access_us = bounds.request_queue_us(validators, since_us, by_us)
         access_us += bounds.conditions(waiting, since_us, by_us).step_us
         # Both the request and the reply may need a second attempt.
         return max(bound_us + conditions.with_loss(4 * access_us), self.context.within_us or 0)
+
+    def _heights(self, since_us: int) -> int:
+        """The number of heights, each with a bound of its own, that a wait may span so far.
+        Rotating proposers each take the clients in turn if a block has no room for all."""
+        if not self.context.protocol.rounds or self.blocks_per_turn == 1:
+            return 1
+        ahead = range(self.blocks_per_turn * self.connectivity.committee.n)
+        return 1 + sum(self.block_us.get(self.top - back, 0) > since_us for back in ahead)
 
     # Records
 
@@ -229,7 +244,7 @@ class ClusterState:
             state.timeouts.view_left(now_us, record.view, record.cause)
             state.view_us, state.left_us, state.entered_us = now_us, now_us, None
         else:
-            if state.view != record.view or state.entered_us is not None:
+            if state.view != record.view or record.event == "epoch-entered":
                 state.view_us = now_us
             state.entered_us = now_us
             state.timeouts.view_entered(now_us, record.view)

@@ -89,6 +89,8 @@ class Participation(ClusterCheck):
         committee = self.cluster.connectivity.committee
         for node in [it for it in self._missed if it not in committee and it not in self._absent]:
             del self._missed[node]
+        if committee.n == 1:  # a sole member decides by its own vote, and sends it to no one
+            self._voted[record.node] = height, now_us
         is_chance = self._was_offered_to_all(record)
         self._proposer = record.block.batch.proposer if record.block else ""
         if not is_chance:

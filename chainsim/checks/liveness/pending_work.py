@@ -34,9 +34,16 @@ class PendingWork:
         self._accepted: dict[NodeId, Sequence] = {}
         """The highest slot for which a validator accepted requests in its view."""
         self._changing = False
+        self._senders: set[NodeId] = set()
+
+    @property
+    def clients(self) -> int:
+        """The number of clients, honest or not, that compete for room in blocks."""
+        return len(self._senders) + len(self._cluster.context.clients)
 
     def request_sent(self, record: Signed) -> None:
         if record.node not in self._cluster.context.clients:
+            self._senders.add(record.node)
             self._byzantine.setdefault(record.digest, record)
 
     def reached(self, record: Reached) -> None:

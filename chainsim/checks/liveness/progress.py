@@ -51,8 +51,8 @@ class Liveness(ClusterCheck):
         self._timers = TimerRules(self.cluster)
         self._next_due_us = 0
         """No deadline can pass before this time."""
-        self._overdue: dict[tuple[NodeId, int], int] = {}
-        """(client, request) or (validator, height) -> index of its finding."""
+        self._overdue: dict[tuple[NodeId, int], tuple[int, _Deadline]] = {}
+        """(client, request) or (validator, height) -> index of its finding, and its deadline."""
         self._slow: dict[tuple[NodeId, int], tuple[int, int, str]] = {}
         """Waits longer than ``within``: (start, end, description). Validators have the number 0."""
         self._timeout_us = 0
@@ -89,13 +89,17 @@ class Liveness(ClusterCheck):
         self._next_due_us = now_us + cluster.bounds.shortest_us
         for client, number, since_us in cluster.requests.oldest():
             if missed := self._missed_deadline(now_us, client, number, since_us):
-                category, why = self._diagnosis.overdue(client, number, missed.since_us)
-                what = f"request {number} is overdue: {why}; {missed}"
-                self.fail(missed.due_us, client, cluster.top, what, category)
+                self.fail(
+                    missed.due_us, client, cluster.top, *self._describe(client, number, missed)
+                )
         for node, height, since_us in cluster.laggards():
             if missed := self._missed_deadline(now_us, node, height, since_us):
                 what = f"lags behind height {cluster.top} and makes no step: {missed}"
                 self.fail(missed.due_us, node, height, what, Failure.LAGGARD)
+
+    def _describe(self, client: NodeId, number: int, missed: _Deadline) -> tuple[str, Failure]:
+        category, why = self._diagnosis.overdue(client, number, missed.since_us)
+        return f"request {number} is overdue: {why}; {missed}", category
 
     def _missed_deadline(
         self, now_us: int, node: NodeId, number: int, since_us: int
@@ -111,8 +115,9 @@ class Liveness(ClusterCheck):
             if due_us < now_us:
                 due_us = start_us + cluster.progress_bound_us(quorum, start_us, node)
             if due_us < now_us:
-                self._overdue[node, number] = len(self.findings)
-                return _Deadline(start_us, due_us, quorum)
+                missed = _Deadline(start_us, due_us, quorum)
+                self._overdue[node, number] = len(self.findings), missed
+                return missed
             self._next_due_us = min(self._next_due_us, due_us)
         return None
 
@@ -166,18 +171,22 @@ class Liveness(ClusterCheck):
 
     def _explain_overdue(self, end: RunEnd) -> None:
         """Prefix each finding about a wait that is still open with what the validators lack."""
-        for (node, number), index in self._overdue.items():
+        for (node, number), (index, missed) in self._overdue.items():
             if index >= len(self.findings):
                 return  # more than are kept
-            status = end.nodes.get(node)
+            status, finding = end.nodes.get(node), self.findings[index]
             if number in self.cluster.requests.sent.get(node, ()):
                 cause = f"{self._diagnosis.request(end, node, number)}. So"
+                what, category = self._describe(node, number, missed)
+                if category is Failure.STARVATION:  # sparse traffic shows that only later
+                    finding = replace(finding, what=what, category=str(category))
             elif status and status.waits_for and self.cluster.validators[node].height == number:
                 cause = f"waits for {status.waits_for}. So it"
             else:
                 continue
-            finding = self.findings[index]
-            self.findings[index] = replace(finding, what=f"{cause} {finding.what}")
+            self.findings[index] = replace(
+                finding, what=f"{self.context.protocol.say(cause)} {finding.what}"
+            )
 
     def _check_within(self, end: RunEnd) -> None:
         """``within`` counts from the last fault, or from the start of the wait if that is later."""

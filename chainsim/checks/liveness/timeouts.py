@@ -10,7 +10,7 @@ from bisect import bisect_right
 from typing import Final, NamedTuple
 
 from chainsim.checks.liveness.bounds import STEPS
-from consensus.causes import cause_of
+from consensus.causes import Cause, cause_of
 from consensus.common.timeouts import MAX_DOUBLINGS
 from consensus.protocol import Parameters
 from consensus.types import View
@@ -34,7 +34,10 @@ class TimeoutRange:
         """Bounds on the number of doublings."""
         self.block = BlockTime(0, 0)
         """The last block that the validator timed."""
-        self._low_floor = self._high_floor = 0
+        self.has_fallen_back = False
+        """Whether the last event was a block after which time-outs must be at their floor."""
+        self._low_floor = self._expiries = 0
+        self._high_floor = self._floor(0)
         self._history = [(-1, self._longest_us())]
 
     def longest_at(self, at_us: int) -> int:
@@ -44,7 +47,9 @@ class TimeoutRange:
     def view_left(self, at_us: int, view: View, cause: str) -> None:
         """An expiry must double time-outs that are below the floor. Joining others doubles none."""
         known = cause_of(cause)
-        if known is None or known.is_timeout:
+        self.has_fallen_back = False
+        if known is not Cause.JOINED_VIEW_CHANGE:
+            self._expiries += 1
             self.high = min(self.high + 1, MAX_DOUBLINGS)
         if known is not None and known.is_timeout:
             self.low = min(self.low + 1, self._low_floor)
@@ -61,8 +66,10 @@ class TimeoutRange:
             self._low_floor = self._floor(max(0, time.took_us - time.error_us))
             self._high_floor = self._floor(time.took_us + time.error_us)
             self.low = min(self.low, self._low_floor)
-        if served and self.high > self._high_floor:
-            self.high = self._high_floor
+        self.has_fallen_back = served
+        if served and self._expiries:
+            # Earlier floors don't count: a request unknown to the trace may have waited then.
+            self.high = min(self._expiries, self._high_floor)
             self._note(at_us)
 
     def restarted(self) -> None:

@@ -102,7 +102,7 @@ class TimerRules:
     def _wrong_timeouts(self, now_us: int, node: NodeId, status: NodeStatus) -> Iterator[Finding]:
         state = self._cluster.validators[node]
         allowed, actual_us = state.timeouts, status.request_timeout_us
-        is_current = (status.executed, status.view) == (state.height, state.view)
+        is_current = status.executed == state.height
         if not actual_us or not is_current or not self._has_reliable_timers(node):
             return
         base_us = self._context.parameters.request_timeout_us
@@ -112,7 +112,9 @@ class TimerRules:
             what += "; its time-outs expired often enough to double to "
             what += f"{seconds(base_us << allowed.low)} (rule 20)"
             yield Finding(now_us, node, state.height, what, Failure.LIVELOCK)
-        elif actual_us > base_us << allowed.high and status.active and status.requests == {}:
+        elif (
+            actual_us > base_us << allowed.high and allowed.has_fallen_back and not status.requests
+        ):
             what += (
                 f"; with nothing waiting it must fall back to {seconds(base_us << allowed.high)}"
             )

@@ -7,6 +7,7 @@ Byzantine clients and backups can force a view change (as one VIEW-CHANGE could 
 
 from __future__ import annotations
 
+from collections import deque
 from typing import Final
 
 from chainsim.checks.base import seconds
@@ -25,6 +26,7 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.types import NodeId, View
+from scenarios.rng import PPM
 
 HOUSEKEEPING_TIMERS: Final = ("status", "batch", "held", "forward", "transfer")
 """Timers that never justify a view change. Unknown timers of custom protocols always do."""
@@ -45,6 +47,8 @@ class NeedlessViewChanges(ClusterCheck):
         """For each epoch, the highest view for which each validator has started a change."""
         self._misbehaviour: set[tuple[NodeId, int, View]] = set()
         """(witness, epoch, view) of misbehaviour by the primary of that view."""
+        self._proposals: deque[Reached] = deque(maxlen=4 * context.parameters.window)
+        """The latest proposals, as their primaries accepted them."""
         self._changes = 0
         if context.protocol.rounds:
             self.subscribes = ()
@@ -61,6 +65,10 @@ class NeedlessViewChanges(ClusterCheck):
             self._last[record.node] = record
             if type(record) is Reached:
                 self._pending.reached(record)
+                epoch = self.cluster.validators[record.node].epoch
+                is_proposal = record.event == "pre-prepare-accepted"
+                if is_proposal and record.node == self.cluster.leader(epoch, record.view):
+                    self._proposals.append(record)
             elif type(record) is Accused:
                 self._on_accusation(record)
 
@@ -142,7 +150,7 @@ class NeedlessViewChanges(ClusterCheck):
         if timer.key == "request" and node not in cluster.wrong_clocks:
             arrived_us -= self.context.parameters.request_timeout_us
         leader = cluster.leader(state.epoch, state.view)
-        stable_us = self._stable_since(node, now_us)
+        stable_us = self._stable_since(node, arrived_us, now_us)
         served = stable_us is not None and cluster.validators[leader].height == cluster.top
         if not self._pending.waits(node, arrived_us, served=served):
             return (
@@ -151,22 +159,33 @@ class NeedlessViewChanges(ClusterCheck):
             )
         if stable_us is not None and state.entered_us < stable_us and self.context.lossless:
             return (
-                f"its primary {leader} is honest, and no fault, loss or queue has delayed either "
-                f"of them since {seconds(stable_us)} (rule 20)"
+                f"its primary {leader} is honest and had time to serve it, with no fault or loss "
+                f"since {seconds(stable_us)} (rule 20)"
             )
         return ""
 
-    def _stable_since(self, node: NodeId, now_us: int) -> int | None:
+    def _stable_since(self, node: NodeId, arrived_us: int, now_us: int) -> int | None:
         """The time one rejoin bound and one time-out ago, if the node's view has had a live quorum
-        and a timely network ever since. Its primary then meets every deadline."""
+        and no loss ever since, and its primary had time to serve what arrived by then."""
         cluster, bounds = self.cluster, self.cluster.bounds
         quorum = cluster.serving_quorum(node)
         if quorum is None:
             return None
         since_us = now_us - cluster.timeout_us(quorum, now_us)
         since_us = max(0, since_us - bounds.rejoin_us(bounds.conditions(quorum.members, since_us)))
-        is_timely = bounds.is_timely(quorum.members, since_us, cluster.blocks_per_turn)
-        return since_us if is_timely and quorum.since_us <= since_us else None
+        conditions = bounds.conditions(quorum.members, since_us)
+        if quorum.since_us > since_us or conditions.delivery_ppm < PPM:
+            return None
+        if bounds.is_timely(quorum.members, since_us, cluster.blocks_per_turn):
+            return since_us
+        # The worst case is too slow. But there was time if enough blocks for every client were
+        # proposed after the request had been forwarded, and were executed here.
+        state = cluster.validators[node]
+        known_us = arrived_us + 2 * conditions.step_us
+        known_us += bounds.request_queue_us(quorum.members, since_us)
+        blocks = sum(it.at_us > known_us and it.sequence <= state.height for it in self._proposals)
+        room = blocks * self.context.parameters.block_max_txs
+        return since_us if room >= self._pending.clients else None
 
     def unjudged(self) -> str:
         if self.context.protocol.rounds:

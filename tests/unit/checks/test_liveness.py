@@ -12,9 +12,11 @@ from chainsim.checks import CheckResult, NodeStatus
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Diagnosis
 from chainsim.trace.records import (
+    Delayed,
     FaultChanged,
     FaultTouched,
     Hindered,
+    Lost,
     NodeChanged,
     Reached,
     Record,
@@ -54,6 +56,15 @@ def held(at_s: int, *lines: tuple[str, str], **changes: Any) -> Hindered:
     fields = {"machines": (), "lines": lines, "latency_us": 0, "loss_ppm": 0, "cut": lines}
     fields |= changes
     return Hindered(at_s * SECOND, "", **fields)
+
+
+def left(at_s: int, node: str, view: int, cause: str = "no valid NEW-VIEW in time") -> Reached:
+    return Reached(at_s * SECOND, node, "view-change-started", view, 1, b"", cause)
+
+
+def delayed(at_s: int, node: str, queue: str, delay_s: int) -> Delayed:
+    at_us = at_s * SECOND
+    return Delayed(at_us, node, queue, at_us, at_us + delay_s * SECOND, delay_s * SECOND)
 
 
 def cut_off(node: str) -> list[tuple[str, str]]:
@@ -114,6 +125,7 @@ def test_one_same_quorum_must_have_been_left_alone() -> None:
     assert verdict(story, 200 * SECOND).ok
     steady = told(90 * SECOND)
     steady.add(held(10, *cut_off("v3")), held(80))  # the other three went on undisturbed
+    steady.add(left(3, "v1", 1))
     result = verdict(steady, 200 * SECOND)
     assert result.findings[0].at_us == (1 + ONE_FAILS_S) * SECOND
 
@@ -123,9 +135,11 @@ def test_the_bound_counts_the_leaders_that_really_fail() -> None:
     down = NodeChanged(0, "v3", "down")
     story = told((1 + ONE_FAILS_S) * SECOND)
     story.add(down)
+    assert not verdict(story, 60 * SECOND, v3=status(0, up=False)).ok  # no view was left
+    story.add(left(3, "v1", 1))
     assert verdict(story, 60 * SECOND, v3=status(0, up=False)).ok
     story = told((2 + ONE_FAILS_S) * SECOND)
-    story.add(down)
+    story.add(down, left(3, "v1", 1))
     assert not verdict(story, 60 * SECOND, v3=status(0, up=False)).ok
 
 
@@ -232,7 +246,7 @@ def test_a_client_that_is_down_or_cut_off_is_the_reason() -> None:
 
 def test_lost_state_beyond_the_model() -> None:
     result = verdict(told(None), 100 * SECOND, honest=frozenset(NAMES[:2]))
-    assert "lost state beyond the model (2 hostile, at most 1 allowed)" in result.detail
+    assert "lost state beyond the model (2 Byzantine, at most 1 allowed)" in result.detail
 
 
 def test_livelock_and_deadlock_and_what_each_node_waits_for() -> None:
@@ -393,13 +407,12 @@ def test_no_more_than_f_wait_for_a_view_that_nobody_follows_them_to() -> None:
         changes = {**dict.fromkeys(waiting, status(1, active=False)), **changes}
         return verdict(story, end_s * SECOND, **changes)
 
-    late_s = 4 + BOUND_S
+    late_s = 3 + BOUND_S
     assert verdict_at(late_s, "v1").ok
     assert verdict_at(late_s - 1, "v1", "v2").ok
     finding = verdict_at(late_s, "v1", "v2").findings[0]
     assert (finding.at_us, finding.node, finding.height) == (late_s * SECOND, "v1", 1)
-    assert "So v1, v2 have been between views for 21 s" in finding.what
-    assert verdict_at(late_s, "v1", "v2", lossless=False).ok
+    assert "So v1, v2 stay between views" in finding.what
     assert verdict_at(late_s, "v1", "v3", honest=frozenset(NAMES[:3])).ok
 
 
@@ -413,26 +426,27 @@ def test_time_outs_fall_back_to_what_a_block_takes(
     fsyncs before the trace tells it."""
     done_us = 2 * SECOND - 48  # by v2, the third to execute it
     accepted = Reached(done_us - took_ms * 1000, "v2", "pre-prepare-accepted", 0, 1, b"")
-    story = told_too(told(2 * SECOND), accepted)
+    expiries = [left(1, "v2", view) for view in (1, 2, 3)]
+    entered = Reached(SECOND, "v2", "new-view-entered", 3, 0, b"")
+    story = told_too(told(2 * SECOND), *expiries, entered, accepted)
 
     def after(story: Story, timeout_us: int, **changes: Any) -> CheckResult:
-        left = replace(status(1), requests={}, request_timeout_us=timeout_us)
-        known = {"v2": replace(left, **changes), "fsync_us": fsync_ms * 1000}
+        idle = replace(status(1), requests={}, request_timeout_us=timeout_us)
+        known = {"v2": replace(idle, **changes), "fsync_us": fsync_ms * 1000}
         return verdict(story, 3 * SECOND, **known)
 
     longest_us = timeout_s * SECOND
     assert after(story, longest_us).ok
     (finding,) = after(story, 2 * longest_us).findings
     assert (finding.node, finding.height, finding.category) == ("v2", 1, "long-timeouts")
-    assert f"would wait {2 * timeout_s} s" in finding.what
+    assert f"time-out is {2 * timeout_s} s" in finding.what
     assert after(story, 2 * longest_us, requests={"bob": 3}).ok
     busy = replace(status(1), requests={}, request_timeout_us=2 * longest_us)
     result = verdict(story, 3 * SECOND, v2=busy, cpu_us=2 * SECOND)  # its records were late
     assert result.detail.endswith(f"the next leader that fails costs up to {2 * timeout_s} s")
-    assert after(told(2 * SECOND), 2 * longest_us).ok  # others decided it: it took no time here
     left_view = Reached(2 * SECOND, "v2", "view-change-started", 1, 1, b"")
     assert after(told_too(story, left_view), 2 * longest_us).ok
-    slow = held(1, machines=("v2",)), held(2)
+    slow = [delayed(1, "v2", "disk", 1)]
     assert after(told_too(story, *slow), 2 * longest_us).ok
 
 
@@ -450,7 +464,7 @@ def test_clients_send_again_what_nobody_answers() -> None:
 
     assert not silences(sending(1, 9, 17))
     (what,) = silences(sending(1, 10, 17))
-    assert what.startswith("sent request 1 at 1 s, and in 9 s not again")
+    assert what.startswith("sent request 1 at 1 s, and not again for 9 s")
     assert silences(sending(1, 9), end_s=18)
     assert not silences(sending(1, 9, final_s=12), end_s=40)
     late = Signed(13 * SECOND, "alice", "request", 0, 0, 1, b"")  # it waited for her disk
@@ -459,18 +473,35 @@ def test_clients_send_again_what_nobody_answers() -> None:
     assert not silences(told_too(sending(1, 10, 17), *down))
 
 
-def test_the_bound_on_view_changes_begins_again_after_a_pause_of_the_traffic() -> None:
-    def changing(at_s: int, asked_s: int) -> CheckResult:
-        story = told((asked_s + 1) * SECOND, asked_s * SECOND)
-        story.add(Reached(at_s * SECOND, "v2", "view-change-started", 1, 1, b"", "bored"))
-        return verdict(story, 90 * SECOND)
-
-    assert changing(30 + BOUND_S, asked_s=30).ok
-    assert not changing(31 + BOUND_S, asked_s=30).ok
-    assert not changing(1 + BOUND_S, asked_s=BOUND_S // 4).ok
+def test_a_late_view_change_is_allowed_if_the_primary_had_left_the_view() -> None:
+    story = told_too(told(2 * SECOND), left(45, "v2", 1))
+    assert not verdict(story, 90 * SECOND).ok
+    assert verdict(told_too(story, left(3, "v0", 1)), 90 * SECOND).ok
 
 
-def test_on_a_slow_network_late_view_changes_count_only_if_time_outs_do_not_grow() -> None:
+@pytest.mark.parametrize(
+    ("node", "queue"),
+    [("v1", "cpu"), ("v1", "link"), ("v1", "disk"), ("v0", "requests"), ("alice", "link")],
+)
+def test_queueing_delay_extends_the_bound_only_if_it_overlaps_the_wait(node, queue) -> None:
+    late = told(60 * SECOND, submitted_us=20 * SECOND)
+    assert verdict(told_too(late, delayed(21, node, queue, 10)), 70 * SECOND).ok
+    assert not verdict(told_too(late, delayed(1, node, queue, 10)), 70 * SECOND).ok
+
+
+def test_a_queue_that_grows_for_ever_does_not_hide_a_deadlock() -> None:
+    growing = (delayed(at_s, "v1", "link", at_s) for at_s in range(1, 1000))
+    result = verdict(told_too(told(None), *growing), 1000 * SECOND)
+    assert result.findings[0].category == "deadlock"
+
+
+def test_loss_extends_the_bound_only_if_a_message_was_lost_during_the_wait() -> None:
+    late = told(60 * SECOND, submitted_us=20 * SECOND)
+    assert verdict(told_too(late, Lost(21 * SECOND, "", 300_000)), 70 * SECOND).ok
+    assert not verdict(told_too(late, Lost(SECOND, "", 300_000)), 70 * SECOND).ok
+
+
+def test_timeouts_below_the_floor_must_double_at_each_expiry() -> None:
     """A block takes 2 s, so the floor is above 4 s: two expiries must double 2 s twice."""
     accepted = Reached(2 * SECOND, "v2", "pre-prepare-accepted", 0, 1, b"")
 
@@ -489,9 +520,9 @@ def test_on_a_slow_network_late_view_changes_count_only_if_time_outs_do_not_grow
     assert after([expired] * 5, 8).ok
     result = after([expired] * 2, 4)
     assert result.findings[0].category == "livelock"
-    assert "v2 gives a request 4 s" in result.detail
+    assert "its request time-out is 4 s" in result.detail
     assert "double to 8 s" in result.detail
-    assert after([expired] * 2, 4, held(5, machines=("v2",)), held(6)).ok
+    assert after([expired] * 2, 4, delayed(2, "v2", "disk", 1)).ok
     assert after([expired] * 2, 4, Reached(5 * SECOND, "v2", "epoch-entered", 0, 1, b"")).ok
     quick = [r for r in told(70 * SECOND).records if r.node == "v2"]
     assert after([expired] * 2, 2, replace(accepted, at_us=70 * SECOND - 100), *quick).ok

@@ -10,6 +10,7 @@ import pytest
 from chainsim.checks import CheckResult
 from chainsim.trace.records import (
     Accused,
+    Delayed,
     FaultChanged,
     Hindered,
     Installed,
@@ -72,7 +73,7 @@ def test_a_request_that_waited_for_a_time_out_is_a_reason() -> None:
     assert result.ok
     assert result.judged
     assert "left 1 times, always for a reason" in result.detail
-    assert "nobody left a view" in judged().detail
+    assert "no validator left a view" in judged().detail
 
 
 def test_without_any_reason_it_is_reported_who_left_when_and_why_that_is_wrong() -> None:
@@ -80,7 +81,7 @@ def test_without_any_reason_it_is_reported_who_left_when_and_why_that_is_wrong()
     (finding,) = result.findings
     assert (finding.at_us, finding.node, finding.height) == (3 * SECOND, "v1", 1)
     assert finding.category == "groundless-view-change"
-    assert "left for view 1 (so it says) though no timer of it had expired" in finding.what
+    assert "left for view 1 (so it says) though none of its timers had expired" in finding.what
 
 
 def test_a_request_that_is_forged_in_somebody_s_name_does_not_stand_for_the_right_one() -> None:
@@ -111,7 +112,7 @@ def test_a_request_that_is_forged_in_somebody_s_name_does_not_stand_for_the_righ
 )
 def test_a_request_that_nobody_could_execute_is_no_reason(refused: tuple[Record, ...]) -> None:
     result = judged(*refused, expired("v1", "request", 3), left("v1", 1, 3))
-    assert "nothing that anybody could execute had waited" in result.detail
+    assert "no executable request had waited" in result.detail
 
 
 def test_what_may_wait_besides_honest_requests() -> None:
@@ -306,10 +307,11 @@ def test_a_disk_that_is_still_slow_tells_of_every_view_late() -> None:
 
 def test_a_slow_fsync_may_outlast_its_fault() -> None:
     """Until it ends nothing is told; then all is, at one moment."""
+    fsync = Delayed(0, "v1", "disk", 0, 5 * SECOND, 5 * SECOND)
     slow = (Hindered(0, "", ("v1",), (), 0, 0), Hindered(SECOND, "", (), (), 0, 0))
     leave = (entered("v1", 1, 5), expired("v1", "request", 5), left("v1", 2, 5))
-    assert judged(wanted(0.5), *slow, *leave).ok
-    assert not judged(wanted(0.5), *slow, accepted("v1", 4), *leave).ok
+    assert judged(wanted(0.5), fsync, *slow, *leave).ok
+    assert not judged(wanted(0.5), *slow, *leave).ok
 
 
 def test_an_honest_primary_that_nothing_disturbs_is_not_deposed_for_ever() -> None:
@@ -320,15 +322,15 @@ def test_an_honest_primary_that_nothing_disturbs_is_not_deposed_for_ever() -> No
         leave = (wanted(at_s - 3), expired("v1", "request", at_s), left("v1", 1, at_s))
         return judged(goes_on, *more, *leave, **context)
 
-    assert deposed(BOUND_S).ok
-    result = deposed(BOUND_S + 1)
-    assert "v0, which is honest, had led it for 13 s, and no fault touched them" in result.detail
-    assert deposed(BOUND_S + 1, lossless=False).ok
+    late_s = BOUND_S + 3
+    assert deposed(late_s - 1).ok
+    assert "its primary v0 is honest and had time to serve it" in deposed(late_s).detail
+    assert deposed(late_s, lossless=False).ok
     for slow in ("delay_us", "fsync_us", "cpu_us"):  # time-outs grow only when they expire
-        unknown = deposed(59, **{slow: SECOND})
-        assert (unknown.ok, unknown.judged) == (True, False)
-    assert deposed(BOUND_S + 1, honest=frozenset(NAMES[1:])).ok
-    assert deposed(BOUND_S + 1, Hindered(5 * SECOND, "", (), (("v0", "v1"),), 0, 0)).ok
+        assert deposed(59, **{slow: SECOND}).ok
+    assert deposed(late_s, Delayed(0, "v0", "requests", 0, late_s * SECOND, 3 * SECOND)).ok
+    assert deposed(late_s, honest=frozenset(NAMES[1:])).ok
+    assert deposed(late_s, Hindered(5 * SECOND, "", (), (("v0", "v1"),), 0, 0)).ok
 
 
 # -- lies --------------------------------------------------------------------------------

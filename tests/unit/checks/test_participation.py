@@ -117,7 +117,7 @@ def test_time_runs_from_the_last_fault_that_held_it() -> None:
     assert not Blocks(11 + BOUND_S, range(2, 100)).verdict(cut, healed).ok
     down, up = NodeChanged(at(2), "v3", "down"), NodeChanged(at(10), "v3", "up")
     assert blocks.verdict(down, up).ok
-    assert "a fault holds v3 or its primary" in blocks.verdict(down).detail
+    assert "a fault affects v3 or its primary" in blocks.verdict(down).detail
 
 
 def test_slow_and_lossy_lines_take_longer() -> None:
@@ -133,7 +133,7 @@ def test_who_has_no_vote_owes_none() -> None:
     assert blocks.verdict(honest=frozenset(OTHERS)).ok
     halted = Reached(at(4), "v3", "halted", 0, 4, b"", "own state at 4 differs from a quorum's")
     result = blocks.verdict(halted)
-    assert "halted for good, and at most f are hostile: own state at 4 differs" in result.detail
+    assert "halted for good, and at most f are Byzantine: own state at 4 differs" in result.detail
     lost = blocks.verdict(halted, honest=frozenset(("v0", "v3")))
     assert lost.ok
 

@@ -1,0 +1,96 @@
+"""Verdicts and closing lines for overload, long outages and lost quorums."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim.results.verdict import verdict
+from chainsim.runs import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load_text
+
+ONE_LEADER = "chainsim.examples.one_leader:OneLeader"
+
+
+def run(extra="", protocol="pbft", faults="", rate="1/s", stop="7s", duration="2m", status="1s"):
+    """Return (exit code, closing line, categories of liveness findings)."""
+    text = f"""
+    schema = 1
+    name = "case"
+    duration = "{duration}"
+    validators = 4
+    consensus = {{ protocol = "{protocol}", signatures = "fast", status_interval = "{status}" }}
+    workload = [{{ kind = "transfers", rate = "{rate}", start = "1s", stop = "{stop}" }}]
+    faults = [{faults}]
+    {extra}
+    """
+    scenario = load_text(text, "case")
+    summary = summarise(scenario, build.build(scenario, memoise=True).run(), 0)
+    categories = {category for check in summary.checks for category in check.categories}
+    return summary.exit_code, verdict(summary), categories
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        'kind = "crash", nodes = ["v1", "v2", "v3"]',
+        'kind = "isolate", nodes = ["v1", "v2"]',
+        'kind = "partition", groups = [["v0", "v1"], ["v2", "v3"]]',
+    ],
+)
+def test_losing_the_quorum_after_the_last_payment_fails_unless_expected(fault):
+    permanent = f'{{ {fault}, at = "10.3s" }}'
+    code, line, categories = run(faults=permanent)
+    assert (code, categories) == (4, {"no-quorum"})
+    assert "ends without a quorum" in line
+    assert run('expect.liveness = "stalls"', faults=permanent)[0] == 0
+    assert run(faults=f'{{ {fault}, at = "10.3s", for = "5s" }}')[0] == 0
+
+
+OUTAGE = {
+    "protocol": "qbft",
+    "status": "10s",
+    "faults": """{ kind = "crash", node = "v3", at = "5.5s" },
+        { kind = "crash", nodes = ["v1", "v2"], at = "5.5s", for = "20m" }""",
+}
+
+
+@pytest.mark.parametrize("duration", ["10s", "21m", "2h"])
+def test_waiting_for_doubled_round_timers_is_an_outage_at_any_duration(duration):
+    """The returning validators climb through rounds 0 to 10: 2 s x (2^11 - 1) is 68 minutes."""
+    code, line, _ = run(duration=duration, **OUTAGE)
+    assert code == 0
+    assert "service resumed 68 min after the repair because round timers had doubled" in line
+
+
+def test_waiting_for_doubled_round_timers_fails_only_within():
+    code, _, categories = run('expect.within = "1m"', duration="21m", **OUTAGE)
+    assert (code, categories) == (4, {"late"})
+
+
+def test_a_run_that_is_undecided_at_the_cap_is_not_judged(monkeypatch):
+    monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
+    code, line, _ = run(duration="21m", **OUTAGE)
+    assert code == 0
+    assert "liveness is not judged" in line
+    assert "everything holds" not in line
+
+
+SCARCE = {"CPU": 'cpu.execute = "400ms"', "link": 'network.bandwidth = "48kbit"'}
+
+
+@pytest.mark.parametrize("resource", SCARCE)
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_overload_names_the_saturated_resource_and_passes(protocol, resource):
+    code, line, _ = run(SCARCE[resource], protocol, rate="20/s", stop="3s")
+    assert code == 0
+    assert f"the {resource} of v" in line
+
+
+@pytest.mark.parametrize("extra", ["", *SCARCE.values()])
+def test_a_halted_chain_is_a_deadlock_with_or_without_saturation(extra):
+    crash = '{ kind = "crash", node = "v0", at = "2.5s" }'
+    code, _, categories = run(extra, ONE_LEADER, crash, rate="20/s", stop="3s")
+    assert code == 4
+    assert "deadlock" in categories
+    assert "starvation" not in categories
