@@ -107,6 +107,7 @@ STALLS: Final = {
     "mute": "a member was back, but took no part in decisions any more",
     "old-view": "a member was back, but did not follow the others to their leader",
     "groundless-view-change": "members changed their leader without a reason",
+    "short-timeouts": "members kept giving their leader less time than the network needs",
     "long-timeouts": "members would wait too long for the next leader that fails",
     "silent-client": "some users did not ask again for what was lost",
     "late": "some users were served later than the scenario allows",

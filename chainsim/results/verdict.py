@@ -40,6 +40,8 @@ def verdict(summary: RunSummary) -> str:
             words = _as_expected(summary)
         elif not held:
             words = "nothing could be judged"
+        elif summary.transactions.open and all(check.name != "liveness" for check in checks):
+            words = "no violation found"
     asked = [line for line in summary.expectations if line.asked]
     met = sum(line.ok for line in asked)
     counts = f"{held} of {len(checks)} checks hold"

@@ -16,25 +16,12 @@ SLOW_NETWORK = 1017
 """A seed without faults or loss, whose PBFT time-outs are shorter than the time of a block."""
 
 
-def known_wrong(seed: int, reason: str):
-    return pytest.param(seed, marks=pytest.mark.xfail(strict=False, reason=reason))
-
-
 @cache
 def baseline(seed: int) -> Run:
     return run(generate(seed))
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [
-        *range(11),
-        21,
-        known_wrong(32, "overload is reported as starvation"),
-        known_wrong(64, "false alarm of the participation check"),
-        known_wrong(121, "a quorum lost while no request is open goes unreported"),
-    ],
-)
+@pytest.mark.parametrize("seed", [*range(11), 21, 32, 64, 121, 534, 585])
 def test_generated_scenario_gets_the_verdict_that_its_faults_imply(seed: int) -> None:
     assert alarms(generate(seed), baseline(seed)) == []
     assert baseline(seed).not_judged == ""
@@ -53,7 +40,6 @@ def test_timeout_mutant_raises_an_alarm_in_a_scenario_that_correct_code_passes()
         assert alarms(scenario, run(scenario))
 
 
-@pytest.mark.xfail(strict=False, reason="any configured loss disables the livelock check")
 def test_timeout_mutant_gets_the_same_verdict_with_negligible_loss() -> None:
     scenario = generate(SLOW_NETWORK)
     with MUTANTS[308].apply():

@@ -76,6 +76,10 @@ def test_a_run_that_is_undecided_at_the_cap_is_not_judged(monkeypatch):
     assert "everything holds" not in line
 
 
+def test_a_payment_at_the_very_end_of_a_long_idle_time_is_awaited():
+    assert run(rate="1/m", stop="62s", duration="61001ms")[0] == 0
+
+
 SCARCE = {"CPU": 'cpu.execute = "400ms"', "link": 'network.bandwidth = "48kbit"'}
 
 

@@ -1,4 +1,4 @@
-"""What a run does once its time is up: it settles what is open, and no longer than that takes."""
+"""After its duration, a run continues only as long as open requests need."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ def ends(faults: str) -> tuple[int, int]:
     return result.exit_code, result.settling_us
 
 
-def test_a_fault_that_ends_soon_after_is_waited_for() -> None:
+def test_a_fault_that_ends_soon_after_the_duration_is_awaited() -> None:
     code, settling_us = ends(half_down("9s"))
     assert code == ExitCode.OK
     assert 5_000_000 <= settling_us < 10_000_000
 
 
 @pytest.mark.parametrize("lasts", ["3h", "900000h"])
-def test_a_fault_that_lasts_for_hours_is_not(lasts: str) -> None:
+def test_a_fault_that_ends_hours_after_the_duration_counts_as_permanent(lasts: str) -> None:
     """Hours of a network that stands still would take minutes to play, and say nothing new."""
     code, settling_us = ends(half_down(lasts))
     assert code == ExitCode.LIVENESS
     assert settling_us < 10_000_000
 
 
-def test_nothing_waits_for_one_who_is_gone_for_hours() -> None:
+def test_the_return_of_a_validator_that_the_quorum_does_not_need_is_not_awaited() -> None:
     code, settling_us = ends(half_down("3h").replace(', "v2"', ""))
     assert code == ExitCode.OK
     assert settling_us < 1_000_000

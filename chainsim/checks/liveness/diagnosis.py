@@ -31,6 +31,7 @@ class Failure(StrEnum):
     CLIENT_CUT_OFF = "client-cut-off"
     LATE = "late"
     SILENT_CLIENT = "silent-client"
+    SHORT_TIMEOUTS = "short-timeouts"
     LONG_TIMEOUTS = "long-timeouts"
     SPURIOUS_VIEW_CHANGE = "groundless-view-change"
     MUTE = "mute"

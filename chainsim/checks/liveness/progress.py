@@ -133,14 +133,12 @@ class Liveness(ClusterCheck):
     def _is_stuck(self, now_us: int) -> bool:
         """Whether nothing has progressed for a whole bound, with or without a live quorum."""
         cluster, bounds = self.cluster, self.cluster.bounds
-        since_us = max(
-            cluster.requests.final_us, cluster.last_fault_us, cluster.requests.ordered_us
-        )
+        since_us = max(cluster.requests.changed_us, cluster.last_fault_us)
         if now_us - since_us <= bounds.repair_us:
             return False
         laggards = [it for it, _, _ in cluster.laggards() if cluster.connectivity.is_reachable(it)]
         since_us = max((since_us, *(cluster.validators[node].height_us for node in laggards)))
-        waiting = [*cluster.requests.sent, *laggards]
+        waiting = [*cluster.requests.waiting_clients(), *laggards]
         quorum = cluster.connectivity.best_effort()
         if cluster.connectivity.may_have_quorum():
             bound_us = cluster.progress_bound_us(quorum, since_us, *waiting)
@@ -164,9 +162,9 @@ class Liveness(ClusterCheck):
             self._report_stuck_validators(end)
         if is_stuck or is_dead or self._overdue:
             self._report_open_requests(end)
-        self._check_within(end)
         for it in self._timers.at_end(end):
             self.fail(it.at_us, it.node, it.height, it.what, it.category)
+        self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
 
     def _explain_overdue(self, end: RunEnd) -> None:

@@ -24,19 +24,22 @@ class OpenRequests:
         self._unordered: dict[tuple[str, int], Submitted] = {}
         self.ordered_us = 0
         """When a block last contained a request of an honest client."""
-        self.finals = self.final_us = 0
-        """The number of final requests, and the time of the last one."""
+        self.changed_us = 0
+        """When a client last began to wait, or a request was last executed or answered."""
+        self.finals = 0
 
     def offered(self, record: Offered) -> None:
         if record.node in self._parties:
             self._unsent[record.node] += 1
+            if record.node not in self.sent:
+                self.changed_us = record.at_us
 
     def submitted(self, record: Submitted) -> None:
         client = record.node
         if client in self._parties:
             self._unsent[client] = max(0, self._unsent[client] - 1)
             if client not in self.sent:
-                self._oldest_since[client] = record.at_us
+                self._oldest_since[client] = self.changed_us = record.at_us
             self.sent.setdefault(client, {})[record.number] = record.at_us
             self._unordered[self._parties[client], record.number] = record
 
@@ -45,7 +48,7 @@ class OpenRequests:
             known = self._unordered.get((request.sender, request.number))
             if known is not None and known.digest == request.digest:  # not a forgery
                 del self._unordered[request.sender, request.number]
-                self.ordered_us = at_us
+                self.ordered_us = self.changed_us = at_us
 
     def closed(self, record: Finality | Refused) -> None:
         client, requests = record.node, self.sent.get(record.node, {})
@@ -56,16 +59,20 @@ class OpenRequests:
         if next(iter(requests)) == record.number:
             self._oldest_since[client] = record.at_us
         del requests[record.number]
+        self.changed_us = record.at_us
         if not requests:
             del self.sent[client]
         if isinstance(record, Finality):
-            self.finals, self.final_us = self.finals + 1, record.at_us
+            self.finals += 1
         elif record.reason == "window-passed":  # it can never be executed
             self._unordered.pop((self._parties[client], record.number), None)
 
     @property
     def count(self) -> int:
         return self._unsent.total() + sum(map(len, self.sent.values()))
+
+    def waiting_clients(self) -> set[NodeId]:
+        return {*self.sent, *+self._unsent}
 
     def unordered_since(self) -> int | None:
         """The submission time of the oldest request that no block contains."""

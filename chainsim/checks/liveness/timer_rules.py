@@ -111,7 +111,7 @@ class TimerRules:
         if actual_us < base_us << allowed.low:
             what += "; its time-outs expired often enough to double to "
             what += f"{seconds(base_us << allowed.low)} (rule 20)"
-            yield Finding(now_us, node, state.height, what, Failure.LIVELOCK)
+            yield Finding(now_us, node, state.height, what, Failure.SHORT_TIMEOUTS)
         elif (
             actual_us > base_us << allowed.high and allowed.has_fallen_back and not status.requests
         ):

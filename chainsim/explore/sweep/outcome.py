@@ -10,7 +10,6 @@ from typing import Final
 import msgspec
 
 from chainsim.checks import SPECIFICATION, CheckResult
-from chainsim.checks.base import FINDINGS_KEPT
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.sweep.coverage import Coverage
@@ -152,11 +151,6 @@ def run_scenario(
         return outcome(found=(broken, *_unexpected(scenario, before)))
     simulation.discard()
     found = _unexpected(scenario, result.checks)
-    if scenario.expect.within is not None and any(map(_full_of_misses, result.checks)):
-        expect = msgspec.structs.replace(scenario.expect, within=None)
-        relaxed = msgspec.structs.replace(scenario, expect=expect)
-        again = run_scenario(relaxed, memoise=memoise, further=further, begin=begin)
-        found = (*again.found, *(each for each in found if not again.fails_like(each)))
     return outcome(
         digest=result.digest,
         found=found,
@@ -164,11 +158,6 @@ def run_scenario(
         deliveries=sum(result.messages.delivered.values()),
         coverage=coverage.seen(result),
     )
-
-
-def _full_of_misses(check: CheckResult) -> bool:
-    """Whether misses of ``within`` fill a check's bounded list, and so may hide other findings."""
-    return sum(finding.category == LATE for finding in check.findings) >= FINDINGS_KEPT
 
 
 def _unexpected(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:

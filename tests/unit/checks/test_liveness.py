@@ -1,4 +1,4 @@
-"""Liveness: what is owed to whom and by when, what stays open, restless views, kinds of stall."""
+"""The liveness check on synthetic traces: deadlines, open requests, timers and diagnosis."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def verdict(story: Story, end_us: int, **changes: Any) -> CheckResult:
     return judge("liveness", story.context(**context), records, story.end(end_us, **nodes))
 
 
-def held(at_s: int, *lines: tuple[str, str], **changes: Any) -> Hindered:
+def impaired(at_s: int, *lines: tuple[str, str], **changes: Any) -> Hindered:
     fields = {"machines": (), "lines": lines, "latency_us": 0, "loss_ppm": 0, "cut": lines}
     fields |= changes
     return Hindered(at_s * SECOND, "", **fields)
@@ -71,7 +71,7 @@ def cut_off(node: str) -> list[tuple[str, str]]:
     return [(node, other) for other in (*NAMES, "alice") if other != node]
 
 
-def told_too(story: Story, *records: Record) -> Story:
+def with_records(story: Story, *records: Record) -> Story:
     """The same story with more in it."""
     more = copy(story)
     more.records = [*story.records, *records]
@@ -97,34 +97,36 @@ def test_a_request_is_final_within_the_bound(took_us: int, ok: bool) -> None:
         assert "longer than the bound of 20 s" in finding.what
 
 
-def test_a_later_fault_forgives_nothing() -> None:
+def test_a_fault_after_the_deadline_does_not_excuse_an_overdue_request() -> None:
     story = told(30 * SECOND)
-    story.add(held(25, machines=("v1",)), held(26), FaultChanged(25 * SECOND, "", 0, "slow", True))
+    story.add(
+        impaired(25, machines=("v1",)), impaired(26), FaultChanged(25 * SECOND, "", 0, "slow", True)
+    )
     result = verdict(story, 60 * SECOND)
     assert result.findings[0].at_us == (1 + BOUND_S) * SECOND
 
 
-def test_nothing_is_owed_while_no_quorum_is_left_alone() -> None:
+def test_the_deadline_starts_only_when_a_quorum_is_live() -> None:
     halves = [("v0", "v2"), ("v0", "v3"), ("v1", "v2"), ("v1", "v3")]
 
     def after(heal_s: int, final_s: int) -> CheckResult:
         story = told(final_s * SECOND)
-        story.add(held(2, *halves), held(heal_s))
+        story.add(impaired(2, *halves), impaired(heal_s))
         return verdict(story, 200 * SECOND)
 
     assert after(100, 100 + BOUND_S).ok
     assert not after(100, 101 + BOUND_S).ok
 
 
-def test_one_same_quorum_must_have_been_left_alone() -> None:
+def test_the_deadline_runs_only_while_the_same_quorum_stays_live() -> None:
     """Each leader is cut off in turn, for ten seconds: there is always a quorum, never the same."""
     story = told(90 * SECOND)
     for turn in range(8):
-        story.add(held(10 * turn, *cut_off(NAMES[turn % 4])))
-    story.add(held(80))
+        story.add(impaired(10 * turn, *cut_off(NAMES[turn % 4])))
+    story.add(impaired(80))
     assert verdict(story, 200 * SECOND).ok
     steady = told(90 * SECOND)
-    steady.add(held(10, *cut_off("v3")), held(80))  # the other three went on undisturbed
+    steady.add(impaired(10, *cut_off("v3")), impaired(80))  # the other three went on undisturbed
     steady.add(left(3, "v1", 1))
     result = verdict(steady, 200 * SECOND)
     assert result.findings[0].at_us == (1 + ONE_FAILS_S) * SECOND
@@ -143,19 +145,19 @@ def test_the_bound_counts_the_leaders_that_really_fail() -> None:
     assert not verdict(story, 60 * SECOND, v3=status(0, up=False)).ok
 
 
-def test_slow_and_lossy_lines_take_longer() -> None:
+def test_slow_or_lossy_links_extend_the_progress_bound() -> None:
     """A message of 3 s needs time-outs of 24 s; if half are lost, 16 times as long."""
     late = told(100 * SECOND)
     assert not verdict(late, 200 * SECOND).ok
     assert verdict(late, 200 * SECOND, delay_us=3 * SECOND).ok
     assert verdict(late, 200 * SECOND, loss_ppm=500_000).ok
-    late.add(held(50, latency_us=3 * SECOND), held(51))  # the worst meanwhile counts
+    late.add(impaired(50, latency_us=3 * SECOND), impaired(51))  # the worst meanwhile counts
     assert not verdict(late, 200 * SECOND).ok  # it was overdue before
-    late.records[-2:] = [held(5, latency_us=3 * SECOND), held(6)]
+    late.records[-2:] = [impaired(5, latency_us=3 * SECOND), impaired(6)]
     assert verdict(late, 200 * SECOND).ok
 
 
-def test_time_outs_that_had_doubled_count_from_where_the_wait_began() -> None:
+def test_the_bound_uses_the_doubled_timeouts_at_the_start_of_the_wait() -> None:
     story = told(46 * SECOND, submitted_us=10 * SECOND)
     assert not verdict(story, 60 * SECOND).ok
     for second in (1, 2):
@@ -179,7 +181,7 @@ def test_a_starved_client_is_seen_though_others_are_served() -> None:
     assert (result.findings[0].node, result.findings[0].category) == ("v1.desk", "starvation")
 
 
-def test_only_the_oldest_request_of_a_client_is_owed() -> None:
+def test_only_the_oldest_request_of_a_client_has_a_deadline() -> None:
     """A queue that moves is slow, not dead."""
     story = told(15 * SECOND)
     story.submit(SECOND, LATER)
@@ -189,20 +191,20 @@ def test_only_the_oldest_request_of_a_client_is_owed() -> None:
     assert verdict(story, 60 * SECOND).ok
 
 
-def test_a_hostile_clients_request_need_not_be_served() -> None:
+def test_a_byzantine_clients_request_has_no_deadline() -> None:
     assert verdict(told(None), 60 * SECOND, clients={}).ok
 
 
 # -- what stays open ---------------------------------------------------------------------
 
 
-def test_what_is_open_and_not_overdue_is_not_judged() -> None:
+def test_an_open_request_before_its_deadline_is_not_judged() -> None:
     result = verdict(told(None), 10 * SECOND)
     assert not result.judged
     assert result.detail == "1 request is open and not overdue yet"
 
 
-def test_no_quorum_possible() -> None:
+def test_two_crashes_or_an_even_partition_are_diagnosed_as_no_quorum() -> None:
     story = told(None)
     story.add(NodeChanged(SECOND, "v0", "down"), NodeChanged(SECOND, "v1", "down"))
     down = {name: status(0, up=False) for name in ("v0", "v1")}
@@ -212,11 +214,11 @@ def test_no_quorum_possible() -> None:
     assert "v0, v1 are down" in result.detail
     assert result.findings[0].category == "no-quorum"
     story = told(None)
-    story.add(held(1, ("v0", "v2"), ("v0", "v3"), ("v1", "v2"), ("v1", "v3")))
+    story.add(impaired(1, ("v0", "v2"), ("v0", "v3"), ("v1", "v2"), ("v1", "v3")))
     assert "no quorum possible (2 of 4 validators" in verdict(story, 100 * SECOND).detail
 
 
-def test_a_quorum_that_needs_the_hostile_is_none() -> None:
+def test_a_quorum_that_needs_a_byzantine_member_is_diagnosed_as_no_quorum() -> None:
     story = told(None)
     story.add(NodeChanged(SECOND, "v0", "down"))
     result = verdict(story, 100 * SECOND, v0=status(0, up=False), honest=frozenset(NAMES[:3]))
@@ -224,32 +226,32 @@ def test_a_quorum_that_needs_the_hostile_is_none() -> None:
     assert "(2 of 4 validators are honest, up and connected, 3 are needed)" in result.detail
 
 
-def test_a_line_that_lets_anything_pass_is_no_cut() -> None:
+def test_impaired_but_uncut_links_are_not_diagnosed_as_no_quorum() -> None:
     everywhere = [line for name in NAMES for line in cut_off(name)]
     story = told(None)
-    story.add(held(2, *everywhere))
+    story.add(impaired(2, *everywhere))
     assert verdict(story, 100 * SECOND).findings[0].category == "no-quorum"
-    story.records[-1] = held(2, *everywhere, cut=())
+    story.records[-1] = impaired(2, *everywhere, cut=())
     assert verdict(story, 100 * SECOND).findings[0].category == "deadlock"
 
 
-def test_a_client_that_is_down_or_cut_off_is_the_reason() -> None:
+def test_an_open_request_is_blamed_on_its_client_if_that_is_down_or_cut_off() -> None:
     story = told(None)
     story.add(NodeChanged(2 * SECOND, "alice", "down"))
     assert verdict(story, 60 * SECOND).findings[0].category == "client-down"
     story = told(None)
-    story.add(held(2, *((name, "alice") for name in NAMES)))
+    story.add(impaired(2, *((name, "alice") for name in NAMES)))
     assert verdict(story, 60 * SECOND).findings[0].category == "client-cut-off"
-    story.records[-1] = held(2, *((name, "alice") for name in NAMES), cut=())
+    story.records[-1] = impaired(2, *((name, "alice") for name in NAMES), cut=())
     assert verdict(story, 60 * SECOND).findings[0].category == "client-cut-off"
 
 
-def test_lost_state_beyond_the_model() -> None:
+def test_a_stall_with_more_than_f_byzantine_validators_is_beyond_the_model() -> None:
     result = verdict(told(None), 100 * SECOND, honest=frozenset(NAMES[:2]))
     assert "lost state beyond the model (2 Byzantine, at most 1 allowed)" in result.detail
 
 
-def test_livelock_and_deadlock_and_what_each_node_waits_for() -> None:
+def test_a_stall_is_a_livelock_if_views_change_and_otherwise_a_deadlock() -> None:
     story = told(None)
     waiting = {"v2": status(0, active=False, waits="a NEW-VIEW from v3")}
     assert verdict(story, 100 * SECOND, **waiting).findings[0].category == "deadlock"
@@ -262,7 +264,7 @@ def test_livelock_and_deadlock_and_what_each_node_waits_for() -> None:
     assert "livelock (2 views" in verdict(story, 100 * SECOND, **waiting).detail
 
 
-def test_what_is_awaited_comes_first_and_once() -> None:
+def test_a_finding_starts_with_the_missing_messages_grouped_by_validator() -> None:
     """The validators that lack the same thing are named together, before the symptom."""
     vote = "slot 1 in view 3: 1 more COMMIT, has none of v2 (rule 5)"
     nodes = {name: status(0, waits=vote) for name in ("v0", "v1", "v3")}
@@ -275,7 +277,7 @@ def test_what_is_awaited_comes_first_and_once() -> None:
     )
 
 
-def test_of_a_large_committee_the_waits_are_counted() -> None:
+def test_the_diagnosis_of_a_large_committee_abbreviates_node_lists() -> None:
     nodes = {f"w{i:02}": status(0, waits="the same") for i in range(20)}
     nodes |= {f"x{i}": status(0, waits=f"vote {i}") for i in range(8)}
     end = replace(told(None).end(60 * SECOND), nodes=nodes)
@@ -293,7 +295,9 @@ def test_of_a_large_committee_the_waits_are_counted() -> None:
         (NAMES, "v0, v1, v2, v3 are at height 0"),
     ],
 )
-def test_who_has_the_request(having: tuple[str, ...], words: str) -> None:
+def test_the_diagnosis_names_the_validators_that_hold_the_request(
+    having: tuple[str, ...], words: str
+) -> None:
     story = told(None)
     nodes = {
         name: replace(status(0), requests={"alice": 1} if name in having else {}) for name in NAMES
@@ -304,7 +308,7 @@ def test_who_has_the_request(having: tuple[str, ...], words: str) -> None:
     assert result.findings[0].what.startswith(words)
 
 
-def test_a_laggard_says_what_it_lacks() -> None:
+def test_a_laggard_finding_names_the_missing_batch() -> None:
     behind = {"v3": status(1, waits="the certified batch 2, which v0 executed (rule 17)")}
     result = verdict(lagging(), (4 + BOUND_S) * SECOND, **behind)
     assert result.findings[0].what.startswith(
@@ -326,7 +330,7 @@ def test_within_runs_from_the_last_heal() -> None:
     assert result.findings[0].category == "late"
     assert "the scenario wants 8 s" in result.detail
     idle = FaultTouched(9 * SECOND, "", 0, "partition", 2 * SECOND, {}, "no message")
-    assert not verdict(told_too(story, idle), 20 * SECOND, within_us=10 * SECOND).ok
+    assert not verdict(with_records(story, idle), 20 * SECOND, within_us=10 * SECOND).ok
 
 
 def test_a_longer_within_replaces_the_bound() -> None:
@@ -359,15 +363,15 @@ def test_a_laggard_must_catch_up() -> None:
     assert verdict(lagging(), end_us, honest=frozenset(NAMES[:3]), **behind).ok
     for excuse in (
         NodeChanged(3 * SECOND, "v3", "down"),
-        held(3, *cut_off("v3")),
-        held(3, machines=("v3",)),
+        impaired(3, *cut_off("v3")),
+        delayed(3, "v3", "cpu", 10),
     ):
         story = lagging()
         story.add(excuse)
         assert verdict(story, end_us, **behind).ok, excuse
 
 
-def test_a_laggard_that_moves_has_until_the_bound() -> None:
+def test_each_executed_block_restarts_the_deadline_of_a_laggard() -> None:
     story = lagging()
     third = Act("alice", 3)
     block = story.block(3 * SECOND, [third])
@@ -378,7 +382,7 @@ def test_a_laggard_that_moves_has_until_the_bound() -> None:
     assert not verdict(story, (9 + BOUND_S) * SECOND, **behind).ok
 
 
-def test_views_stop_changing() -> None:
+def test_a_view_change_long_after_the_last_fault_is_a_livelock() -> None:
     story = told(2 * SECOND)
     story.add(TimerExpired(45 * SECOND, "v2", "request"))
     story.add(Reached(45 * SECOND, "v2", "view-change-started", 1, 1, b"", "bored"))
@@ -391,12 +395,12 @@ def test_views_stop_changing() -> None:
     story.add(FaultChanged(0, "", 0, "slow", True, ("v0",)))
     assert verdict(story, 50 * SECOND).ok  # a fault that goes on may depose a primary
     idle = FaultTouched(50 * SECOND, "", 0, "slow", 0, {}, "the CPU had nothing to do")
-    assert not verdict(told_too(story, idle), 50 * SECOND).ok  # one that did nothing may not
+    assert not verdict(with_records(story, idle), 50 * SECOND).ok  # one that did nothing may not
     story.add(FaultChanged(1, "", 0, "slow", False, ("v0",)))
     assert not verdict(story, 50 * SECOND).ok  # nor may one that ended
 
 
-def test_no_more_than_f_wait_for_a_view_that_nobody_follows_them_to() -> None:
+def test_more_than_f_validators_stuck_between_views_is_a_deadlock() -> None:
     """Rule 19: f+1 who want to leave a view take all with them."""
 
     def verdict_at(end_s: int, *waiting: str, **changes: Any) -> CheckResult:
@@ -417,9 +421,9 @@ def test_no_more_than_f_wait_for_a_view_that_nobody_follows_them_to() -> None:
 
 
 @pytest.mark.parametrize(
-    ("took_ms", "fsync_ms", "timeout_s"), [(400, 0, 2), (500, 0, 4), (400, 20, 2), (400, 50, 4)]
+    ("took_ms", "fsync_ms", "timeout_s"), [(400, 0, 2), (500, 0, 4), (350, 20, 2), (350, 50, 4)]
 )
-def test_time_outs_fall_back_to_what_a_block_takes(
+def test_timeouts_that_stay_above_the_floor_when_idle_are_reported(
     took_ms: int, fsync_ms: int, timeout_s: int
 ) -> None:
     """Rule 20: once nothing waits that they were doubled for. A block may have been proposed two
@@ -428,7 +432,7 @@ def test_time_outs_fall_back_to_what_a_block_takes(
     accepted = Reached(done_us - took_ms * 1000, "v2", "pre-prepare-accepted", 0, 1, b"")
     expiries = [left(1, "v2", view) for view in (1, 2, 3)]
     entered = Reached(SECOND, "v2", "new-view-entered", 3, 0, b"")
-    story = told_too(told(2 * SECOND), *expiries, entered, accepted)
+    story = with_records(told(2 * SECOND), *expiries, entered, accepted)
 
     def after(story: Story, timeout_us: int, **changes: Any) -> CheckResult:
         idle = replace(status(1), requests={}, request_timeout_us=timeout_us)
@@ -445,12 +449,12 @@ def test_time_outs_fall_back_to_what_a_block_takes(
     result = verdict(story, 3 * SECOND, v2=busy, cpu_us=2 * SECOND)  # its records were late
     assert result.detail.endswith(f"the next leader that fails costs up to {2 * timeout_s} s")
     left_view = Reached(2 * SECOND, "v2", "view-change-started", 1, 1, b"")
-    assert after(told_too(story, left_view), 2 * longest_us).ok
+    assert after(with_records(story, left_view), 2 * longest_us).ok
     slow = [delayed(1, "v2", "disk", 1)]
-    assert after(told_too(story, *slow), 2 * longest_us).ok
+    assert after(with_records(story, *slow), 2 * longest_us).ok
 
 
-def test_clients_send_again_what_nobody_answers() -> None:
+def test_a_client_that_skips_a_retransmission_is_reported() -> None:
     """Rule 21. Their longest interval is 4 s here; twice that is too long."""
 
     def sending(*at_s: int, final_s: int | None = None) -> Story:
@@ -464,19 +468,19 @@ def test_clients_send_again_what_nobody_answers() -> None:
 
     assert not silences(sending(1, 9, 17))
     (what,) = silences(sending(1, 10, 17))
-    assert what.startswith("sent request 1 at 1 s, and not again for 9 s")
+    assert what.startswith("sent request 1 at 1 s and not again for 9 s")
     assert silences(sending(1, 9), end_s=18)
     assert not silences(sending(1, 9, final_s=12), end_s=40)
     late = Signed(13 * SECOND, "alice", "request", 0, 0, 1, b"")  # it waited for her disk
-    assert not silences(told_too(sending(1, 9, final_s=12), late), end_s=40)
+    assert not silences(with_records(sending(1, 9, final_s=12), late), end_s=40)
     down = [NodeChanged(s * SECOND, "alice", state) for s, state in ((3, "down"), (8, "up"))]
-    assert not silences(told_too(sending(1, 10, 17), *down))
+    assert not silences(with_records(sending(1, 10, 17), *down))
 
 
 def test_a_late_view_change_is_allowed_if_the_primary_had_left_the_view() -> None:
-    story = told_too(told(2 * SECOND), left(45, "v2", 1))
+    story = with_records(told(2 * SECOND), left(45, "v2", 1))
     assert not verdict(story, 90 * SECOND).ok
-    assert verdict(told_too(story, left(3, "v0", 1)), 90 * SECOND).ok
+    assert verdict(with_records(story, left(3, "v0", 1)), 90 * SECOND).ok
 
 
 @pytest.mark.parametrize(
@@ -485,20 +489,20 @@ def test_a_late_view_change_is_allowed_if_the_primary_had_left_the_view() -> Non
 )
 def test_queueing_delay_extends_the_bound_only_if_it_overlaps_the_wait(node, queue) -> None:
     late = told(60 * SECOND, submitted_us=20 * SECOND)
-    assert verdict(told_too(late, delayed(21, node, queue, 10)), 70 * SECOND).ok
-    assert not verdict(told_too(late, delayed(1, node, queue, 10)), 70 * SECOND).ok
+    assert verdict(with_records(late, delayed(21, node, queue, 10)), 70 * SECOND).ok
+    assert not verdict(with_records(late, delayed(1, node, queue, 10)), 70 * SECOND).ok
 
 
 def test_a_queue_that_grows_for_ever_does_not_hide_a_deadlock() -> None:
     growing = (delayed(at_s, "v1", "link", at_s) for at_s in range(1, 1000))
-    result = verdict(told_too(told(None), *growing), 1000 * SECOND)
+    result = verdict(with_records(told(None), *growing), 1000 * SECOND)
     assert result.findings[0].category == "deadlock"
 
 
 def test_loss_extends_the_bound_only_if_a_message_was_lost_during_the_wait() -> None:
     late = told(60 * SECOND, submitted_us=20 * SECOND)
-    assert verdict(told_too(late, Lost(21 * SECOND, "", 300_000)), 70 * SECOND).ok
-    assert not verdict(told_too(late, Lost(SECOND, "", 300_000)), 70 * SECOND).ok
+    assert verdict(with_records(late, Lost(21 * SECOND, "", 300_000)), 70 * SECOND).ok
+    assert not verdict(with_records(late, Lost(SECOND, "", 300_000)), 70 * SECOND).ok
 
 
 def test_timeouts_below_the_floor_must_double_at_each_expiry() -> None:
@@ -510,7 +514,7 @@ def test_timeouts_below_the_floor_must_double_at_each_expiry() -> None:
             Reached((60 + view) * SECOND, "v2", "view-change-started", view, 1, b"", cause)
             for view, cause in enumerate(causes, 1)
         ]
-        story = told_too(told(4 * SECOND), accepted, *left, *more)
+        story = with_records(told(4 * SECOND), accepted, *left, *more)
         v2 = replace(status(1), request_timeout_us=timeout_s * SECOND)
         return verdict(story, 90 * SECOND, v2=v2, delay_us=SECOND)
 
@@ -519,7 +523,7 @@ def test_timeouts_below_the_floor_must_double_at_each_expiry() -> None:
     assert after([expired, followed], 4).ok
     assert after([expired] * 5, 8).ok
     result = after([expired] * 2, 4)
-    assert result.findings[0].category == "livelock"
+    assert result.findings[0].category == "short-timeouts"
     assert "its request time-out is 4 s" in result.detail
     assert "double to 8 s" in result.detail
     assert after([expired] * 2, 4, delayed(2, "v2", "disk", 1)).ok

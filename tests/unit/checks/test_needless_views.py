@@ -1,4 +1,4 @@
-"""A view is left for a reason that concerns it: each thing that is none, and each that is."""
+"""Valid and invalid causes of a view change, on synthetic traces."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def judged(*records: Record, **context: Any) -> CheckResult:
     )
 
 
-def test_a_request_that_waited_for_a_time_out_is_a_reason() -> None:
+def test_a_request_timeout_justifies_a_view_change() -> None:
     result = judged(wanted(1), expired("v1", "request", 3), left("v1", 1, 3))
     assert result.ok
     assert result.judged
@@ -76,7 +76,7 @@ def test_a_request_that_waited_for_a_time_out_is_a_reason() -> None:
     assert "no validator left a view" in judged().detail
 
 
-def test_without_any_reason_it_is_reported_who_left_when_and_why_that_is_wrong() -> None:
+def test_a_view_change_without_cause_is_reported_with_node_and_time() -> None:
     result = judged(wanted(1), left("v1", 1, 3))
     (finding,) = result.findings
     assert (finding.at_us, finding.node, finding.height) == (3 * SECOND, "v1", 1)
@@ -84,7 +84,7 @@ def test_without_any_reason_it_is_reported_who_left_when_and_why_that_is_wrong()
     assert "left for view 1 (so it says) though none of its timers had expired" in finding.what
 
 
-def test_a_request_that_is_forged_in_somebody_s_name_does_not_stand_for_the_right_one() -> None:
+def test_executing_a_forged_request_leaves_the_real_one_pending() -> None:
     """The right one waits on: it carries another signature, so another digest."""
     story = Story()
     forged = story.block(100_000, [Act("alice", 1, code="E_SIG")])
@@ -110,12 +110,14 @@ def test_a_request_that_is_forged_in_somebody_s_name_does_not_stand_for_the_righ
         (accepted("v2", 1),),
     ],
 )
-def test_a_request_that_nobody_could_execute_is_no_reason(refused: tuple[Record, ...]) -> None:
+def test_an_unexecutable_request_does_not_justify_a_view_change(
+    refused: tuple[Record, ...],
+) -> None:
     result = judged(*refused, expired("v1", "request", 3), left("v1", 1, 3))
     assert "no executable request had waited" in result.detail
 
 
-def test_what_may_wait_besides_honest_requests() -> None:
+def test_pending_proposals_and_byzantine_requests_can_justify_a_timeout() -> None:
     leave = (expired("v1", "request", 3), left("v1", 1, 3))
     assert judged(accepted("v1", 1), *leave).ok
     hostile = Signed(SECOND // 2, "mallory", "request", 0, 0, 7, D)
@@ -131,7 +133,7 @@ def test_what_may_wait_besides_honest_requests() -> None:
     assert judged(hostile, *leave, fsync_us=SECOND // 4).ok
 
 
-def test_what_a_view_proposed_is_waited_for_in_that_view_alone() -> None:
+def test_a_pending_proposal_justifies_a_timeout_only_in_its_own_view() -> None:
     """What the next view begins with is proposed in it again."""
     before = (accepted("v1", 1), expired("v1", "request", 3), left("v1", 1, 3))
     entry, leave = entered("v1", 1, 3.1), (expired("v1", "request", 5.2), left("v1", 2, 5.2))
@@ -139,7 +141,7 @@ def test_what_a_view_proposed_is_waited_for_in_that_view_alone() -> None:
     assert not judged(*before, entry, *leave).ok
 
 
-def test_what_faults_took_is_made_good_before_a_primary_must_serve() -> None:
+def test_a_primary_gets_time_to_catch_up_after_a_fault() -> None:
     """Peers resend it after some STATUSes: until then its window may be full, or a vote missing."""
     hostile = Signed(SECOND // 2, "mallory", "request", 0, 0, 7, D)
     healed = (Hindered(0, "", (), (("v0", "v1"),), 0, 0), Hindered(SECOND, "", (), (), 0, 0))
@@ -151,7 +153,7 @@ def test_what_faults_took_is_made_good_before_a_primary_must_serve() -> None:
     assert not judged(*healed, hostile, *leaves(1 + BOUND_S + 2)).ok
 
 
-def test_what_a_hostile_client_repeats_after_its_execution_is_no_reason() -> None:
+def test_a_repeated_executed_request_does_not_justify_a_view_change() -> None:
     """Another request may be one, under the same number too: it may be in another's name."""
     story = Story()
     block = story.block(SECOND, [Act("alice", 1)])  # alice is hostile here
@@ -169,7 +171,7 @@ def test_what_a_hostile_client_repeats_after_its_execution_is_no_reason() -> Non
     assert verdict(D)
 
 
-def test_a_primary_that_lacks_a_block_may_be_waited_for_in_vain() -> None:
+def test_a_lagging_primary_may_be_timed_out() -> None:
     """Its window ends too early, so it proposes nothing."""
     story = Story()
     first = story.block(100_000, [Act("alice", 1)])
@@ -189,7 +191,7 @@ def test_a_primary_that_lacks_a_block_may_be_waited_for_in_vain() -> None:
     assert not verdict(executed(SECOND, "v0", second))
 
 
-def test_a_primary_that_has_left_its_view_serves_nobody_there() -> None:
+def test_a_primary_that_left_its_view_may_be_timed_out() -> None:
     """It may wait for an honest client's request, and the others for a hostile one's alone."""
     hostile = Signed(SECOND // 2, "mallory", "request", 0, 0, 7, D)
     waits = (wanted(0.7), hostile)
@@ -204,7 +206,7 @@ def test_a_primary_that_has_left_its_view_serves_nobody_there() -> None:
     assert not judged(hostile, *leaves("v0", 3)).ok
 
 
-def test_a_validator_that_lacks_a_block_may_leave() -> None:
+def test_a_lagging_validator_may_start_a_view_change() -> None:
     story = Story()
     first = story.block(100_000, [Act("alice", 1)])
     second = story.block(200_000, [Act("alice", 2)])
@@ -222,7 +224,7 @@ def test_a_validator_that_lacks_a_block_may_leave() -> None:
     assert not verdict(Installed(260_000, "v1", 2, *state, False))
 
 
-def test_the_end_of_an_epoch_is_waited_for() -> None:
+def test_an_unfinished_epoch_change_justifies_a_timeout() -> None:
     """Its last slots must be filled (rule 27)."""
     story = Story()
     scheduled = story.block(100_000, [Act("alice", 1)], [Act("", 0)])
@@ -252,7 +254,7 @@ def _with(block: Any, system: list[Any]) -> Any:
     return msgspec.structs.replace(block, system_receipts=tuple(system))
 
 
-def test_a_timer_is_a_reason_in_its_own_view_alone() -> None:
+def test_a_timer_from_an_earlier_view_does_not_justify_a_view_change() -> None:
     """A request has a whole time-out in each view (rule 18)."""
     before = (wanted(0.5), expired("v1", "request", 3), left("v1", 1, 3), entered("v1", 1, 3.1))
     assert judged(*before, expired("v1", "request", 5.1), left("v1", 2, 5.1)).ok
@@ -267,7 +269,7 @@ def test_a_timer_is_a_reason_in_its_own_view_alone() -> None:
     assert judged(*before, expired("v1", "new-view", 5), left("v1", 2, 5)).ok
 
 
-def test_a_timer_is_a_reason_in_its_own_moment_alone() -> None:
+def test_a_timer_justifies_only_the_view_change_that_directly_follows_it() -> None:
     waits = (wanted(0.5), expired("v1", "request", 3))
     later = executed(4 * SECOND, "v1", Story().block(1, []))
     assert not judged(*waits, later, left("v1", 1, 5)).ok
@@ -277,14 +279,14 @@ def test_a_timer_is_a_reason_in_its_own_moment_alone() -> None:
     assert judged(expired("v1", "round", 3), left("v1", 1, 3)).ok  # another protocol's
 
 
-def test_a_view_may_have_begun_two_fsyncs_before_it_is_told() -> None:
+def test_the_stale_timer_check_allows_two_fsyncs_of_record_lag() -> None:
     before = (wanted(0.5), expired("v1", "request", 3), left("v1", 1, 3), entered("v1", 1, 4))
     leave = (expired("v1", "request", 5.2), left("v1", 2, 5.2))
     assert judged(*before, *leave, fsync_us=SECOND * 2 // 5).ok
     assert not judged(*before, *leave, fsync_us=SECOND * 3 // 10).ok
 
 
-def test_clocks_restarts_and_slow_machines_excuse_a_timer() -> None:
+def test_clock_faults_restarts_and_slow_machines_excuse_an_early_timer() -> None:
     wait = wanted(0.5)
     early = (entered("v1", 1, 2), expired("v1", "request", 3), left("v1", 2, 3))
     assert not judged(wait, *early).ok
@@ -297,7 +299,7 @@ def test_clocks_restarts_and_slow_machines_excuse_a_timer() -> None:
     assert judged(*away, *again, expired("v1", "new-view", 7), left("v1", 2, 7)).ok
 
 
-def test_a_disk_that_is_still_slow_tells_of_every_view_late() -> None:
+def test_a_slow_disk_excuses_a_seemingly_early_timer() -> None:
     """Swarm, seeds 2857 and 4014 of explore-base."""
     slow = Hindered(0, "", ("v1",), (), 0, 0)
     leave = (entered("v1", 1, 5), expired("v1", "request", 6), left("v1", 2, 6))
@@ -305,8 +307,7 @@ def test_a_disk_that_is_still_slow_tells_of_every_view_late() -> None:
     assert not judged(wanted(0.5), accepted("v1", 4), *leave).ok
 
 
-def test_a_slow_fsync_may_outlast_its_fault() -> None:
-    """Until it ends nothing is told; then all is, at one moment."""
+def test_a_slow_fsync_that_outlasts_its_fault_excuses_an_early_timer() -> None:
     fsync = Delayed(0, "v1", "disk", 0, 5 * SECOND, 5 * SECOND)
     slow = (Hindered(0, "", ("v1",), (), 0, 0), Hindered(SECOND, "", (), (), 0, 0))
     leave = (entered("v1", 1, 5), expired("v1", "request", 5), left("v1", 2, 5))
@@ -314,8 +315,7 @@ def test_a_slow_fsync_may_outlast_its_fault() -> None:
     assert not judged(wanted(0.5), *slow, *leave).ok
 
 
-def test_an_honest_primary_that_nothing_disturbs_is_not_deposed_for_ever() -> None:
-    """After the bound, time-outs are as long as it needs, whatever hostile ones do meanwhile."""
+def test_timing_out_an_honest_primary_on_a_timely_network_is_reported() -> None:
     goes_on = FaultChanged(0, "", 0, "flood", True, ("mallory",))
 
     def deposed(at_s: int, *more: Record, **context: Any) -> CheckResult:
@@ -336,23 +336,23 @@ def test_an_honest_primary_that_nothing_disturbs_is_not_deposed_for_ever() -> No
 # -- lies --------------------------------------------------------------------------------
 
 
-def lie(at_s: float, culprit: str, view: int, epoch: int = 0) -> Accused:
+def accusation(at_s: float, culprit: str, view: int, epoch: int = 0) -> Accused:
     message = NewView(b"", epoch, culprit, view, (), ())
     evidence = Misbehaviour("bogus-new-view", culprit, message, message)
     return Accused(int(at_s * SECOND), "v1", culprit, "bogus-new-view", evidence)
 
 
-def test_a_lie_is_a_reason_to_leave_its_own_view() -> None:
+def test_primary_misbehaviour_justifies_leaving_only_that_view() -> None:
     waits = (wanted(0.5), expired("v1", "request", 3), left("v1", 1, 3))
-    assert judged(*waits, lie(4, "v1", 1), left("v1", 2, 4)).ok
+    assert judged(*waits, accusation(4, "v1", 1), left("v1", 2, 4)).ok
     # It is reported once, and is a reason whenever its view comes to be the pending one.
-    assert judged(lie(1, "v1", 1), *waits, left("v1", 2, 4)).ok
-    result = judged(*waits, lie(4, "v2", 2), left("v1", 2, 4))
+    assert judged(accusation(1, "v1", 1), *waits, left("v1", 2, 4)).ok
+    result = judged(*waits, accusation(4, "v2", 2), left("v1", 2, 4))
     assert "it accused v2 of bogus-new-view, which isn't about view 1" in result.detail
-    assert not judged(*waits, lie(4, "v1", 1, epoch=1), left("v1", 2, 4)).ok
+    assert not judged(*waits, accusation(4, "v1", 1, epoch=1), left("v1", 2, 4)).ok
 
 
-def test_what_a_backup_does_is_no_reason() -> None:
+def test_backup_misbehaviour_does_not_justify_a_view_change() -> None:
     def vote(culprit: str) -> Accused:
         one, other = (Prepare(b"", 0, culprit, 0, 1, digest) for digest in (D, b"\x02" * 32))
         evidence = Misbehaviour("conflicting-prepare", culprit, one, other)
@@ -365,7 +365,7 @@ def test_what_a_backup_does_is_no_reason() -> None:
 # -- others ------------------------------------------------------------------------------
 
 
-def test_f_plus_1_others_are_a_reason_and_fewer_are_none() -> None:
+def test_joining_a_view_change_takes_f_plus_1_others() -> None:
     def leaves(node: str, view: int, at_s: float) -> tuple[Record, ...]:
         return expired(node, "request", at_s), left(node, view, at_s)
 

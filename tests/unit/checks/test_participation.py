@@ -1,4 +1,4 @@
-"""Who takes part again after a fault, who doesn't, who is excused, and what nobody can know."""
+"""The participation check on synthetic traces: absence, exemptions and unjudged runs."""
 
 from __future__ import annotations
 
@@ -59,13 +59,13 @@ def status(view: int, **changes: Any) -> NodeStatus:
 # -- votes -------------------------------------------------------------------------------
 
 
-def test_all_take_part() -> None:
+def test_participation_passes_when_all_validators_vote() -> None:
     result = Blocks(5).verdict()
     assert result.judged
     assert result.detail == "4 validators took part to the end"
 
 
-def test_one_that_votes_for_nothing_while_others_decide_is_out() -> None:
+def test_a_validator_that_stops_voting_while_others_decide_is_reported() -> None:
     missing = range(5, 100)
     assert Blocks(5 + BOUND_S, missing).verdict().ok
     waits = status(0, executed=4, waits_for="a state piece from v1")
@@ -87,14 +87,13 @@ def test_a_few_missed_blocks_are_no_absence_however_far_apart() -> None:
     assert blocks.verdict(NodeChanged(at(20), "v3", "down"), NodeChanged(at(22), "v3", "up")).ok
 
 
-def test_no_vote_is_owed_for_the_block_of_a_hostile_proposer() -> None:
+def test_missing_the_block_of_a_byzantine_proposer_is_no_absence() -> None:
     blocks, rounds = Blocks(6 + BOUND_S, range(5, 100)), Declaration(rounds=True)
     assert blocks.verdict(protocol=rounds, honest=frozenset(NAMES) - {"v0"}).ok
     assert not blocks.verdict(protocol=rounds, honest=frozenset(NAMES) - {"v1"}).ok
 
 
-def test_what_a_vote_ends() -> None:
-    """One for a new block does; one that is sent again does not."""
+def test_only_a_vote_for_a_new_block_ends_an_absence() -> None:
     missing = range(5, 100)
     blocks = Blocks(6 + BOUND_S, missing)
     again = next(r for r in blocks.records if r.node == "v3" and getattr(r, "type", "") == "commit")
@@ -106,7 +105,7 @@ def _later(record: Record, second: int, **changes: Any) -> Record:
     return msgspec.structs.replace(record, at_us=at(second), **changes)
 
 
-def test_time_runs_from_the_last_fault_that_held_it() -> None:
+def test_the_rejoin_bound_starts_at_the_validators_last_fault() -> None:
     blocks = Blocks(10 + BOUND_S, range(2, 100))
     lines = tuple(("v3", other) for other in OTHERS)
     cut = Hindered(at(2), "", (), lines, 0, 0, lines)
@@ -120,14 +119,14 @@ def test_time_runs_from_the_last_fault_that_held_it() -> None:
     assert "a fault affects v3 or its primary" in blocks.verdict(down).detail
 
 
-def test_slow_and_lossy_lines_take_longer() -> None:
+def test_slow_or_lossy_links_extend_the_rejoin_bound() -> None:
     blocks = Blocks(20 + BOUND_S, range(2, 100))
     assert not blocks.verdict().ok
     assert blocks.verdict(delay_us=2 * SECOND).ok
     assert blocks.verdict(loss_ppm=500_000).ok
 
 
-def test_who_has_no_vote_owes_none() -> None:
+def test_validators_that_cannot_vote_are_not_reported_as_absent() -> None:
     blocks = Blocks(6 + BOUND_S, range(5, 100))
     assert not blocks.verdict().ok
     assert blocks.verdict(honest=frozenset(OTHERS)).ok
@@ -141,7 +140,7 @@ def test_who_has_no_vote_owes_none() -> None:
 # -- views -------------------------------------------------------------------------------
 
 
-def test_one_that_left_alone_waits_until_others_come() -> None:
+def test_a_validator_alone_in_a_view_change_is_exempt_until_others_follow() -> None:
     """Rule 12: it may vote in no view below the one that it asked for."""
     blocks = Blocks(30, range(5, 100))
     alone = blocks.verdict(left("v3", 1, 5))
@@ -160,7 +159,9 @@ def test_one_that_left_alone_waits_until_others_come() -> None:
         (status(1, active=False), "on its way to view 1, others in view 1 (PBFT rules 15 to 17"),
     ],
 )
-def test_one_in_an_old_view_is_out_though_nothing_is_decided(place: NodeStatus, words: str) -> None:
+def test_a_validator_stuck_in_an_old_view_is_reported_without_traffic(
+    place: NodeStatus, words: str
+) -> None:
     there = dict.fromkeys(OTHERS, status(1))
     views = [entered(name, 1, 6) for name in OTHERS]
     blocks = Blocks(5)
@@ -173,7 +174,7 @@ def test_one_in_an_old_view_is_out_though_nothing_is_decided(place: NodeStatus, 
     assert blocks.verdict(*views, left("v3", 2, 6), end_s=60, v3=ahead, **there).ok
 
 
-def test_one_that_fetches_a_state_for_ever_is_mute_though_nothing_is_decided() -> None:
+def test_an_endless_state_transfer_is_reported_without_traffic() -> None:
     began = Reached(at(2), "v3", "state-transfer-started", 0, 8, b"")
     fetches = status(0, fetching=True, waits_for="a state piece from v1")
     assert Blocks(5).verdict(began, end_s=2 + BOUND_S, v3=fetches).ok
@@ -183,7 +184,7 @@ def test_one_that_fetches_a_state_for_ever_is_mute_though_nothing_is_decided() -
     assert finding.what.startswith("waits for a state piece from v1. So it still fetches a state")
 
 
-def test_the_run_goes_on_for_one_that_may_still_come_back() -> None:
+def test_the_run_continues_while_a_validator_may_still_rejoin() -> None:
     blocks = Blocks(5)
     views = [entered(name, 1, 6) for name in OTHERS]
     suite = CheckSuite(blocks.story.context(), ["participation"])
@@ -200,7 +201,7 @@ def test_the_run_goes_on_for_one_that_may_still_come_back() -> None:
 # -- what isn't known --------------------------------------------------------------------
 
 
-def test_without_anything_to_vote_for_nothing_is_said() -> None:
+def test_participation_is_not_judged_without_blocks_after_the_fault() -> None:
     """A member shows that it is back by a vote, and by nothing else."""
     held, healed = Hindered(at(6), "", ("v3",), (), 0, 0), Hindered(at(8), "", (), (), 0, 0)
     result = Blocks(5).verdict(held, healed, end_s=60)
@@ -210,7 +211,7 @@ def test_without_anything_to_vote_for_nothing_is_said() -> None:
     assert not Blocks(0).verdict().judged
 
 
-def test_the_vote_that_decides_is_the_protocol_s_own() -> None:
+def test_participation_uses_the_deciding_vote_that_the_protocol_declares() -> None:
     """Rounds count from 0 with each block, so they leave nobody behind or ahead."""
     blocks, rounds = Blocks(6 + BOUND_S, range(5, 100)), Declaration(rounds=True)
     assert not blocks.verdict(left("v3", 1, 5), protocol=rounds).ok

@@ -41,7 +41,7 @@ def run(text: str) -> tuple[RunResult, dict[str, CheckResult]]:
     return result, {check.name: check for check in result.checks}
 
 
-def test_nothing_happened_so_nothing_is_said_of_it() -> None:
+def test_checks_of_an_empty_run_are_not_judged() -> None:
     result, checks = run(EMPTY)
     for name, check in checks.items():
         assert not check.judged, name
@@ -59,6 +59,6 @@ def test_without_an_honest_validator_safety_can_be_neither_held_nor_violated() -
 
 
 @pytest.mark.parametrize("name", ["agreement", "exactly-once", "true-votes", "client-history"])
-def test_what_was_seen_is_judged(name: str) -> None:
+def test_checks_of_a_run_with_traffic_are_judged(name: str) -> None:
     _, checks = run(EMPTY + TRAFFIC)
     assert checks[name].judged
