@@ -16,7 +16,7 @@ from typing import Final
 from chainsim import wall_clock
 from chainsim.cli import output
 from chainsim.exit_codes import Interrupted
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from consensus.protocol import known
 from scenarios.schema import Scenario
 

@@ -205,7 +205,7 @@ class LiveRun:
         faults[index] = msgspec.structs.replace(fault, until=end_us)
         if begun:
             self._set_faults(tuple(faults))
-            self.simulation.world.director.end(index, end_us)
+            self.simulation.world.faults.end(index, end_us)
         else:
             self.amend(tuple(faults))
 

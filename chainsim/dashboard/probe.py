@@ -90,7 +90,7 @@ def _node(world: World, host: Host) -> NodeProbe:
         id=host.id,
         up=host.up,
         paused=host.paused,
-        byzantine=world.director.is_hostile(host),
+        byzantine=world.faults.is_hostile(host),
         halted=bool(getattr(node, "halted", "")),
         loses_fsyncs=host.disk.lies,
         slow=host.factor_ppm // PPM,

@@ -19,7 +19,7 @@ from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.gate import Gate
 from chainsim.processes.journal import Journal, NodeReport, Snapshot, Traffic, add
 from chainsim.results.final_state import ledger_status, node_status
-from chainsim.simulation.cpu import CLIENTS, CONSENSUS, OWN, SENDER_LIMIT, Ingress
+from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, SENDER_LIMIT, Ingress
 from chainsim.simulation.effect_records import RECORDS, SignedMessages
 from chainsim.simulation.inbox import OF_CLIENTS
 from chainsim.simulation.user import Answer, User

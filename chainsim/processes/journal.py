@@ -15,7 +15,7 @@ import msgspec
 
 from chainsim.checks.context import LedgerStatus, NodeStatus
 from chainsim.processes.frames import Frames, InvalidFrame, frame
-from chainsim.simulation.standing import MessageCounts
+from chainsim.simulation.status import MessageCounts
 from chainsim.trace.recorder import shared_field
 from chainsim.trace.records import (
     Accused,

@@ -21,7 +21,7 @@ from chainsim.report.workload import Workload
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import REAL, replay
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, MessageMoved, Reached, Record, Worked
 from consensus.declaration import Declaration

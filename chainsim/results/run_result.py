@@ -14,7 +14,7 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.measures import Measures
 from chainsim.results.summary import Baseline, Ending, ExpectationLine, WatcherLine
 from chainsim.simulation.meter import ResourceUse
-from chainsim.simulation.standing import MessageCounts, WorldKind
+from chainsim.simulation.status import MessageCounts, WorldKind
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block

@@ -12,7 +12,7 @@ import msgspec
 
 from chainsim.results.run_folder import FORMAT
 from chainsim.simulation.meter import ResourceUse
-from chainsim.simulation.standing import WorldKind
+from chainsim.simulation.status import WorldKind
 from chainsim.text.quantities import seconds
 from consensus.protocol import DEFAULT
 

@@ -30,7 +30,7 @@ from chainsim.results.run_result import Receipts, RunResult, metrics_of
 from chainsim.results.summary import Baseline, Ending, Pace
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.setup import MakeWorld, Setup
-from chainsim.simulation.standing import MessageCounts, Progress
+from chainsim.simulation.status import MessageCounts, Progress
 from chainsim.simulation.swaps import code_is_whole
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
@@ -92,7 +92,7 @@ class Simulation(Setup):
         for submission, order in self.plan:
             if submission.path.startswith("faults["):
                 index = int(submission.path[len("faults[") : -1])
-                self.world.director.order(index, submission.party, order)
+                self.world.faults.order(index, submission.party, order)
         self.context: Final = _check_context(self, hostile)
         self.suite: Final = CheckSuite(self.context, (*CHECKS, *further))
         self.epochs: Final = Epochs(self.genesis.committee)
@@ -146,7 +146,7 @@ class Simulation(Setup):
     def _decided(self) -> bool:
         world, cluster = self.world, self.suite.cluster
         needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_have_quorum()
-        if world.director.ahead or (world.director.distant and needs_repair):
+        if world.faults.ahead or (world.faults.distant and needs_repair):
             return False
         sent = world.traffic()[0]
         if self._finals != cluster.requests.finals:

@@ -28,7 +28,7 @@ from chainsim.runs.replay import (
     milestones,
     recorded_of,
 )
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
 from consensus.evidence import Rules

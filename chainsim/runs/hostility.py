@@ -24,7 +24,7 @@ def hostile_validators(
     ``dry_run`` runs the scenario with a given recorder; it is called only if necessary.
     """
     apart = frozenset(clocks_apart(scenario))
-    known = world.director.hostile(scenario.duration)
+    known = world.faults.hostile(scenario.duration)
     if known is not None:
         return known | apart
     found: dict[NodeId, None] = dict.fromkeys(apart)

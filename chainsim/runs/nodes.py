@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Final
 
-from chainsim.simulation.key_ring import KeyRing
+from chainsim.simulation.devices.key_ring import KeyRing
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
 from consensus.crypto import Signer

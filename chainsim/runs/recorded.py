@@ -27,7 +27,7 @@ from chainsim.results.summary import (
 )
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.evidence import Origin, write_evidence
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Level, Recorder
 from consensus.types import Committee
 from nodes.validator import Validator

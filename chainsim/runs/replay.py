@@ -20,7 +20,7 @@ from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.runs.build import build
 from chainsim.runs.recorded import play, summarise
-from chainsim.simulation.standing import Progress, WorldKind
+from chainsim.simulation.status import Progress, WorldKind
 from chainsim.trace.recorder import Recorder, read_trace, without_shared
 from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Record
 from scenarios.schema import Scenario

@@ -1,4 +1,4 @@
-"""The combined effect of all faults on one message on a line.
+"""The combined effect of all faults on one message on a link.
 
 The order of faults doesn't matter. Each may lose the message, so losses combine to ``1 - (1 - a)(1
 - b)``, and so do the chances of ``duplicate`` and ``reorder``. The highest latency and the lowest
@@ -30,7 +30,7 @@ Identity = tuple[int, int, Key, int, int]
 
 
 class Flight(msgspec.Struct):
-    """What the faults on its line do to one message."""
+    """The combined effect of a link's faults on one message."""
 
     message: Message
     cause: str = ""
@@ -74,7 +74,7 @@ class Flight(msgspec.Struct):
 def flight_of(
     rules: tuple[LinkRule, ...], identity: Identity, message: Message, now_us: int, draws: Draws
 ) -> Flight:
-    """Apply the rules of a line to a message. Each rule is applied as if there were no others."""
+    """Apply the rules of a link to a message. Each rule is applied as if there were no others."""
     flight = Flight(message)
     slowest = narrowest = None
     pacing: list[LinkRule] = []

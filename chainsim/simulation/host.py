@@ -10,13 +10,13 @@ from collections.abc import Callable, Iterable
 from heapq import heappush
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
-from chainsim.simulation.clock import Clock
-from chainsim.simulation.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, work_done
-from chainsim.simulation.disk import Survival
+from chainsim.simulation.devices.clock import Clock
+from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, work_done
+from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.inbox import NEVER_US, OF_CLIENTS, Inbox
 from chainsim.simulation.meter import Meter
 from chainsim.simulation.outbox import Outbox
-from chainsim.simulation.place import NodeSpec, Place
+from chainsim.simulation.place import HostBase, NodeSpec
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEXT_EVENT, Entry
 from chainsim.simulation.timers import Timers
 from chainsim.simulation.user import Order, User
@@ -32,10 +32,10 @@ from nodes.touched import SLOWED, Touched
 from scenarios.rng import PPM
 
 if TYPE_CHECKING:
-    from chainsim.simulation.world import World
+    from chainsim.simulation.environment import Environment
 
 
-class Host(Place):
+class Host(HostBase):
     """A machine of the simulated world. The process on it may end and start again."""
 
     # fmt: off
@@ -77,7 +77,7 @@ class Host(Place):
     REMOTE: ClassVar[bool] = False
     """Whether its node runs in another process, and ``node`` only stands for it."""
 
-    def __init__(self, world: World, spec: NodeSpec) -> None:
+    def __init__(self, world: Environment[Host], spec: NodeSpec) -> None:
         super().__init__(len(world.hosts), spec)
         self._world: Final = world
         self._cpu: Final = world.settings.cpu
@@ -110,15 +110,15 @@ class Host(Place):
         self.user: Final = User()
         """For a client: the user whose transactions it sends."""
         self.inbox: Inbox | None = None
-        """The short path to its CPU; None: messages take the plain path."""
+        """The fast path to its CPU; None: messages take the plain path."""
         self.verify_us: Final = self._cpu.verify_us
         """The cost of checking a signature."""
         self.begun_us = 0
         """When the work began whose effects aren't released yet."""
-        self.handler: Callable[[Event], list[do.Effect]] = _nobody
+        self.handler: Callable[[Event], list[do.Effect]] = _dead_handler
         """Handles the events of the running node."""
-        self.count: Callable[[Message, int], int] = _more
-        """The running node's short path for votes (``Validator.count``)."""
+        self.count: Callable[[Message, int], int] = _no_fast_path
+        """The running node's fast path for votes (``Validator.count``)."""
         self.released: list[do.Effect] | None = None
         """The effects of the work that the CPU is busy with."""
         self.wake_id = 0
@@ -163,7 +163,7 @@ class Host(Place):
         if self.keys is not None:
             self.keys.stored()
         self._start(now_us, contents)
-        self._world.director.interpreter.freeze(now_us, self)
+        self._world.faults.freeze(now_us, self)
 
     def _start(self, now_us: int, contents: Found) -> None:
         record = self._world.recorder.record
@@ -172,7 +172,7 @@ class Host(Place):
             record(Reached(now_us, self.id, "disk-repaired", 0, 0, b"", contents.repaired))
         self.node = self.factory()
         self.work_watched = self._world.recorder.work
-        self.obey(self._world.director.interpreter.handler(self), ())
+        self.obey(self._world.faults.handler(self), ())
         self.busy_until_us = now_us
         self._work(now_us, Boot(self.local(now_us), contents.log, contents.blocks))
         if self.kind == "client":
@@ -185,7 +185,7 @@ class Host(Place):
         hadn't signed yet are submitted again."""
         known = getattr(self.node, "open_numbers", self.user.signed_us)
         for number in [number for number in self.user.signed_us if number not in known]:
-            self._world.witness.answered(now_us, self, SubmissionRefused(0, number, "disk-lost"))
+            self._world.emitter.answered(now_us, self, SubmissionRefused(0, number, "disk-lost"))
         for ticket, order in list(self.user.wanted.items()):
             self._hand_in(now_us, 0, (*order, ticket))
 
@@ -205,7 +205,7 @@ class Host(Place):
         self.incarnation += 1
         self.kept = self.kept_most()
         self.node = None
-        self.handler, self.count = _nobody, _more
+        self.handler, self.count = _dead_handler, _no_fast_path
         self.busy_until_us = NEVER_US
         self.paused = False
         self.released = None
@@ -221,8 +221,7 @@ class Host(Place):
         self._world.recorder.record(NodeChanged(now_us, self.id, "down"))
 
     def kept_most(self) -> dict[str, int]:
-        """How full the tables for early messages were at most, by table, in all processes so far.
-        So a flood is seen even if the process has crashed since."""
+        """Peak size of each early-message buffer, across restarts."""
         held = getattr(self.node, "held", None)
         now: dict[str, int] = held() if held is not None else {}
         return {
@@ -253,14 +252,14 @@ class Host(Place):
         self.outbox.release(now_us)
 
     def discard(self) -> None:
-        """Lets go of everything: see ``World.discard``."""
+        """Break reference cycles."""
         self.node = None
-        self.handler, self.count = _nobody, _more
+        self.handler, self.count = _dead_handler, _no_fast_path
         self.outbox.discard()
         self.timers.discard()
         if self.inbox is not None:
             self.inbox.discard()
-        self.forget_lines()
+        self.forget_links()
 
     def obey(self, handle: Callable[[Event], list[do.Effect]], forget: Iterable[TimerKey]) -> None:
         """From now on another handler gets the events of the running node. The timers ``forget``
@@ -268,7 +267,7 @@ class Host(Place):
         self.handler = handle
         assert self.node is not None
         plainly = self._world.plain or self.work_watched or handle != self.node.handle
-        self.count = _more if plainly else getattr(self.node, "count", _more)
+        self.count = _no_fast_path if plainly else getattr(self.node, "count", _no_fast_path)
         for key in forget:
             self.timers.forget(key)
 
@@ -299,7 +298,7 @@ class Host(Place):
         if effects:
             self._finish(now_us, effects)
 
-    def arrive_told(self, now_us: int, event_id: int, message: Message) -> None:
+    def arrive_recorded(self, now_us: int, event_id: int, message: Message) -> None:
         """Like ``arrive``, with an ``Arrived`` record if the message is processed now."""
         if self.busy_until_us <= now_us:
             clock_us = now_us if self.clock is None else self.clock.peek(now_us)
@@ -315,7 +314,7 @@ class Host(Place):
         if self.node is not None:
             sender = world.hosts[event_id >> INSTANCE_SHIFT].id
             world.network.moved(now_us, self.id, "delivered", sender, message, event_id)
-        arrive = self.arrive_told if world.recorder.arriving else self.arrive
+        arrive = self.arrive_recorded if world.recorder.arriving else self.arrive
         arrive(now_us, event_id, message)
 
     def submit(self, now_us: int, event_id: int, order: Order) -> None:
@@ -333,7 +332,7 @@ class Host(Place):
             self._queue_own(now_us, (Submit, event_id, event))
 
     def timer_expires(self, now_us: int, event_id: int, key: TimerKey) -> None:
-        """As an action: the event of a timer."""
+        """Handle a timer event, or queue it while the CPU is busy."""
         if not self.timers.runs(key, event_id):
             return
         if self.busy_until_us > now_us:
@@ -344,8 +343,8 @@ class Host(Place):
     def _fire(self, now_us: int, key: TimerKey) -> None:
         self.timers.forget(key)
         incarnation = self.incarnation
-        self.outbox.tell(now_us, key)
-        self._world.director.happened(now_us, "timer-fired", self)
+        self.outbox.emit(now_us, key)
+        self._world.faults.happened(now_us, "timer-fired", self)
         if self.incarnation == incarnation:
             self._work(now_us, TimerFired(self.local(now_us), key))
 
@@ -400,7 +399,7 @@ class Host(Place):
         self.wake_id = self.push(self.busy_until_us, DISK, self.wake)
 
     def cost_us(self, effects: list[do.Effect]) -> int:
-        """How long the CPU is busy with what led to ``effects``."""
+        """CPU time charged by the ``Compute`` entries of ``effects``."""
         cost_us = 0
         for effect in effects:
             if type(effect) is Compute:
@@ -467,7 +466,7 @@ class Host(Place):
         while self.ingress.waiting and self.busy_until_us <= now_us:
             action, event_id, payload = self.dequeue(now_us)
             if action is Receive:
-                arrive = self.arrive_told if self._world.recorder.arriving else self.arrive
+                arrive = self.arrive_recorded if self._world.recorder.arriving else self.arrive
                 arrive(now_us, event_id, payload)
             else:
                 self.take_own(now_us, action, event_id, payload)
@@ -501,10 +500,10 @@ class Host(Place):
         return event_id
 
 
-def _more(_message: Message, _now_us: int) -> int:
-    """The node has no short path for votes."""
+def _no_fast_path(_message: Message, _now_us: int) -> int:
+    """The node has no fast path for votes."""
     return -1
 
 
-def _nobody(_event: Event) -> list[do.Effect]:
+def _dead_handler(_event: Event) -> list[do.Effect]:
     raise AssertionError("a dead process was given an event")

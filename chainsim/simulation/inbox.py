@@ -1,8 +1,8 @@
-"""A short path through a validator's queue: its CPU works ahead of the rest of the simulation.
+"""A fast path through a validator's queue: its CPU works ahead of the rest of the simulation.
 
 On the plain path (``Host.arrive``) each message causes two events: its arrival, and the moment when
 the CPU is free for it. But every message that arrives before ``now + reach`` is known already,
-because a line takes at least that long (conservative look-ahead, Chandy and Misra 1979). Messages
+because a link takes at least that long (conservative look-ahead, Chandy and Misra 1979). Messages
 that aren't known yet can't change the order in which the CPU takes the known ones, and a vote that
 is only counted has no effect on other nodes. So the CPU works through its queue at once, until a
 message has effects; these take place in an event of their own, at their time.
@@ -20,20 +20,20 @@ from collections import deque
 from heapq import heappop, heappush
 from typing import TYPE_CHECKING, Any, Final
 
-from chainsim.simulation.cpu import CLIENTS
+from chainsim.simulation.devices.cpu import CLIENTS
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE
 from consensus.events import Receive
 from consensus.messages import Message, Request
 from nodes.proof_server import QUESTIONS
 
 if TYPE_CHECKING:
+    from chainsim.simulation.environment import Environment
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 OF_CLIENTS: Final = frozenset((Request, *QUESTIONS))
 """Messages that wait while there are consensus messages (PBFT rule 32)."""
 NEVER_US: Final = 1 << 62
-MOST_WAITING: Final = 4096
+MAX_WAITING: Final = 4096
 """With more in the queue the CPU stays in the present. What waits of clients has its limit by
 sender; of validators it hasn't, unlike in ``cpu.Ingress`` (10,000 votes of one of them)."""
 
@@ -44,7 +44,7 @@ Arrival = tuple[int, int, Message]
 
 
 class Inbox:
-    """What is on its way to one host or waits there, in order of arrival."""
+    """Messages in flight to one host or queued there, in order of arrival."""
 
     __slots__ = (
         "_again",
@@ -60,7 +60,7 @@ class Inbox:
         "reach_us",
     )
 
-    def __init__(self, world: World, host: Host) -> None:
+    def __init__(self, world: Environment[Host], host: Host) -> None:
         self._world: Final = world
         self._host = host
         self.arrivals: Final[list[Arrival]] = []
@@ -89,7 +89,7 @@ class Inbox:
             self.mind(at_us, event_id)
 
     def mind(self, at_us: int, event_id: int) -> None:
-        """Something arrives earlier than the CPU would look: see to it that it does."""
+        """Wake the CPU earlier for a message that arrives before ``due_us``."""
         busy_us = self._host.busy_until_us
         if at_us >= busy_us:
             self._look(at_us, event_id)
@@ -114,7 +114,7 @@ class Inbox:
             self.advance(now_us, self._arrival)
 
     def flying(self, now_us: int) -> list[Message]:
-        """What hasn't arrived yet; what arrived at a dead process is lost now at the latest."""
+        """Return the messages in flight; drop those that reached a dead process."""
         if self._host.node is None:
             self.lose(now_us + 1)
         return [message for at_us, _, message in self.arrivals if at_us > now_us]
@@ -140,14 +140,14 @@ class Inbox:
             self._rest()
 
     def discard(self) -> None:
-        """Lets go of everything: see ``World.discard``."""
+        """Break reference cycles."""
         self.arrivals.clear()
         del self._host
 
     # The CPU
 
     def advance(self, now_us: int, event_id: int = 0) -> None:
-        """Has the CPU take what it can, in its order; then sees to it that it looks again.
+        """Process all messages within the look-ahead, then schedule the next wake-up.
 
         ``event_id``: of the message whose arrival this event is; 0 of any other event.
         """
@@ -160,8 +160,7 @@ class Inbox:
                 return
 
     def _step(self, now_us: int, event_id: int) -> bool:
-        """Counts votes up to what is more than that, and takes that too; False if nothing is
-        left that can be taken now."""
+        """Count votes until one event needs the full handler; False if none is ready."""
         host = self._host
         arrivals, again, waiting, taken = self.arrivals, self._again, self._waiting, self._taken
         count, ingress, clock, meter = host.count, host.ingress, host.clock, host.cpu_meter
@@ -281,13 +280,13 @@ class Inbox:
             host.release_at(start_us, effects, number if ahead else 0)
 
     def _horizon(self, now_us: int, event_id: int) -> tuple[int, int]:
-        """(what arrives before is known, nothing may begin from then on)."""
+        """Return (time before which all arrivals are known, time from which no work may start)."""
         host = self._host
         limit_us = look_us = self._world.scheduler.next_look_us(now_us)
         for at_us in host.timers.due_us.values():
             limit_us = min(limit_us, at_us)
         known_us = now_us + self.reach_us
-        if len(self.arrivals) + len(self._again) > MOST_WAITING:
+        if len(self.arrivals) + len(self._again) > MAX_WAITING:
             known_us = now_us
         known_us = min(known_us, look_us)
         return (max(known_us, now_us + 1) if event_id else known_us), limit_us

@@ -3,7 +3,7 @@
 A draw is an index into a quantile table. The standard exponential and the standard normal are
 committed as integers (``scenarios/data/quantiles.csv``), because log, exp and cos differ between
 C libraries; the log-normal goes through ``decimal``, whose ``ln`` and ``exp`` are specified to
-the last digit. ``delay_us`` says what a draw means for a line between two nodes.
+the last digit. ``delay_us`` says what a draw means for a link between two nodes.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ Table = tuple[int, ...]
 
 
 def delay_us(base_us: int, spread_us: int, quantile: int) -> int:
-    """How long a message takes over a line of this base and spread, for a row of its table."""
+    """How long a message takes over a link of this base and spread, for a row of its table."""
     return base_us + (spread_us * quantile >> SCALE_BITS)
 
 

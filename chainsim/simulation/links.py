@@ -15,16 +15,16 @@ CHANCE_BITS: Final = 20
 
 
 class LinkRule(msgspec.Struct, frozen=True, kw_only=True):
-    """What one active fault does to one line. ``salt`` keys its draws; None: leaves it alone.
+    """What one active fault does to one link. ``salt`` keys its draws; None: leaves it alone.
 
-    All rules of a line are asked when a message is handed over; how they act together is said in
+    All rules of a link are asked when a message is handed over; how they act together is said in
     ``transmission``.
     """
 
     cause: str
     salt: int
     touched: Touched
-    """Of the fault."""
+    """The fault's effect counters."""
     cut: bool = False
     loss: int = 0
     """In units of ``2**-CHANCE_BITS``, as all chances here."""

@@ -1,4 +1,4 @@
-"""Faults on single messages of a line: hold, lose, match and damage them."""
+"""Faults on single messages of a link: hold, lose, match and damage them."""
 
 from __future__ import annotations
 

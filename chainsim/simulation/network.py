@@ -1,7 +1,7 @@
-"""The simulated network: from a sender's card over a line to a receiver's queue.
+"""The simulated network: from a sender's card over a link to a receiver's queue.
 
 A message leaves when the card has sent everything before it (bandwidth), then takes the line's
-latency. Lines keep no order. Faults are looked up when the message is handed over; a line without
+latency. Lines keep no order. Faults are looked up when the message is handed over; a link without
 active faults costs one draw.
 """
 
@@ -43,7 +43,7 @@ class Network:
         self._recorder = recorder
         self.hosts: dict[str, Host] = {}
         """By every name a ``Send`` may use: node ids and routed parties."""
-        self.desks: dict[str, NodeId] = {}
+        self.operator_clients: dict[str, NodeId] = {}
         """The clients of parties that have the same name as a validator; REPLYs to that name go to
         them."""
         self.transmission = Transmission(scheduler.heap, settings, draws_, self.drop)
@@ -108,7 +108,7 @@ class Network:
         validator goes to the party's client."""
         kind = type(message)
         if kind is Reply:
-            to = self.desks.get(to, to)
+            to = self.operator_clients.get(to, to)
         self.sent[kind] += 1
         self._unicast(now_us, sender, to, message, self._key(kind, message))
 
@@ -140,7 +140,7 @@ class Network:
         era: int,
         occurrence: int,
     ) -> None:
-        """Send one message over one line, subject to loss, delay and copies."""
+        """Send one message over one link, subject to loss, delay and copies."""
         if self._recorder.messages:
             self.moved(now_us, sender.id, "sent", target.host.id, message, event_id | target.packed)
         if target.host is sender:  # a loop back never reaches the card
@@ -157,7 +157,7 @@ class Network:
         self.transmission.arrives(at_us, event_id | target.packed, target, message)
 
     def least_us(self, host: Host) -> int:
-        """What a message to ``host`` takes at least, from anywhere, over a line without faults."""
+        """Minimum fault-free latency from any node to ``host``."""
         found = self._least_us.get(host.city)
         if found is None:
             cities = {other.city: None for other in self.hosts.values()}
@@ -166,8 +166,7 @@ class Network:
         return found
 
     def longest_us(self) -> int:
-        """What a message takes over the slowest line without faults; one in a thousand takes
-        longer."""
+        """The 99.9th percentile of latency on the slowest fault-free link."""
         cities = {host.city: None for host in self.hosts.values()}
         return self._settings.latency.longest_us(cities, self._settings.jitter_ppm)
 
@@ -224,7 +223,7 @@ class Network:
         settings = self._settings
         line = settings.latency.line(sender.city, host.city, settings.jitter_ppm)
         recorder = self._recorder
-        arrive = host.arrive_told if recorder.arriving else host.arrive
+        arrive = host.arrive_recorded if recorder.arriving else host.arrive
         if recorder.messages:
             arrive = host.arrive_traced
         target = sender.targets[to] = Target(

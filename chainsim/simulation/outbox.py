@@ -1,6 +1,6 @@
 """Carries out a node's effects in the simulated world, as ``nodes.host`` allows (law 2).
 
-Trace records of the node (``tell``) are written just before the messages that wait for the same
+Trace records of the node (``emit``) are written just before the messages that wait for the same
 fsync. An effect may set off a fault that ends the process; then the rest never happens.
 """
 
@@ -15,8 +15,8 @@ from chainsim.trace.records import Persisted, Sent, Withheld
 from consensus import effects as do
 
 if TYPE_CHECKING:
+    from chainsim.simulation.environment import Environment
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 Action = Callable[[int, "Host", Any], None]
 """Carries out an effect: (now_us, host, effect)."""
@@ -27,7 +27,7 @@ class Outbox:
 
     __slots__ = ("_disk", "_host", "_queue", "_table", "_waiting_us", "_world", "synced_at_us")
 
-    def __init__(self, world: World, host: Host) -> None:
+    def __init__(self, world: Environment[Host], host: Host) -> None:
         self._world: Final = world
         self._host = host
         self._disk: Final = host.disk
@@ -38,7 +38,7 @@ class Outbox:
         """Time of the oldest write that waits for the running fsync to end."""
         write = self._write if host.kind != "client" else self._store
         self._table: Final[dict[type[do.Effect], Action]] = {
-            **world.witness.effects,
+            **world.emitter.effects,
             do.Send: self._send,
             do.Broadcast: self._send,
             do.Persist: write,
@@ -50,10 +50,10 @@ class Outbox:
         written; everything else that waits is dropped."""
         self._waiting_us = None
         for what in self._queue.end(outlives):
-            self._world.witness.tell(now_us, self._host, what)
+            self._world.emitter.emit(now_us, self._host, what)
 
     def discard(self) -> None:
-        """Lets go of everything: see ``World.discard``."""
+        """Break reference cycles."""
         del self._host
         self._table.clear()
         self._queue.end()
@@ -75,7 +75,7 @@ class Outbox:
             self._send(now_us, self._host, effect)
         self._sync(now_us)
 
-    def tell(self, now_us: int, what: do.Effect | do.TimerKey) -> None:
+    def emit(self, now_us: int, what: do.Effect | do.TimerKey) -> None:
         """Record an effect or a timer once all earlier writes are durable. If power fails
         before that, nothing is recorded: no other node heard of it, and this one won't remember."""
         if self._queue.withhold(what):
@@ -83,19 +83,19 @@ class Outbox:
             if recorder.withheld:
                 recorder.detail(Withheld(now_us, self._host.id))
         else:
-            self._world.witness.tell(now_us, self._host, what)
+            self._world.emitter.emit(now_us, self._host, what)
 
-    def tell_all(self, now_us: int) -> None:
+    def emit_all(self, now_us: int) -> None:
         """The run is over, so everything written can be recorded: no power cut will undo it."""
-        self._tell(now_us, self._disk.appended)
+        self._emit(now_us, self._disk.appended)
 
-    def _tell(self, now_us: int, durable: int) -> None:
+    def _emit(self, now_us: int, durable: int) -> None:
         for what in self._queue.disclose(durable):
-            self._world.witness.tell(now_us, self._host, what)
+            self._world.emitter.emit(now_us, self._host, what)
 
     def _send(self, now_us: int, host: Host, effect: do.Send | do.Broadcast) -> None:
         world, message = self._world, effect.message
-        world.witness.signed(now_us, host, message)
+        world.emitter.signed(now_us, host, message)
         if message.TYPE in world.recorder.sent:
             to = (effect.to,) if type(effect) is do.Send else effect.to
             world.recorder.leaves(Sent(now_us, host.id, to, message))  # type: ignore[arg-type]
@@ -108,7 +108,7 @@ class Outbox:
 
     def _write(self, now_us: int, host: Host, effect: do.Persist | do.Compact) -> None:
         if host.disk_watched:
-            self._world.director.processes.writes(now_us, host, effect)
+            self._world.faults.writes(now_us, host, effect)
         else:
             self._disk.append(effect)
 
@@ -119,7 +119,7 @@ class Outbox:
         if host.incarnation == incarnation:
             self._disk.complete(self._disk.start())
             if host.disk_watched:
-                self._world.director.processes.reaches(now_us, host, "synced")
+                self._world.faults.reaches(now_us, host, "synced")
 
     def _sync(self, now_us: int) -> None:
         mark = self._queue.sync()
@@ -146,9 +146,9 @@ class Outbox:
         count = disk.complete(mark)
         world.recorder.record(Persisted(now_us, host.id, count))
         if host.disk_watched:
-            world.director.processes.reaches(now_us, host, "synced")
-        self._tell(now_us, disk.synced)
-        if "persisted" in world.director.awaited:
-            world.director.happened(now_us, "persisted", host)
+            world.faults.reaches(now_us, host, "synced")
+        self._emit(now_us, disk.synced)
+        if "persisted" in world.faults.awaited:
+            world.faults.happened(now_us, "persisted", host)
         if not host.paused:
             self.release(now_us)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
-from chainsim.simulation.disk import Disk
+from chainsim.simulation.devices.disk import Disk
+from chainsim.simulation.devices.key_ring import KeyRing
 from chainsim.simulation.draws import Occurrences
-from chainsim.simulation.key_ring import KeyRing
 from chainsim.simulation.scheduler import INSTANCE_SHIFT, RECEIVER_SHIFT
 from consensus.effects import Area
 from consensus.types import NodeId
@@ -30,7 +30,7 @@ class NodeSpec(NamedTuple):
 
     id: NodeId
     factory: Callable[[], Node]
-    """Makes it anew at each start; it is then sent ``Boot``."""
+    """Creates the node at each boot."""
     kind: Kind
     role: str = ""
     city: str = ""
@@ -43,11 +43,11 @@ class NodeSpec(NamedTuple):
     seat: bool = True
     """Whether it belongs to the first committee."""
     formats: Mapping[Area, Format] = FORMATS
-    """What is on its disk."""
+    """The record format of each disk area."""
 
 
-class Place:
-    """Who lives here, the disk, and what the network knows of the place."""
+class HostBase:
+    """A host's identity, disk and network state, which outlive its process."""
 
     # fmt: off
     __slots__ = (
@@ -63,14 +63,14 @@ class Place:
         self.kind: Final[Kind] = spec.kind
         self.role, self.city, self.party, self.house = spec.role, spec.city, spec.party, spec.house
         self.keys: Final = spec.keys
-        """Of a validator: what it signs votes with."""
+        """A validator's signing keys."""
         self.signs_as = spec.party if spec.kind == "client" and spec.party else spec.id
         """``sender`` of the node's own messages: of a client its party."""
         self.id_base: Final = instance << INSTANCE_SHIFT
         self.packed: Final = instance << RECEIVER_SHIFT
         """As a receiver, in the ids of events."""
         self.word: Final = instance - 1
-        """Which word is its own, of a draw for everybody."""
+        """The host's index in a broadcast's random draw."""
         self.last_event = self.id_base
         """Id of the last event that this instance caused; survives restarts."""
         self.disk = Disk(spec.id, spec.formats)
@@ -83,8 +83,8 @@ class Place:
         self.last_to: tuple[NodeId, ...] | None = None
         self.last_plan: Any = None
 
-    def forget_lines(self) -> None:
-        """Lets go of everybody else: see ``World.discard``."""
+    def forget_links(self) -> None:
+        """Drop all references to other hosts."""
         self.rules = {}
         self.plans.clear()
         self.targets.clear()

@@ -10,7 +10,7 @@ _swapped = 0
 
 
 def code_is_whole() -> bool:
-    """Whether no function is swapped. Only then do short paths surely give the same result as the
+    """Whether no function is swapped. Only then do fast paths surely give the same result as the
     long ones."""
     return not _swapped
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 import nodes.host
-from chainsim.simulation.clock import RIGHT, Clock
+from chainsim.simulation.devices.clock import RIGHT, Clock
 from chainsim.simulation.scheduler import TIMER
 from consensus.effects import TimerKey
 
@@ -48,7 +48,7 @@ class Timers(nodes.host.Timers):
         self.due_us.clear()
 
     def discard(self) -> None:
-        """Lets go of everything: see ``World.discard``."""
+        """Break reference cycles."""
         self.clear()
         del self._host
 

@@ -19,14 +19,14 @@ from consensus.messages import Message, Request
 from nodes.effects import BlockExecuted, StateInstalled
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 
-class Witness:
+class TraceEmitter:
     """Writes the record of one run."""
 
-    def __init__(self, world: World, protocol: Declaration) -> None:
+    def __init__(self, world: Cluster, protocol: Declaration) -> None:
         self._world = world
         self._record = world.recorder.record
         self._detail = world.recorder.detail
@@ -39,7 +39,7 @@ class Witness:
             StateInstalled: self._once_durable,
             Report: self._once_durable,
             **dict.fromkeys(get_args(Answer), self.answered),
-            **dict.fromkeys(PROVEN, self.tell),
+            **dict.fromkeys(PROVEN, self.emit),
         }
 
     def signed(self, now_us: int, host: Host, message: Message) -> None:
@@ -49,13 +49,13 @@ class Witness:
         if message.sender != host.signs_as or (kind is Request and host.kind != "client"):
             return  # relayed
         self._record(self._messages.record(now_us, host.id, message))
-        if kind is self._proposal and self._world.director.is_hostile(host):
+        if kind is self._proposal and self._world.faults.is_hostile(host):
             self._detail(Proposed(now_us, host.id, message))  # type: ignore[arg-type]
         shown = self._messages.shown(now_us, host.id, message)
         if shown is not None:
             self._detail(shown)
 
-    def tell(self, now_us: int, host: Host, what: Effect | TimerKey) -> None:
+    def emit(self, now_us: int, host: Host, what: Effect | TimerKey) -> None:
         """Records an effect, or that a timer ran out; no crash can undo it any more."""
         self._record(RECORDS[type(what)](now_us, host.id, what))
         if type(what) is Report:
@@ -68,7 +68,7 @@ class Witness:
             self._world.recorder.take(record)
 
     def _milestone(self, now_us: int, host: Host, effect: Milestone) -> None:
-        host.outbox.tell(now_us, effect)
+        host.outbox.emit(now_us, effect)
         event, view, sequence = effect.event, effect.view, effect.sequence
         if event == "checkpoint-stable":
             host.occurrences.stable(sequence)
@@ -78,23 +78,23 @@ class Witness:
                     other.occurrences.stable(sequence)
         elif event == "new-view-entered":
             host.occurrences.entered(view)
-        director = self._world.director
+        faults = self._world.faults
         if event == "epoch-entered":
-            director.orders.in_force(sequence)
-        if event in director.awaited:
-            director.happened(now_us, event, host, view, sequence)
+            faults.in_force(sequence)
+        if event in faults.awaited:
+            faults.happened(now_us, event, host, view, sequence)
 
     def _block(self, now_us: int, host: Host, effect: BlockExecuted) -> None:
-        host.outbox.tell(now_us, effect)
+        host.outbox.emit(now_us, effect)
         if effect.replayed:
             return
-        director = self._world.director
+        faults = self._world.faults
         incarnation = host.incarnation
         block = effect.block
-        director.orders.executed(block)
+        faults.executed(block)
         for event in ("executed", "height"):
-            if event in director.awaited and host.incarnation == incarnation:
-                director.happened(now_us, event, host, block.certificate.view, block.header.height)
+            if event in faults.awaited and host.incarnation == incarnation:
+                faults.happened(now_us, event, host, block.certificate.view, block.header.height)
 
     def _once_durable(self, now_us: int, host: Host, effect: Effect) -> None:
-        host.outbox.tell(now_us, effect)
+        host.outbox.emit(now_us, effect)

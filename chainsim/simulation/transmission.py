@@ -1,4 +1,4 @@
-"""Carries a message over a line with faults: loss, delay, copies, damage.
+"""Carries a message over a link with faults: loss, delay, copies, damage.
 
 The network's own chances apply to all lines; ``flight`` has the effects of active faults on one.
 Every draw is keyed by the message's identity and by the fault (``draws``), so no fault changes the
@@ -69,7 +69,7 @@ class Transmission:
         identity: Identity,
         leaves_ns: int,
     ) -> None:
-        """Carry one message over one line; ``word`` is its draw."""
+        """Carry one message over one link; ``word`` is its draw."""
         line: Line = target
         duplicate, reorder = self._duplicate, self._reorder
         event_id |= target.packed
@@ -142,7 +142,7 @@ class Transmission:
         else:
             target.inbox.add(at_us, event_id, message)
 
-    # What faults do to a line
+    # What faults do to a link
 
     def _retime(
         self,
@@ -168,7 +168,7 @@ class Transmission:
     def _line_leaves_ns(
         self, ends: tuple[int, int], bandwidth_bps: int, message: Message, leaves_ns: int
     ) -> int:
-        """When the last bit has entered a line that has a bandwidth of its own."""
+        """When the last bit has entered a link that has a bandwidth of its own."""
         start_ns = max(leaves_ns, self._line_free_ns.get(ends, 0))
         leaves_ns = start_ns + message.wire_size * 8_000_000_000 // bandwidth_bps
         self._line_free_ns[ends] = leaves_ns

@@ -8,7 +8,7 @@
     world.run(until_us, stop=world.settled)
 
 One seed gives one run: see the parts, ``scheduler`` (the order of events), ``draws`` (chance),
-``network``, ``host`` (CPU, timers, the order of effects), ``disk`` and ``director`` (faults).
+``network``, ``host`` (CPU, timers, the order of effects), ``disk`` and ``faults``.
 """
 
 from __future__ import annotations
@@ -16,9 +16,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import ClassVar, Final, cast
 
-from chainsim.simulation import standing
+from chainsim.simulation import status
+from chainsim.simulation.cluster import Adversary, Council, Intruder
 from chainsim.simulation.draws import Draws
-from chainsim.simulation.faults.scheduler import Director
+from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.host import Host
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.meter import ResourceUse
@@ -26,17 +27,13 @@ from chainsim.simulation.network import Network
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import FAULT, INSTANCES, KERNEL, Scheduler
 from chainsim.simulation.settings import SimulationError, WorldSettings
-from chainsim.simulation.standing import MessageCounts, Progress, WorldKind
-from chainsim.simulation.trace_emitter import Witness
+from chainsim.simulation.status import MessageCounts, Progress, WorldKind
+from chainsim.simulation.trace_emitter import TraceEmitter
 from chainsim.trace.recorder import Recorder
 from consensus.declaration import Declaration
-from consensus.effects import TimerKey
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import Committee, NodeId
-from nodes.byzantine import Disguise, Options
-from nodes.byzantine import Draws as AttackerDraws
-from nodes.hostile_clients import Tactics
 from nodes.node import Node
 from nodes.touched import SLOW_FSYNCS
 from scenarios.faults import Fault
@@ -45,17 +42,6 @@ from scenarios.rng import PPM
 Prosecutor = Callable[[int, Misbehaviour], tuple[int, NodeId, bytes] | None]
 """Called with (now_us, misbehaviour). Returns (when to submit the evidence, which client does, the
 operation), or None."""
-
-Council = Callable[[NodeId, bytes, Committee], tuple[NodeId, bytes, tuple[str, ...]]]
-"""(validator, its new key, committee) -> (client node that sends it, operation, co-signers)."""
-
-Adversary = Callable[[NodeId, str, Options, AttackerDraws], Disguise]
-"""Makes a hostile wrapper: (validator, behaviour, options, random draws) -> wrapper of its running
-node. It is given that validator's own signer and no other (law 5)."""
-
-Intruder = Callable[[NodeId, str, Tactics, AttackerDraws, TimerKey], Disguise]
-"""Makes a hostile client: (client, attack, tactics, random draws, timer) -> an attacker beside its
-honest process. It is given that client's own signer and no other."""
 
 AHEAD_FROM: Final = 16
 """From this number of validators on, CPUs work ahead; with fewer, it saves nothing."""
@@ -75,21 +61,21 @@ class World:
         self, settings: WorldSettings, recorder: Recorder, protocol: Declaration | None = None
     ) -> None:
         """``protocol``: what the validators speak; left out: PBFT."""
-        self.settings: Final = settings
-        self.recorder: Final = recorder
-        self.scheduler: Final = Scheduler()
+        self.settings = settings
+        self.recorder = recorder
+        self.scheduler = Scheduler()
         self.draws: Final = Draws(settings.seed)
         self.reseeded = ""
         """Part of the names of all random streams, besides the seed; see ``reseed``."""
         self.network: Final = Network(self.scheduler, settings.network, self.draws, recorder)
-        self.director: Final = Director(self)
-        self.witness: Final = Witness(self, protocol or declaration_of(DEFAULT))
+        self.faults: Final[FaultScheduler] = FaultScheduler(self)
+        self.emitter: Final[TraceEmitter] = TraceEmitter(self, protocol or declaration_of(DEFAULT))
         self.plain = False
-        """Whether to use no short paths: runs are the same, only slower."""
-        self.hosts: Final[list[Host]] = [cast("Host", None)]
+        """Disables all fast paths; results are identical."""
+        self.hosts: list[Host] = [cast("Host", None)]
         """By instance; 0 is the world itself, and no host."""
-        self.validators: Final[list[Host]] = []
-        """All who keep the ledger: the first committee in proposer order, then observers."""
+        self.validators: list[Host] = []
+        """Ledger nodes: the first committee in proposer order, then non-members."""
         self.seats = 0
         """Size of the first committee."""
         self.adversary: Adversary | None = None
@@ -127,7 +113,7 @@ class World:
         self.hosts.append(host)
         self.network.hosts[id_] = host
         if party in self.network.hosts and party != id_:
-            self.network.desks[party] = id_
+            self.network.operator_clients[party] = id_
         elif party:
             self.network.hosts[party] = host
         if kind == "validator":
@@ -140,7 +126,7 @@ class World:
     def add_faults(self, faults: Sequence[Fault]) -> None:
         """The scenario's faults, in file order. Raises ``SimulationError`` for an unknown node."""
         for fault in faults:
-            self.director.add(fault)
+            self.faults.add(fault)
 
     def submit(
         self, at_us: int, node: NodeId, operation: bytes, cosigners: tuple[str, ...] = ()
@@ -153,7 +139,7 @@ class World:
         self.scheduler.push_far(at_us, self._submit, (host, operation, cosigners))
 
     def accused(self, now_us: int, found: Misbehaviour) -> None:
-        """A validator reports misbehaviour: parties that watch for it hand it in."""
+        """Submit each prosecutor's evidence transaction for reported misbehaviour."""
         for prosecutor in self.prosecutors:
             charge = prosecutor(now_us, found)
             if charge is not None:
@@ -172,7 +158,7 @@ class World:
     # Running
 
     def go_ahead(self) -> None:
-        """Allow CPUs to use the short path (``inbox``). Call it only for a run that nobody stops
+        """Allow CPUs to use the fast path (``inbox``). Call it only for a run that nobody stops
         between two events or adds faults to. The run is the same unless more than milestones is
         recorded."""
         recorder = self.recorder
@@ -185,10 +171,10 @@ class World:
             or not self.settings.cpu.verify_us
         ):
             return
-        if len(self.validators) >= AHEAD_FROM and not self.director.awaited:
+        if len(self.validators) >= AHEAD_FROM and not self.faults.awaited:
             for host in self.validators:
                 host.inbox = Inbox(self, host)
-            self.director.interpreter.set_reach()
+            self.faults.interpreter.set_reach()
 
     def run(
         self,
@@ -216,7 +202,7 @@ class World:
         it between two ``run``."""
         self.reseeded = f"/reseeded/{name}"
         self.draws.reseed(self.settings.seed, self.reseeded)
-        for window in self.director.active:
+        for window in self.faults.active:
             window.reseed()
 
     def step(self) -> bool:
@@ -248,10 +234,10 @@ class World:
         self._check_later(now_us)
 
     def _boot(self, now_us: int, _event_id: int, host: Host) -> None:
-        if not host.up and not self.director.processes.holds_down(host):
+        if not host.up and not self.faults.processes.holds_down(host):
             host.boot(now_us)
         elif not host.up:
-            self.director.processes.stays_down(host)
+            self.faults.processes.stays_down(host)
 
     # Reading
 
@@ -266,23 +252,23 @@ class World:
 
     def primary(self) -> Host:
         """The validator that leads the highest active view of the newest epoch that runs."""
-        return standing.primary(self)
+        return status.primary(self)
 
     def committee(self) -> Committee | None:
-        """The newest that a running validator knows; None if none of them tells."""
-        return standing.committee(self)
+        """The newest committee known to a running validator, or None."""
+        return status.committee(self)
 
     def settled(self) -> bool:
-        """No work is left: see ``standing``."""
-        return standing.settled(self)
+        """Whether all requests are final and no fault or view change is pending."""
+        return status.settled(self)
 
     def progress(self) -> Progress:
-        """Where the run stands."""
-        return standing.progress(self)
+        """The current time, height, view and message count."""
+        return status.progress(self, self.KIND)
 
     def messages(self) -> MessageCounts:
-        """What became of all messages so far."""
-        return standing.messages(self)
+        """Counts of sent, delivered, dropped and in-flight messages."""
+        return status.messages(self)
 
     def resources(self) -> tuple[ResourceUse, ...]:
         """The use of all validators' resources so far, and of other nodes' if saturated."""
@@ -306,14 +292,14 @@ class World:
         settle open requests."""
         self.closed, self._closed_us = True, self.now_us
         self.submissions_ahead = 0
-        self.director.close()
+        self.faults.close()
         for host in self.validators:
-            host.outbox.tell_all(self.now_us)
+            host.outbox.emit_all(self.now_us)
         self.tell_faults()
 
     def tell_faults(self) -> None:
         """Record what each fault has done so far, or why it did nothing."""
-        self.director.tell_all(self.now_us)
+        self.faults.emit_all(self.now_us)
 
     def discard(self) -> None:
         """Take the world apart. It is one large reference cycle, which the garbage collector would
@@ -324,13 +310,13 @@ class World:
         self.hosts.clear()
         self.validators.clear()
         self.network.discard()
-        self.witness.effects.clear()
+        self.emitter.effects.clear()
         self.adversary = self.intruder = self.council = self._stop = None
 
     # For the parts
 
     def fsync_us(self, host: Host, mark: int) -> int:
-        """How long the fsync takes that makes a host's first ``mark`` writes durable."""
+        """Duration of the fsync that makes a host's first ``mark`` writes durable."""
         least_us = self.settings.disk.fsync_us
         if not least_us:
             return 0

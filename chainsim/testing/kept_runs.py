@@ -14,7 +14,7 @@ from scenarios.schema import Scenario
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
-    from chainsim.simulation.standing import Progress
+    from chainsim.simulation.status import Progress
     from chainsim.testing.control import Cluster
 
 LONGEST_S: Final = 60.0

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import Any
 
-from chainsim.simulation.disk import Disk
+from chainsim.simulation.devices.disk import Disk
 from chainsim.simulation.swaps import swapped
 from consensus.common.core import Core
 from consensus.effects import Broadcast, Effect, Persist

@@ -66,7 +66,7 @@ def _left_over(simulation: Simulation) -> list[str]:
         for host in world.hosts[1:]
         if host.id in simulation.context.clients and (host.user.waits or host.has_orders())
     ]
-    held = {host.id for window in world.director.active for host in window.hosts}
+    held = {host.id for window in world.faults.active for host in window.hosts}
     heights = {
         host.id: host.node.status()[2]  # type: ignore[union-attr]
         for host in world.validators

@@ -89,8 +89,8 @@ def residue(run: Run) -> list[str]:
             "clock": host.clock is None,
             "paused": not host.paused,
             "down": host.up,
-            "held down": not world.director.processes.holds_down(host),
-            "hostile": not world.director.is_hostile(host),
+            "held down": not world.faults.processes.holds_down(host),
+            "hostile": not world.faults.is_hostile(host),
             "handler": host.node is not None and host.handler == host.node.handle,
         }
         return [f"{host.id}: {what}" for what, ok in usual.items() if not ok]

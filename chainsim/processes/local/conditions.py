@@ -47,11 +47,11 @@ class Conditions(World):
     def __init__(self, settings: WorldSettings, recorder: Recorder, protocol: Declaration) -> None:
         super().__init__(settings, recorder, protocol)
         self.sites: Final[dict[NodeId, Site]] = {}
-        self._active: Final = self.director.active
+        self._active: Final = self.faults.active
         self._ended: Final[list[Window]] = []
         """Ended fault windows whose last effects aren't reported yet."""
         self._reported: Final[dict[tuple[int, int], dict[str, int]]] = {}
-        self.interpreter: Final = self.director.interpreter
+        self.interpreter: Final = self.faults.interpreter
         self._primary: NodeId = ""
 
     def _host(self, spec: NodeSpec) -> Host:

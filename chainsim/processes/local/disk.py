@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.processes.files import Files
-from chainsim.simulation.disk import Disk, Survival
+from chainsim.simulation.devices.disk import Disk, Survival
 from consensus.effects import Area
 from consensus.types import NodeId
 from nodes import durable, wal

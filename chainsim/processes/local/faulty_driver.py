@@ -67,7 +67,7 @@ class FaultyDriver(Driver):
 
     def _announce(self, now_us: int, message: Message) -> None:
         super()._announce(now_us, message)
-        if isinstance(message, Proposal) and self._conditions.director.is_hostile(self._site):
+        if isinstance(message, Proposal) and self._conditions.faults.is_hostile(self._site):
             self._record(Proposed(now_us, self.id, message))
 
     # Slowdown faults sleep for the extra time that the work should have taken.

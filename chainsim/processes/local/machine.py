@@ -9,7 +9,7 @@ from chainsim.processes.journal import NodeReport
 from chainsim.processes.local.commands import Order, Orders
 from chainsim.processes.local.disk import RealDisk
 from chainsim.simulation import user
-from chainsim.simulation.disk import Survival
+from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.host import Host
 from chainsim.simulation.place import NodeSpec
 from chainsim.trace import records

@@ -24,7 +24,7 @@ from chainsim.results.baseline import undisturbed
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import Baseline, Ending
 from chainsim.runs.build import Reading, Simulation
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 
@@ -137,7 +137,7 @@ class RealRun:
 
     def _is_decided(self) -> bool:
         world, known_us = self.world, self.world.processes.merge.until_us
-        if world.director.ahead or any(child.report is None for child in world.running()):
+        if world.faults.ahead or any(child.report is None for child in world.running()):
             self._calm_us = world.now_us + 1_000_000
         if self.simulation.settled():
             return not self._wants_more()
@@ -154,7 +154,7 @@ class RealRun:
             yield
             processes.poll()
         now_us = processes.now_us
-        world.director.tell_all(now_us)
+        world.faults.emit_all(now_us)
         nodes, honest = world.standings(), self.simulation.context.honest
         snapshots = [child.snapshot for child in asked if child.snapshot is not None]
         end = RunEnd(

@@ -22,7 +22,7 @@ from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import Host
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.settings import WorldSettings
-from chainsim.simulation.standing import MessageCounts
+from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
@@ -137,8 +137,8 @@ class RealWorld(World):
 
     def _update_children(self) -> None:
         """Sends the active faults to each child, and boots those that should be up."""
-        self._windows.update((window.order, window) for window in self.director.active)
-        faults = tuple(map(self._active, self.director.active))
+        self._windows.update((window.order, window) for window in self.faults.active)
+        faults = tuple(map(self._active, self.faults.active))
         for child in self.processes.children:
             machine = self.machines[child.nodes[0]]
             if not machine.up or (machine.paused and not child.started):
@@ -188,15 +188,15 @@ class RealWorld(World):
         """Applies the disk fault for which a child killed itself; it may crash other nodes, too."""
         machine, now_us = self.machines[struck.node], self.processes.now_us
         if struck.boundary == "full":
-            self.director.processes.fills(now_us, machine)
+            self.faults.processes.fills(now_us, machine)
         else:
-            self.director.processes.reaches(now_us, machine, struck.boundary)
+            self.faults.processes.reaches(now_us, machine, struck.boundary)
         if machine.up:  # the fault ended in the same moment
             machine.kill(now_us, "written")
             machine.boot(now_us)
 
     def _react(self, record: Record) -> None:
-        director, host, now_us = self.director, self.machines[record.node], self.processes.now_us
+        director, host, now_us = self.faults, self.machines[record.node], self.processes.now_us
         match record:
             case records.Reached():
                 if record.event == "epoch-entered":

@@ -1,7 +1,7 @@
 """Which active faults hold up a node, to judge whether it owes progress.
 
 A held CPU, disk or line isn't to be relied on. A fault that hasn't touched a message yet holds no
-line. Neither does one that makes a line slower or loses up to half of its messages; the record then
+line. Neither does one that makes a link slower or loses up to half of its messages; the record then
 says how slow and how lossy the worst line is.
 """
 
@@ -17,8 +17,8 @@ from scenarios.faults.primitives import Slow, SlowDisk
 from scenarios.rng import PPM
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 CERTAIN: Final = 1 << CHANCE_BITS
 """The chance of what always happens, as lines count it."""
@@ -27,7 +27,7 @@ MOST_LOST: Final = CERTAIN // 2
 
 
 def hindered(
-    now_us: int, world: World, active: Iterable[Window], occupied: Iterable[Host] = ()
+    now_us: int, world: Cluster, active: Iterable[Window], occupied: Iterable[Host] = ()
 ) -> Hindered:
     """What the ``active`` windows hold from now on; ``occupied`` machines are still at work that
     began while they were slow."""
@@ -70,7 +70,7 @@ def hindered(
 
 
 def _holds(rule: LinkRule) -> bool:
-    """Whether nothing is owed over a line under this rule."""
+    """Whether nothing is owed over a link under this rule."""
     mangles = rule.mangler is not None and (
         rule.mangler.action.drop or rule.mangler.action.field is not None
     )

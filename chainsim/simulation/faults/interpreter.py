@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from chainsim.simulation.clock import Clock
-from chainsim.simulation.clock import Pace as ClockPace
+from chainsim.simulation.devices.clock import Clock
+from chainsim.simulation.devices.clock import Pace as ClockPace
 from chainsim.simulation.faults.impairments import hindered
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.links import LinkRule
@@ -48,20 +48,20 @@ from scenarios.faults.primitives import (
 from scenarios.rng import PPM
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 
 class Interpreter:
-    """Carries out the faults of the ``active`` windows. The director keeps that list, in the order
+    """Carries out the faults of the ``active`` windows. The scheduler keeps that list, in the order
     of the file."""
 
-    def __init__(self, world: World, active: list[Window]) -> None:
+    def __init__(self, world: Cluster, active: list[Window]) -> None:
         self._world: Final = world
         self._active: Final = active
         self._occupied: dict[int, int] = {}
         """By instance: until when a machine works on what it began while it was slow."""
-        world.network.transmission.struck = self._tell_hindered
+        world.network.transmission.struck = self._emit_hindered
 
     def change(self, now_us: int, window: Window) -> None:
         """``window`` began or ended."""
@@ -83,7 +83,7 @@ class Interpreter:
             for host in window.hosts:
                 self.freeze(now_us, host)
         if window.rules or kinds & {Slow, SlowDisk}:
-            self._tell_hindered(now_us)
+            self._emit_hindered(now_us)
         self.set_reach()
 
     def _wait_for(self, now_us: int, window: Window) -> None:
@@ -92,14 +92,14 @@ class Interpreter:
         for host in window.hosts:
             if host.up and not host.paused and host.occupied_until_us > now_us:
                 until_us = self._occupied[host.instance] = host.occupied_until_us
-                self._world.director.ahead += 1
+                self._world.faults.ahead += 1
                 self._world.scheduler.push_own(until_us, KERNEL, self._on_free)
 
     def _on_free(self, now_us: int, _event_id: int, _payload: None) -> None:
-        self._world.director.ahead -= 1
-        self._tell_hindered(now_us)
+        self._world.faults.ahead -= 1
+        self._emit_hindered(now_us)
 
-    def _tell_hindered(self, now_us: int) -> None:
+    def _emit_hindered(self, now_us: int) -> None:
         hosts = self._world.hosts
         occupied = [hosts[each] for each, until_us in self._occupied.items() if until_us > now_us]
         self._world.recorder.detail(hindered(now_us, self._world, self._active, occupied))
@@ -118,7 +118,7 @@ class Interpreter:
             times_us.append(0)
         for host in world.validators:
             if host.inbox is not None:
-                least_us = 0 if world.director.is_hostile(host) else world.network.least_us(host)
+                least_us = 0 if world.faults.is_hostile(host) else world.network.least_us(host)
                 host.inbox.reach_us = min([least_us, *times_us])
 
     # Lines
@@ -286,14 +286,14 @@ class Interpreter:
             for attack in window.of(HostileClient):
                 if host.kind == "client":
                     self._hire(window, attack, host)
-        elif host.instance in window.liars:
-            incarnation, liar = window.liars.pop(host.instance)
+        elif host.instance in window.wrappers:
+            incarnation, liar = window.wrappers.pop(host.instance)
             if incarnation == host.incarnation:
                 forget = liar.timers()
         if host.up and not host.REMOTE:
             host.obey(self.handler(host), forget)
-            if any(window.of(HostileClient)) and host.instance in window.liars:
-                for key in window.liars[host.instance][1].timers():
+            if any(window.of(HostileClient)) and host.instance in window.wrappers:
+                for key in window.wrappers[host.instance][1].timers():
                     host.timers.set(now_us, key, 0)
 
     def _prepare(self, window: Window, hostile: Hostile, host: Host) -> None:
@@ -340,10 +340,10 @@ class Interpreter:
         for window in self._active:
             if host.instance not in window.disguises:
                 continue
-            incarnation, liar = window.liars.get(host.instance, (0, None))
+            incarnation, liar = window.wrappers.get(host.instance, (0, None))
             if liar is None or incarnation != host.incarnation:
                 liar = window.disguises[host.instance](node)
-                window.liars[host.instance] = host.incarnation, liar
+                window.wrappers[host.instance] = host.incarnation, liar
             liar.inner = node
             liar.touched = window.touched
             node = liar

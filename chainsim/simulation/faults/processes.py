@@ -5,16 +5,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from chainsim.simulation.disk import Survival
+from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.standing import is_changing
+from chainsim.simulation.status import is_changing
 from nodes.host import Write
 from nodes.touched import STARTED
 from scenarios.faults.primitives import Down, FullDisk, NewKey, PowerCut, RecoverNext, Rot
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 _SURVIVAL: Final[dict[str, Survival]] = {
     "durable": "synced",
@@ -25,9 +25,9 @@ _SURVIVAL: Final[dict[str, Survival]] = {
 
 
 class ProcessFaults:
-    """What active faults do to processes and to what lies on their disks."""
+    """Applies faults that stop or restart processes or damage their disks."""
 
-    def __init__(self, world: World, active: list[Window]) -> None:
+    def __init__(self, world: Cluster, active: list[Window]) -> None:
         self._world: Final = world
         self._active: Final = active
         self._recovered = 0
@@ -104,7 +104,7 @@ class ProcessFaults:
         return ""
 
     def release(self, now_us: int, window: Window) -> None:
-        """A fault ends: boots whom it kept down and nobody else wants down."""
+        """At a fault's end, boot its nodes unless another fault keeps them down."""
         for instance in sorted(window.held_down):
             host = self._world.hosts[instance]
             if host.up:

@@ -1,7 +1,4 @@
-"""Directs what goes wrong: when faults begin and end.
-
-What they do is the business of ``interpreter`` and ``process_faults``.
-"""
+"""Schedules the start and end of faults; ``interpreter`` and ``processes`` apply them."""
 
 from __future__ import annotations
 
@@ -21,8 +18,8 @@ from scenarios.faults import Fault
 from scenarios.validation.fault_budget import is_foreseen
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 _BEGIN_BIT: Final = 1 << 34
 _INDEX_SHIFT: Final = 20
@@ -37,10 +34,10 @@ DISTANT_INTERVALS: Final = 10_000
 Any later end is treated as never."""
 
 
-class Director:
+class FaultScheduler:
     """Schedules a scenario's faults and has their primitives interpreted."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: Cluster) -> None:
         self._world = world
         self._planned: list[Planned] = []
         self.active: Final[list[Window]] = []
@@ -54,6 +51,10 @@ class Director:
         """All that ever began."""
         self.orders: Final = Orders()
         """What faults ask of the ledger."""
+        # The hooks that hosts call (``FaultHooks``).
+        self.handler, self.freeze = self.interpreter.handler, self.interpreter.freeze
+        self.writes, self.reaches = self.processes.writes, self.processes.reaches
+        self.executed, self.in_force = self.orders.executed, self.orders.in_force
         self.ahead = 0
         """Beginnings and ends that are scheduled, and machines that still do what they began while
         a fault slowed them down."""
@@ -99,7 +100,7 @@ class Director:
         return frozenset(found)
 
     def is_hostile(self, host: Host) -> bool:
-        """Whether a validator is in hostile hands now."""
+        """Whether an active fault makes the node Byzantine."""
         return any(host.instance in window.disguises for window in self.active)
 
     # When
@@ -187,7 +188,7 @@ class Director:
         self._record(now_us, window, False)
         self.interpreter.change(now_us, window)
         self.processes.release(now_us, window)
-        self._tell(now_us, window)
+        self._emit(now_us, window)
         window.lines = window.lines and window.lines[:1]  # it needs no more than that it had some
 
     def _record(self, now_us: int, window: Window, active: bool) -> None:
@@ -197,18 +198,18 @@ class Director:
             FaultChanged(now_us, "", planned.index, planned.kind, active, nodes)
         )
 
-    def _tell(self, now_us: int, window: Window) -> None:
-        """What it has touched, if that is news."""
+    def _emit(self, now_us: int, window: Window) -> None:
+        """Record a fault window's effects if they have changed."""
         outcome = window.outcome(now_us)
         told = window.told
         if told is None or (outcome.touched, outcome.nothing) != (told.touched, told.nothing):
             window.told = outcome
             self._world.recorder.detail(outcome)
 
-    def tell_all(self, now_us: int) -> None:
-        """The run is over, or somebody wants to know how it stands: what each fault touched."""
+    def emit_all(self, now_us: int) -> None:
+        """Record every fault's effects so far."""
         for window in self._windows:
-            self._tell(now_us, window)
+            self._emit(now_us, window)
         for planned in self._planned:
             if planned.latest is None:
                 self._world.recorder.detail(planned.not_begun(now_us))
@@ -221,8 +222,7 @@ class Director:
         view: int | None = None,
         sequence: int | None = None,
     ) -> None:
-        """Something that a fault may wait for has happened at ``host``. Who says so often may ask
-        first whether it is ``awaited``."""
+        """Start or end the faults that ``event`` at ``host`` triggers."""
         for planned in self.awaited.get(event, ()):
             when = planned.fault.when
             assert when is not None
@@ -254,7 +254,7 @@ class Director:
 
 
 def _most_windows(fault: Fault, until_us: int) -> int:
-    """How often a fault can begin in a run."""
+    """The maximum number of activations of a fault in a run."""
     if fault.every is None:
         return 1
     assert fault.at is not None, "every goes with at"

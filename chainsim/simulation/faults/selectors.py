@@ -11,8 +11,8 @@ from scenarios.faults.primitives import EVERYBODY
 from scenarios.rng import Stream
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 
 class Selection:
@@ -21,7 +21,7 @@ class Selection:
     ``name`` keys the random ones.
     """
 
-    def __init__(self, world: World, name: str) -> None:
+    def __init__(self, world: Cluster, name: str) -> None:
         self._world = world
         self._name = name
         self._known: dict[str, tuple[Host, ...]] = {}

@@ -29,8 +29,8 @@ from scenarios.faults.primitives import (
 from scenarios.rng import Stream
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 P = TypeVar("P", bound=Primitive)
 
@@ -47,14 +47,14 @@ class Planned:
         """The same in every run that has this fault, whatever other faults it has; keys its random
         draws."""
         self.windows = 0
-        """How often it began."""
+        """Number of activations so far."""
         self.matches = 0
         """How often what it waits for has happened, up to the time that counts."""
         self.latest: Window | None = None
         """The window that began last."""
 
     def not_begun(self, now_us: int) -> FaultTouched:
-        """What the trace says about a fault that never began."""
+        """The trace record for a fault that never began."""
         why = idle.TOO_LATE if self.fault.when is None else idle.NEVER_CAME
         return FaultTouched(now_us, "", self.index, self.kind, None, {}, why)
 
@@ -67,7 +67,7 @@ class Planned:
 class Window:
     """A fault while it is active, with the nodes that its selectors meant when it began."""
 
-    def __init__(self, planned: Planned, world: World, now_us: int) -> None:
+    def __init__(self, planned: Planned, world: Cluster, now_us: int) -> None:
         self.planned: Final = planned
         self.began_us: Final = now_us
         self.ends_us: int | None = None
@@ -91,11 +91,11 @@ class Window:
         """Whether the power has been cut."""
         self.disguises: Final[dict[int, Disguise]] = {}
         """By instance of the nodes that it puts in hostile hands."""
-        self.liars: Final[dict[int, tuple[int, HostileNode]]] = {}
+        self.wrappers: Final[dict[int, tuple[int, HostileNode]]] = {}
         """By instance: (incarnation of the process, what wraps its node)."""
         self._stopped: Final[set[int]] = set()
         self.told: FaultTouched | None = None
-        """What was said last of what it touched."""
+        """The last emitted record of the fault's effects."""
         self._world = world
         self._streams: Final[list[tuple[str, Stream]]] = []
 
@@ -146,7 +146,7 @@ class Window:
 
 
 def _rule(window: Window, number: int, primitive: Primitive, now_us: int) -> LinkRule | None:
-    """What a primitive does to lines; None if nothing."""
+    """The link rule for a fault primitive, or None."""
     planned = window.planned
     head: dict[str, Any] = {
         "cause": planned.kind,

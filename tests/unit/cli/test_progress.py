@@ -13,7 +13,7 @@ from chainsim.cli.progress import LINE_NS, watching
 from chainsim.cli.sweeping import watching_sweep
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep.runner import Sweep
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from scenarios import loader
 
 HERE = Progress(12_345_678, 45, 1, 38_120)

@@ -72,7 +72,7 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         assert ("CUT OFF" in out) == (cut and len(down) < n)
         assert ("none" in out) == (not down and not cut and "BYZANTINE" not in out)
         # Quorum margin.
-        byzantine = {host.id for host in hosts if world.director.is_hostile(host)}
+        byzantine = {host.id for host in hosts if world.faults.is_hostile(host)}
         assert named(out, " BYZANTINE") == byzantine - down
         left = n - len(down | byzantine)
         if not cut and left >= quorum_size(n):

@@ -11,7 +11,7 @@ from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.generate.patterns import OFTEN
 from chainsim.explore.generate.strategies import random
 from chainsim.runs.build import build
-from chainsim.simulation.disk import Disk
+from chainsim.simulation.devices.disk import Disk
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Compact
 from tests.unit.explore.support import shipped_base

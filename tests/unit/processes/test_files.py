@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.processes.files import Files
 from chainsim.processes.local.disk import RealDisk
-from chainsim.simulation.disk import Disk
+from chainsim.simulation.devices.disk import Disk
 from consensus.effects import Compact, Persist
 from nodes.client_log import Used
 from nodes.durable import CLIENT_FORMATS

@@ -14,7 +14,7 @@ from chainsim.report import ledger
 from chainsim.report.observed import Diverged, NoSummary, Observed, Stopped, observe
 from chainsim.report.workload import Workload
 from chainsim.runs.recorded import run_recorded
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from chainsim.trace.records import Worked
 from scenarios.loader import load, load_text
 from tests.unit.report.conftest import scenario_text

@@ -9,7 +9,7 @@ import pytest
 from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult, receipts_of
 from chainsim.runs.build import build
-from chainsim.simulation.standing import Progress
+from chainsim.simulation.status import Progress
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario

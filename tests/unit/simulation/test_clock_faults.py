@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from chainsim.simulation.clock import Clock, Pace
+from chainsim.simulation.devices.clock import Clock, Pace
 from consensus.effects import Effect, SetTimer
 from consensus.elapsed import Elapsed
 from consensus.events import TimerFired

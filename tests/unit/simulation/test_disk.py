@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from chainsim.simulation.disk import Disk
+from chainsim.simulation.devices.disk import Disk
 from consensus.effects import Area, Compact, Persist
 from nodes import wal
 from nodes.durable import NEW_SUFFIX, SUPERBLOCK, Found, read_superblock

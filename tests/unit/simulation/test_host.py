@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.simulation.disk import Disk
+from chainsim.simulation.devices.disk import Disk
 from chainsim.simulation.settings import CpuPrices
 from chainsim.trace.records import (
     Final,
@@ -354,7 +354,7 @@ def test_a_timer_goes_ahead_of_messages() -> None:
 
 
 def test_overflow_drops_only_the_flooders_messages(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("chainsim.simulation.cpu.SENDER_LIMIT", 5)
+    monkeypatch.setattr("chainsim.simulation.devices.cpu.SENDER_LIMIT", 5)
 
     def react(node: Dummy, event: Event) -> list[Effect]:
         return [Compute(verifications=1)] if isinstance(event, Receive) else []

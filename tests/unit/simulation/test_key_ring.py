@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.simulation.key_ring import KeyRing
+from chainsim.simulation.devices.key_ring import KeyRing
 from consensus.crypto import FastScheme
 
 SCHEME = FastScheme()

@@ -29,7 +29,7 @@ from scenarios.faults.late_start import LateStart
 from scenarios.faults.pause import Pause
 from scenarios.faults.restart import Restart
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, on_timer, ping
-from tests.unit.simulation.test_director import chat
+from tests.unit.simulation.test_fault_scheduler import chat
 
 # pause
 
@@ -202,7 +202,7 @@ def test_without_times_a_validator_is_hostile_from_the_start_and_through_crashes
     stage, heard = shadowed(faults)
     assert set(heard) == {"s"}
     assert states(stage, "a") == [(0, "up"), (250, "down"), (450, "up")]
-    assert stage.world.director.hostile(SECOND) == {"a"}
+    assert stage.world.faults.hostile(SECOND) == {"a"}
 
 
 def test_two_behaviours_compose_the_first_in_the_file_nearest_to_the_node() -> None:
@@ -232,7 +232,7 @@ def test_whom_the_run_alone_shows_is_not_known_before() -> None:
     def known(*faults: Fault) -> frozenset[str] | None:
         stage = Stage("abcd")
         stage.world.add_faults(faults)
-        return stage.world.director.hostile(10 * SECOND)
+        return stage.world.faults.hostile(10 * SECOND)
 
     silent = "silent"
     assert known() == frozenset()

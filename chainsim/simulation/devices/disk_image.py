@@ -20,8 +20,8 @@ from nodes.wal import FileId, Mark, Reading
 from scenarios.rng import Stream
 
 
-class PlatterFile:
-    """What of one area is on the platter, and how far its mark says so."""
+class FileImage:
+    """The stored contents of one disk area, and its durability mark."""
 
     __slots__ = (
         "_area",

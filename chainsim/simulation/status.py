@@ -11,8 +11,8 @@ from consensus.messages import Message
 from consensus.types import Committee, max_faulty, quorum_size
 
 if TYPE_CHECKING:
+    from chainsim.simulation.cluster import Cluster
     from chainsim.simulation.host import Host
-    from chainsim.simulation.world import World
 
 
 WorldKind = Literal["simulated", "processes"]
@@ -45,7 +45,7 @@ class MessageCounts(msgspec.Struct, frozen=True):
     in_flight: int
 
 
-def primary(world: World) -> Host:
+def primary(world: Cluster) -> Host:
     """The validator that leads the highest active view of the newest epoch that runs."""
     newest = committee(world)
     if newest is None:
@@ -62,7 +62,7 @@ def primary(world: World) -> Host:
     return world.network.hosts[max(active, key=lambda node: node.turn).leader]
 
 
-def committee(world: World) -> Committee | None:
+def committee(world: Cluster) -> Committee | None:
     """The newest committee that a running validator knows; None if there is none."""
     known = [_committee_of(host) for host in _running(world)]
     return max(
@@ -72,16 +72,16 @@ def committee(world: World) -> Committee | None:
     )
 
 
-def is_changing(world: World) -> bool:
+def is_changing(world: Cluster) -> bool:
     """Whether any validator knows of a change of the committee that isn't in force yet."""
     return any(getattr(host.node, "changing", False) for host in _running(world))
 
 
-def _running(world: World) -> list[Host]:
+def _running(world: Cluster) -> list[Host]:
     return [host for host in world.validators if host.node is not None]
 
 
-def settled(world: World) -> bool:
+def settled(world: Cluster) -> bool:
     """Whether no work is left.
 
     That means: every submission was made and is final, no fault will begin or end, the running
@@ -90,14 +90,14 @@ def settled(world: World) -> bool:
     view change alone may wait in it for ever (rule 12), but it follows the chain and isn't
     unfinished work.
     """
-    if world.submissions_ahead or world.director.ahead:
+    if world.submissions_ahead or world.faults.ahead:
         return False
     for host in world.hosts[1:]:
         if host.kind == "client" and host.has_orders():
             return False
-    director = world.director
+    faults = world.faults
     running = [host for host in _running(world) if not host.paused]
-    sound = [host for host in running if not director.is_hostile(host)]
+    sound = [host for host in running if not faults.is_hostile(host)]
     if any(getattr(host.node, "changing", False) for host in sound):
         return False
     if _observers_behind(world, sound):
@@ -113,7 +113,7 @@ def settled(world: World) -> bool:
     return len(heights) <= 1 and few and len(members) - changing >= enough
 
 
-def _observers_behind(world: World, sound: Sequence[Host]) -> bool:
+def _observers_behind(world: Cluster, sound: Sequence[Host]) -> bool:
     """Whether a stable checkpoint is still to be shown to a light observer."""
     running = [
         host.node
@@ -126,20 +126,20 @@ def _observers_behind(world: World, sound: Sequence[Host]) -> bool:
     return any(not node.stopped and node.height < stable for node in running)  # type: ignore[attr-defined]
 
 
-def progress(world: World) -> Progress:
-    """Where the run stands."""
+def progress(world: Cluster, kind: WorldKind) -> Progress:
+    """Return the current time, height, view and message count."""
     statuses = [host.node.status() for host in _running(world)]  # type: ignore[union-attr]
     return Progress(
         world.now_us,
         max((executed for _, _, executed, _ in statuses), default=0),
         max((view for view, _, _, _ in statuses), default=0),
         world.traffic()[0],
-        world.KIND,
+        kind,
     )
 
 
-def messages(world: World) -> MessageCounts:
-    """What became of all messages so far."""
+def messages(world: Cluster) -> MessageCounts:
+    """Count the sent, delivered, dropped and in-flight messages."""
     network = world.network
     inboxes = [host.inbox for host in world.hosts[1:] if host.inbox is not None]
     flying = [message for inbox in inboxes for message in inbox.flying(world.now_us)]

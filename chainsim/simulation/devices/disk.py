@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, Literal
 
 import nodes.host
-from chainsim.simulation.disk_image import PlatterFile
+from chainsim.simulation.devices.disk_image import FileImage
 from consensus.effects import Area
 from consensus.types import NodeId
 from nodes import durable
@@ -51,7 +51,7 @@ class Disk(nodes.host.Disk):
         super().__init__()
         self._owner: Final = owner
         self._formats: Final = formats
-        self._files: dict[Area, PlatterFile] = {}
+        self._files: dict[Area, FileImage] = {}
         """None at all: the disk is blank."""
         self._booted = False
         self._cached: Final[deque[Write]] = deque()
@@ -70,7 +70,7 @@ class Disk(nodes.host.Disk):
 
     def format(self) -> None:
         """An operator prepares the disk for a node that starts for the first time."""
-        self._files = {area: PlatterFile(self._owner, area) for area in self._formats}
+        self._files = {area: FileImage(self._owner, area) for area in self._formats}
         self._booted = False
 
     def append(self, write: Write) -> None:

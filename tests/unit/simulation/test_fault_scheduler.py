@@ -165,13 +165,13 @@ def test_every_repeats_until_it_no_longer_may_begin() -> None:
         (500, True),
         (550, False),
     ]
-    assert stage.world.director.ahead == 0
+    assert stage.world.faults.ahead == 0
 
 
 def test_without_an_end_a_fault_stays() -> None:
     stage = chat("ab", [Isolate(at=SECOND // 2, node="a")], until_us=5 * SECOND)
     assert max(stage.times("b")) < SECOND // 2 + LATENCY_US
-    assert stage.world.director.ahead == 0
+    assert stage.world.faults.ahead == 0
 
 
 # Composition

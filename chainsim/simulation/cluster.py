@@ -1,0 +1,50 @@
+"""The interface through which faults and observers reach all hosts and the network."""
+
+from collections.abc import Callable
+from typing import Protocol
+
+from chainsim.simulation.environment import Environment
+from chainsim.simulation.host import Host
+from chainsim.simulation.network import Network
+from consensus.effects import TimerKey
+from consensus.misbehaviour import Misbehaviour
+from consensus.types import Committee, NodeId
+from nodes.byzantine import Disguise, Options
+from nodes.byzantine import Draws as AttackerDraws
+from nodes.hostile_clients import Tactics
+
+Council = Callable[[NodeId, bytes, Committee], tuple[NodeId, bytes, tuple[str, ...]]]
+"""(validator, its new key, committee) -> (client node that sends it, operation, co-signers)."""
+
+Adversary = Callable[[NodeId, str, Options, AttackerDraws], Disguise]
+"""Makes a hostile wrapper: (validator, behaviour, options, random draws) -> wrapper of its running
+node. It is given that validator's own signer and no other (law 5)."""
+
+Intruder = Callable[[NodeId, str, Tactics, AttackerDraws, TimerKey], Disguise]
+"""Makes a hostile client: (client, attack, tactics, random draws, timer) -> an attacker beside its
+honest process. It is given that client's own signer and no other."""
+
+
+class Cluster(Environment[Host], Protocol):
+    """The part of ``World`` that faults, tracing and status queries use."""
+
+    validators: list[Host]
+    seats: int
+    submissions_ahead: int
+    closed: bool
+    reseeded: str
+    adversary: Adversary | None
+    intruder: Intruder | None
+    council: Council | None
+
+    @property
+    def network(self) -> Network: ...
+    @property
+    def now_us(self) -> int: ...
+    def primary(self) -> Host: ...
+    def committee(self) -> Committee | None: ...
+    def traffic(self) -> tuple[int, dict[str, int]]: ...
+    def accused(self, now_us: int, found: Misbehaviour) -> None: ...
+    def submit(
+        self, at_us: int, node: NodeId, operation: bytes, cosigners: tuple[str, ...]
+    ) -> None: ...

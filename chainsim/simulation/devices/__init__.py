@@ -1,0 +1,1 @@
+"""The devices of a simulated machine: clock, CPU queues, disk and key store."""

@@ -1,0 +1,79 @@
+"""The interfaces through which a host, of type ``H``, reaches the rest of the simulation."""
+
+from collections.abc import Callable, Container
+from typing import Any, Protocol, TypeVar
+
+from chainsim.simulation.scheduler import Scheduler
+from chainsim.simulation.settings import WorldSettings
+from chainsim.simulation.user import Answer
+from chainsim.trace.recorder import Recorder
+from consensus.effects import Effect, TimerKey
+from consensus.events import Event
+from consensus.messages import Message
+from nodes.block import Block
+from nodes.host import Write
+
+H = TypeVar("H")
+H_contra = TypeVar("H_contra", contravariant=True)
+
+
+class FaultHooks(Protocol[H_contra]):
+    """The points at which faults observe or interrupt a host."""
+
+    ahead: int
+
+    @property
+    def awaited(self) -> Container[str]: ...
+    def is_hostile(self, host: H_contra) -> bool: ...
+    def handler(self, host: H_contra) -> Callable[[Event], list[Effect]]: ...
+    def freeze(self, now_us: int, host: H_contra) -> None: ...
+    def writes(self, now_us: int, host: H_contra, write: Write) -> None: ...
+    def reaches(self, now_us: int, host: H_contra, boundary: str) -> None: ...
+    def executed(self, block: Block) -> None: ...
+    def in_force(self, last: int) -> None: ...
+    def happened(
+        self, now_us: int, event: str, host: H_contra, view: int = ..., sequence: int = ...
+    ) -> None: ...
+
+
+class Emitter(Protocol[H]):
+    """Turns a host's effects into trace records."""
+
+    effects: dict[type[Effect], Callable[[int, H, Any], None]]
+
+    def signed(self, now_us: int, host: H, message: Message) -> None: ...
+    def emit(self, now_us: int, host: H, what: Effect | TimerKey) -> None: ...
+    def answered(self, now_us: int, host: H, effect: Answer) -> None: ...
+
+
+class Transport(Protocol[H_contra]):
+    """Sends a host's messages and records their delivery or loss."""
+
+    def unicast(self, now_us: int, sender: H_contra, to: str, message: Message) -> None: ...
+    def broadcast(
+        self, now_us: int, sender: H_contra, to: tuple[str, ...], message: Message
+    ) -> None: ...
+    def drop(
+        self, now_us: int, sender: str, to: str, message: Message, cause: str, event_id: int
+    ) -> None: ...
+    def moved(
+        self, now_us: int, node: str, what: str, peer: str, message: Message, event_id: int
+    ) -> None: ...
+
+
+class Environment(Protocol[H]):
+    """The part of ``World`` that hosts use."""
+
+    settings: WorldSettings
+    recorder: Recorder
+    scheduler: Scheduler
+    hosts: list[H]
+    plain: bool
+
+    @property
+    def network(self) -> Transport[H]: ...
+    @property
+    def faults(self) -> FaultHooks[H]: ...
+    @property
+    def emitter(self) -> Emitter[H]: ...
+    def fsync_us(self, host: H, mark: int) -> int: ...
