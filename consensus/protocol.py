@@ -172,9 +172,7 @@ class ConsensusProtocol(Protocol):
         ...
 
     @property
-    def committee(self) -> Committee:
-        """The current committee."""
-        ...
+    def committee(self) -> Committee: ...
 
 
 class FullProtocol(ConsensusProtocol, Protocol):

@@ -118,7 +118,6 @@ class Timers:
         return key
 
     def clear(self) -> None:
-        """Cancel all timers."""
         self.due_us.clear()
 
 

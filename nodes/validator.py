@@ -120,7 +120,6 @@ class Validator:
 
     @property
     def committee(self) -> Committee:
-        """The committee that is current for this validator."""
         return self.replica.committee
 
     @property

@@ -1,8 +1,6 @@
-"""The properties of a run, each in its own file. They read the trace and nothing else.
+"""The checks of a run. ``CheckSuite`` feeds them the trace and collects their verdicts.
 
-A host uses ``CheckSuite``: it hands each record to the checks that subscribe to its type, says
-during the run whether a property is violated, and gives the verdicts at the end. ``CHECKS`` lists
-the properties; a new one is a file here and a row there.
+To add a check, add a module here and a row to ``CHECKS``.
 """
 
 from __future__ import annotations
@@ -99,13 +97,13 @@ CHECKS: Final[dict[str, Callable[[CheckContext], Check]]] = {
     "no-needless-view-change": NeedlessViewChanges,
     "sometimes": Sometimes,
 }
-"""In the order of the summary."""
+"""The default checks, in the order of the summary."""
 
 SPECIFICATION: Final = "specification"
 ON_REQUEST: Final[dict[str, Callable[[CheckContext], Check]]] = {
     SPECIFICATION: FollowsSpecification,
 }
-"""Properties that cost more than they should in every run: who wants them says so."""
+"""Expensive checks that run only on request."""
 
 
 class CheckSuite:
@@ -127,8 +125,7 @@ class CheckSuite:
         return factory(context, self.cluster) if shares else factory(context)
 
     def listen(self, recorder: Recorder) -> None:
-        """Has ``recorder`` feed each check what it asked for; again after ``Recorder.seal``, but
-        for what an expectation is held against, which closes then."""
+        """Subscribes the checks; after ``Recorder.seal``, all except coverage checks."""
         self.cluster.listen(recorder)
         for check in self.checks:
             if recorder.sealed and check.kind == "coverage":
@@ -147,7 +144,7 @@ class CheckSuite:
         return all(check.is_decided(now_us) for check in self.checks)
 
     def wants_more(self, now_us: int, nodes: Mapping[NodeId, NodeStatus]) -> bool:
-        """Whether any check can judge these nodes only if a run that is over goes on a little."""
+        """Whether any check needs the finished run extended to judge these nodes."""
         return any(check.wants_more(now_us, nodes) for check in self.checks)
 
     def violations(self) -> tuple[Violation, ...]:
@@ -161,7 +158,7 @@ class CheckSuite:
         return tuple(sorted(found, key=lambda violation: violation.at_us))
 
     def so_far(self) -> tuple[CheckResult, ...]:
-        """The checks that have found a breach by now: all there is of a run that breaks off."""
+        """The results of the checks that have failed so far."""
         self._catch_up()
         return tuple(check.result() for check in self.checks if check.findings)
 

@@ -1,4 +1,4 @@
-"""What a check is, its result, and the bookkeeping that every check shares."""
+"""The base class of checks, and their findings and results."""
 
 from __future__ import annotations
 
@@ -32,8 +32,7 @@ class Finding(msgspec.Struct, frozen=True):
     height: Sequence
     what: str
     category: str = ""
-    """The class of the failure, by which code tells a check's failures apart: a fixed word
-    ("livelock", "no-quorum"), never drawn from a run. Empty: the check knows one class only."""
+    """A fixed name for the class of failure, such as "livelock"; empty if the check has one."""
 
     def __str__(self) -> str:
         place = f"at {seconds(self.at_us)}"
@@ -54,8 +53,7 @@ class CheckResult(msgspec.Struct, frozen=True):
     findings: tuple[Finding, ...] = ()
     """The breaches in order of time, the first ``FINDINGS_KEPT`` of them."""
     judged: bool = True
-    """False: the run gave nothing to judge, as ``detail`` says; then ``ok`` is True and means
-    nothing."""
+    """False if there was nothing to check; ``ok`` is then vacuously true."""
     notes: tuple[str, ...] = ()
     """Facts for the closing line of the run, such as a long outage."""
 
@@ -66,12 +64,11 @@ class Check:
     name: ClassVar[str]
     kind: ClassVar[Kind] = "safety"
     needs_honest: ClassVar[bool] = True
-    """Without an honest validator it can't judge anything."""
+    """Whether the check needs at least one honest validator."""
     subscribes: tuple[type[Record], ...]
     """The record types that ``on_record`` wants; it gets no others."""
     names: tuple[str, ...] = ()
-    """Of ``Signed`` it gets only these types, of ``Reached`` only these events; empty: all. Who
-    subscribes to both names some of each."""
+    """Filters ``Signed`` by type and ``Reached`` by event, both at once; empty means all."""
 
     def __init__(self, context: CheckContext) -> None:
         self.context = context
@@ -79,7 +76,6 @@ class Check:
         self._breaches = 0
 
     def listen(self, recorder: Recorder) -> None:
-        """Asks ``recorder`` for what it reads."""
         for kind in self.subscribes:
             recorder.subscribe(kind, self.on_record, self.names)
 
@@ -88,7 +84,7 @@ class Check:
         raise NotImplementedError
 
     def catch_up(self) -> None:
-        """Reads what it has put off, if it does that: then ``findings`` are up to date."""
+        """Processes any buffered records, bringing ``findings`` up to date."""
 
     def finish(self, end: RunEnd) -> CheckResult:
         """The verdict; called once, when the run is over."""
@@ -96,35 +92,33 @@ class Check:
         return self.result()
 
     def at_end(self, end: RunEnd) -> None:
-        """What can only be judged once the run is over; most have nothing to add."""
+        """Hook for conditions that can be checked only at the end of the run."""
 
     def is_waiting(self) -> bool:
-        """Whether something is open that it can only judge if the run goes on."""
+        """Whether the check needs the run to continue."""
         return False
 
     def is_decided(self, now_us: int) -> bool:
-        """Whether its verdict can't change any more, though it may be waiting."""
+        """Whether the verdict is final, even if the check is still waiting."""
         return True
 
     def wants_more(self, now_us: int, nodes: Mapping[NodeId, NodeStatus]) -> bool:
-        """Whether a run that is over should go on a little, so that it can judge these nodes.
-        Nothing of that is recorded or measured."""
+        """Whether the check needs the finished run extended, unrecorded, to judge these nodes."""
         return False
 
     def forget(self, last: Sequence) -> None:
-        """No honest validator speaks of heights up to ``last`` any more: what is remembered of
-        them may go. (``left_behind`` says when.)"""
+        """Frees state for heights up to ``last``, which all honest validators have left behind."""
 
     def held(self) -> str:
-        """What was examined, in words, when nothing is wrong."""
+        """The detail line of a passed check, describing what was examined."""
         raise NotImplementedError
 
     def empty(self) -> str:
-        """Why the run has given it nothing to judge so far; "" if it has."""
+        """The reason why there is nothing to check so far, or an empty string."""
         return ""
 
     def unjudged(self) -> str:
-        """Why it can't judge the run as it stands; "" if it can."""
+        """The reason why the check has no verdict, or an empty string."""
         if self.needs_honest and not self.context.honest:
             return NOBODY_HONEST
         return "" if self._breaches else self.empty()
@@ -168,5 +162,5 @@ def short(digest: bytes) -> str:
 
 
 def one(kind: str) -> str:
-    """A type of message as a sentence has it: ``a COMMIT``."""
+    """A message type with its indefinite article: ``a COMMIT``."""
     return f"{'an' if kind[:1] in 'aeiou' else 'a'} {kind.upper()}"

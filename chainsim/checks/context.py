@@ -1,8 +1,4 @@
-"""What a check knows besides the trace: the cast before the run, and each node's state after it.
-
-``chainsim/runs/build.py`` creates both. ``CheckContext`` holds what is public before the first
-event; ``RunEnd`` is read once, when the run is over.
-"""
+"""Inputs of checks besides the trace: the run's configuration and the nodes' final state."""
 
 from __future__ import annotations
 
@@ -21,15 +17,14 @@ BalanceKey = tuple[str, str, str]
 
 
 class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
-    """Known before the run; times in microseconds.
+    """The configuration that checks know before the run; times in microseconds.
 
-    ``honest`` are the validators that count as honest (docs/reference/adversary.md): all but the
-    Byzantine, those whose disk loses what it acknowledged, and those whose clock is beyond the
-    drift bound. A crash does not make a validator hostile.
+    ``honest`` excludes validators that are Byzantine, lose acknowledged writes or exceed the clock
+    drift bound, but not those that crash (docs/reference/adversary.md).
     """
 
     committee: Committee
-    """Of epoch 0, with the validators' public keys."""
+    """The committee of epoch 0, with its public keys."""
     chain: bytes
     """Genesis hash: every message's chain id."""
     honest: frozenset[NodeId]
@@ -50,13 +45,12 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     watchers: frozenset[NodeId] = frozenset()
     """Light observers, all of them honest."""
     delay_us: int = 0
-    """How long the slowest line takes, one way; one message in a thousand takes longer."""
+    """The one-way delay of the slowest link, at the 99.9th percentile."""
     loss_ppm: int = 0
     """The share of messages that links lose without a ``Lost`` record."""
     fsync_us: int = 0
-    """What an fsync takes at most without any fault."""
+    """The longest fsync without any fault."""
     protocol: Declaration = msgspec.field(default_factory=lambda: declaration_of(DEFAULT))
-    """What the protocol says of itself."""
     genesis: Genesis | None = None
     """Parties, licences, series and policies at height 0; None: a chain of its own kind."""
     cpu_us: int = 0
@@ -64,7 +58,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
-    """Where one validator stands at the end."""
+    """The state of one validator at the end of a run."""
 
     up: bool
     view: int
@@ -73,22 +67,19 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     executed: Sequence
     stable: Sequence = 0
     held: Mapping[str, int] = msgspec.field(default_factory=dict)
-    """How full its tables of what came too early were at most, in all its lives, by name."""
+    """The peak size of each buffer of early messages, across restarts."""
     epoch: int = 0
-    """Of the committee that is in force there."""
     waits_for: str = ""
-    """What it lacks to go on, in words: "slot 12 in view 0: 1 more COMMIT, has none of v2, v3
-    (rule 5)". It begins with "nothing" if it lacks nothing; empty if its protocol doesn't tell."""
+    """Describes what blocks the validator. Starts with "nothing" if unblocked; empty if unknown."""
     requests: Mapping[str, int] | None = None
-    """The number of each party's oldest request that waits here for an order; None: not known."""
+    """The number of each party's oldest request in the mempool; None if unknown."""
     fetching: bool = False
-    """Whether it fetches a later state, and votes on nothing meanwhile."""
+    """Whether the validator is in state transfer, and so doesn't vote."""
     request_timeout_us: int = 0
-    """How long a request may wait there before it gives up on who leads; 0: not known."""
+    """The wait after which a request makes the validator suspect the leader; 0 if unknown."""
     turn: tuple[Sequence, View] = (0, 0)
     """Grows with every change of the leader."""
     leader: NodeId = ""
-    """Whom it follows."""
 
 
 class LedgerStatus(msgspec.Struct, frozen=True, kw_only=True):
@@ -106,10 +97,10 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     nodes: Mapping[NodeId, NodeStatus]
     """All validators, and observers."""
     committee: Committee | None = None
-    """The newest in force anywhere; None: that of the beginning."""
+    """The newest committee at any node; None means the initial one."""
     ledgers: Mapping[NodeId, LedgerStatus] = msgspec.field(default_factory=dict)
-    """Of the honest validators that are up."""
+    """The ledgers of the honest validators that are up."""
     clients: Mapping[NodeId, str] = msgspec.field(default_factory=dict)
-    """What each client that runs waits for, in words."""
+    """A description of what each running client waits for."""
     concluded: bool = False
     """Whether the scenario was played to its end, so that active faults are permanent."""

@@ -160,7 +160,6 @@ class App:
         self._filter, self._log_back = text, 0
 
     def ask_breakpoint(self) -> None:
-        """Prompts for a breakpoint."""
         words = "stop when (prepared at sbp, height 40, refused)"
         self._prompt = Prompt(words, self.player.stop_when, self.player.breakpoint)
 

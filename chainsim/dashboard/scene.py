@@ -66,7 +66,6 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def committee(self) -> Committee:
-        """The current committee."""
         return self.model.committee
 
     @property

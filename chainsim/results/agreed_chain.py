@@ -1,8 +1,4 @@
-"""The chain that honest validators agreed on, from the first to the last block of a run.
-
-Whoever judges or exports a run reads it once more. Of a long run it is most of what there is, so
-only the last blocks stay in memory; the others lie in a temporary file, which goes with the run.
-"""
+"""The chain that honest validators agreed on; old blocks are spilled to a temporary file."""
 
 from __future__ import annotations
 
@@ -24,7 +20,7 @@ KEPT: Final = 5_000
 _ENCODER: Final = msgspec.msgpack.Encoder()
 
 _Span = tuple[int, int]
-"""Where a block lies in the file: (from, length)."""
+"""A block's (offset, length) in the file."""
 
 
 class AgreedChain(Sequence[Block]):
@@ -34,33 +30,31 @@ class AgreedChain(Sequence[Block]):
         self._kept: Final = kept
         self._blocks: Final[dict[int, Block | _Span]] = {}
         """By height."""
-        self._near: Final[deque[int]] = deque()
+        self._in_memory: Final[deque[int]] = deque()
         """Heights of the blocks in memory."""
         self._size = 0
-        """Of the blocks in memory."""
+        """Requests and votes in the blocks in memory."""
         self._file: IO[bytes] | None = None
         self._decoder: msgspec.msgpack.Decoder[Block] | None = None
 
     def add(self, height: int, block: Block) -> bool:
-        """Whether the height is new. The first block at a height stands: that there is but one is
-        agreement's business. Raises ``OSError`` if there is no room for the file.
-        """
+        """Stores a block if its height is new, and returns whether it was. May raise OSError."""
         if height in self._blocks:
             return False
         self._blocks[height] = block
-        self._near.append(height)
+        self._in_memory.append(height)
         self._size += _size(block)
         if self._size > 2 * self._kept:
-            self._put_away()
+            self._spill()
         return True
 
-    def _put_away(self) -> None:
-        """The older half goes to the file."""
+    def _spill(self) -> None:
+        """Moves the older half of the blocks in memory to the file."""
         if self._file is None:
             self._file = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - lives on
             weakref.finalize(self, _close, self._file)
         while self._size > self._kept:
-            height = self._near.popleft()
+            height = self._in_memory.popleft()
             block = self._blocks[height]
             assert isinstance(block, Block)
             if self._decoder is None:  # a chain has one protocol, hence one type of certificate
@@ -98,7 +92,7 @@ class AgreedChain(Sequence[Block]):
 
 
 def _close(file: IO[bytes]) -> None:
-    with suppress(OSError):  # on a full disk: whoever wrote has said so
+    with suppress(OSError):  # on a full disk: the write has already raised
         file.close()
 
 

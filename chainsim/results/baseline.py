@@ -1,7 +1,4 @@
-"""Compares a run with the same run without faults: what an attack on correct code costs.
-
-Faults shift no draw of what they don't touch (law 3), so the two runs differ by the attack alone.
-"""
+"""Compares a run with its fault-free baseline, which shares all unaffected random draws."""
 
 from __future__ import annotations
 
@@ -17,16 +14,16 @@ from scenarios.schema import Scenario
 from scenarios.units import PPM
 
 Wanted = tuple[str, int]
-"""A client node and the ticket of what its user wanted."""
+"""Identifies a request by client node and ticket."""
 
 
 def undisturbed(scenario: Scenario) -> Scenario:
-    """The same without faults, and without anything expected of it."""
+    """A copy of the scenario without faults or expectations."""
     return replace(scenario, faults=(), expect=Expect(liveness="ignore"))
 
 
 def pace(measures: Measures, wanted: Iterable[Wanted]) -> Pace:
-    """How well what a workload ``wanted`` was served."""
+    """Throughput and latency of the requests in ``wanted``."""
     known = measures.demand.orders
     orders = [order for each in wanted if (order := known.get(each)) is not None]
     final_us = [order.final_us for order in orders if order.final_us is not None]
@@ -45,8 +42,7 @@ def pace(measures: Measures, wanted: Iterable[Wanted]) -> Pace:
 
 
 def ratios(baseline: Baseline) -> dict[str, int]:
-    """The metrics that compare the two: the disturbed run's in millionths of the other's; what
-    the other has none of is left out."""
+    """The run's metrics in millionths of the baseline's, where both were measured."""
     one, other = baseline.disturbed, baseline.undisturbed
     pairs = {
         "beside_throughput_ppm": (one.throughput_per_hour, other.throughput_per_hour),

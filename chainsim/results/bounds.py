@@ -17,17 +17,17 @@ OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
     ">=": operator.ge,
 }
 _KNOWN_EARLY: Final = (">", ">=", "!=")
-"""What a value that has passed the bound already keeps to, however high it gets."""
+"""Comparisons that stay true as a value grows past the bound."""
 
 
 def keeps(value: int, sign: str, bound: int, *, rising: bool) -> bool:
-    """Whether ``value`` is known to keep to the bound. One that is ``rising`` ends higher."""
+    """Whether ``value`` certainly satisfies the bound; ``rising`` means that it will still grow."""
     if rising:
         return sign in _KNOWN_EARLY and value >= bound
     return OPERATORS[sign](value, bound)
 
 
 def rising(demand: Demand, metrics: Mapping[str, int]) -> frozenset[str]:
-    """Metrics that are waiting times of open requests, and higher in truth."""
+    """The metrics that are only lower bounds, because requests are still open."""
     names = frozenset(f"finality_{name}" for name in demand.finality_over())
     return names | {"longest_recovery"} if "unrecovered" in metrics else names

@@ -1,8 +1,7 @@
-"""Which roles, cities or owners together can halt or fork the network.
+"""Finds the roles, cities or owners that together can halt or fork the network.
 
-Of n validators with quorum Q, ``n - Q + 1`` that stay silent leave no quorum, and ``2Q - n``
-hostile ones sit in the overlap of two quorums, so that both can decide differently. Both change
-with the committee, so each epoch has its own answer.
+Of n validators with quorum Q, ``n - Q + 1`` silent ones leave no quorum, and ``2Q - n`` Byzantine
+ones fill the overlap of two quorums. Both numbers depend on the epoch.
 """
 
 from __future__ import annotations
@@ -24,15 +23,14 @@ MOST_GROUPS: Final = 4
 
 
 class Coalition(msgspec.Struct, frozen=True):
-    """Groups (roles, cities or owners) that together are enough, and how many validators those
-    are."""
+    """Roles, cities or owners that together reach a threshold, and their validator count."""
 
     groups: tuple[str, ...]
     members: int
 
 
 class Share(msgspec.Struct, frozen=True):
-    """How many seats of an epoch's committee of ``n`` a role has, and how many could halt it."""
+    """A role's validator count in one epoch, and the count needed to halt the network."""
 
     epoch: int
     n: int
@@ -41,16 +39,16 @@ class Share(msgspec.Struct, frozen=True):
 
     @property
     def spare(self) -> int:
-        """Seats that it lacks; zero or less: it can halt the network."""
+        """Further validators that the role needs to halt the network; zero or less if it can."""
         return self.needed - self.have
 
 
 class Sitting(msgspec.Struct, frozen=True):
-    """Who sits in the committee once a change that was ordered ``from_us`` is in force."""
+    """The validator set that results from a change ordered at ``from_us``."""
 
     from_us: int
     change: str
-    """In words; empty: the beginning."""
+    """A description of the change; empty for the initial set."""
     members: tuple[Validator, ...]
 
 
@@ -60,7 +58,7 @@ def to_halt(n: int) -> int:
 
 
 def to_fork(n: int) -> int:
-    """Hostile validators that can fork a network of ``n``."""
+    """The number of Byzantine validators that can fork a network of ``n``."""
     return 2 * quorum_size(n) - n
 
 
@@ -81,8 +79,7 @@ def smallest(groups: Iterable[str], needed: int) -> tuple[Coalition, ...]:
 
 
 def closest(role: str, committees: Iterable[Committee], roles: Mapping[str, str]) -> Share:
-    """The epoch in which ``role`` comes closest to halting the network by itself, the first of
-    several. ``roles``: of each node that ever sits. At least one committee."""
+    """The role's share in the first epoch in which it comes closest to halting the network."""
     shares = [
         Share(
             epoch=committee.epoch,
@@ -96,7 +93,7 @@ def closest(role: str, committees: Iterable[Committee], roles: Mapping[str, str]
 
 
 def roles_of(scenario: Scenario) -> dict[str, str]:
-    """The role of each node that sits in the committee, or may be given a seat."""
+    """The role of each current or potential validator."""
     return {node.id: node.role for node in ledger_nodes(scenario)}
 
 
@@ -123,7 +120,7 @@ def sittings(scenario: Scenario) -> Iterator[Sitting]:
 
 
 def _change(fault: MembershipFault | RevokeLicence) -> tuple[str, bool]:
-    """Whom it is about, and whether the seat goes: a firm's does with its licence."""
+    """The node that a membership change affects, and whether it leaves the validator set."""
     if isinstance(fault, RevokeLicence):
         return fault.firm, True
     return fault.about, fault.CHANGE == "remove"

@@ -1,9 +1,7 @@
-"""What users wanted of their clients: when, when it was sent, and when they had it.
+"""Tracks when each request was offered, sent and final.
 
-Load is offered on a plan, whatever the network makes of it. So a request's time counts from the
-planned moment: a client that sends late, since earlier requests still wait, would else hide the
-queue that it stands in (coordinated omission). Time in which the client's own machine was down is
-told apart: no network can shorten it.
+Latency counts from the planned time, so that a client that sends late can't hide its queue
+(coordinated omission). The client's own downtime is excluded.
 """
 
 from __future__ import annotations
@@ -22,12 +20,11 @@ from consensus.types import Digest, NodeId
 HOUR_US: Final = 3_600_000_000
 NEVER_US: Final = 1 << 62
 REASONS: Final = ("client-down", "request_window", "client-cpu")
-"""What holds a request up before it is sent: its client's machine is down or stands still; the
-ledger's window for that client is full of open requests; its CPU is busy."""
+"""Causes of delay before sending: client down or paused, request window full, CPU busy."""
 
 
 class Order:
-    """One thing that a user wanted done. Times are None as long as that hasn't happened."""
+    """One offered request; each time is None until that step happens."""
 
     __slots__ = ("client", "digest", "final_us", "number", "offered_us", "refused_us", "sent_us")
 
@@ -35,7 +32,7 @@ class Order:
         self.client: Final = client
         self.offered_us: Final = offered_us
         self.number = 0
-        """Of the request; 0: not sent yet."""
+        """The request number; 0 until it is sent."""
         self.digest: Digest = b""
         self.sent_us: int | None = None
         self.final_us: int | None = None
@@ -44,31 +41,30 @@ class Order:
 
     @property
     def open(self) -> bool:
-        """Whether its user still waits."""
+        """Whether the request still awaits a result."""
         return self.final_us is None and self.refused_us is None
 
 
 class Demand:
-    """Listens to one run."""
+    """A trace subscriber that tracks every offered request of a run."""
 
     def __init__(self, window: int = 64) -> None:
-        """``window``: the ledger's, of request numbers (``policies.request_window``)."""
+        """``window`` is the ledger's ``policies.request_window``."""
         self._window: Final = window
         self.orders: Final[dict[tuple[NodeId, int], Order]] = {}
         """By client and ticket, in order of time."""
         self.refusals: Final[Counter[str]] = Counter()
         """By reason."""
         self.now_us = 0
-        """Up to when the run is known."""
+        """The time up to which the run has been observed."""
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._unsent: Final[dict[NodeId, dict[int, Order]]] = {}
         self._sent: Final[dict[tuple[NodeId, int], Order]] = {}
         """By client and request number."""
         self._stops: Final[dict[NodeId, list[tuple[int, int]]]] = {}
-        """When each client was down or stood still."""
+        """The periods in which each client was down or paused."""
 
     def listen(self, recorder: Recorder) -> None:
-        """Has ``recorder`` tell all that is needed."""
         recorder.subscribe(Offered, self.on_offered)
         recorder.subscribe(Submitted, self.on_submitted)
         recorder.subscribe(records.Final, self.on_final)
@@ -76,7 +72,6 @@ class Demand:
         recorder.subscribe(NodeChanged, self.on_node)
 
     def on_offered(self, record: Offered) -> None:
-        """A user wants something."""
         self._add(record.node, record.ticket, record.at_us)
 
     def _add(self, client: NodeId, ticket: int, at_us: int) -> Order:
@@ -87,9 +82,9 @@ class Demand:
         return order
 
     def on_submitted(self, record: Submitted) -> None:
-        """A client sends the oldest of what its user wants."""
+        """Marks the client's oldest unsent request as sent."""
         client = record.node
-        if not self._unsent.get(client):  # of a trace that doesn't tell what was planned
+        if not self._unsent.get(client):  # a trace without Offered records
             self._add(client, self._tickets[client] + 1, record.at_us)
         unsent = self._unsent[client]
         order = unsent.pop(next(iter(unsent)))
@@ -98,7 +93,7 @@ class Demand:
         self.now_us = max(self.now_us, record.at_us)
 
     def on_final(self, record: records.Final) -> int:
-        """A user has a result. Returns how long it waited, in microseconds."""
+        """Marks a request as final and returns its latency in microseconds."""
         self.now_us = max(self.now_us, record.at_us)
         order = self._sent.get((record.node, record.number))
         if order is None:
@@ -107,7 +102,6 @@ class Demand:
         return self.waited_us(order)
 
     def on_refused(self, record: Refused) -> None:
-        """A user will have no result."""
         order = self._unsent.get(record.node, {}).pop(record.ticket, None)
         order = order or self._sent.get((record.node, record.number))
         if order is not None:
@@ -115,7 +109,7 @@ class Demand:
             self.refusals[record.reason] += 1
 
     def on_node(self, record: NodeChanged) -> None:
-        """A process comes or goes, stands still or goes on."""
+        """Tracks the periods in which a node is down or paused."""
         stops = self._stops.setdefault(record.node, [])
         if record.state in ("up", "resumed"):
             if stops and stops[-1][1] == NEVER_US:
@@ -123,21 +117,20 @@ class Demand:
         elif not stops or stops[-1][1] != NEVER_US:
             stops.append((record.at_us, NEVER_US))
 
-    # What came of it
+    # Results
 
     def sent(self) -> Iterator[Order]:
-        """Whatever was sent, in order of its first send."""
+        """The sent requests, in order of first send."""
         return iter(self._sent.values())
 
     def waited_us(self, order: Order) -> int:
-        """How long its user waited for f+1 equal replies, or has so far, from the planned moment;
-        without the time in which the client's machine was down."""
+        """Time from a request's planned start until it is final (or now), less client downtime."""
         end_us = self.now_us if order.final_us is None else order.final_us
         stops = self._stops.get(order.client, ())
         return end_us - order.offered_us - _overlap(stops, order.offered_us, end_us)
 
     def finality(self, orders: Iterable[Order] | None = None) -> Finality:
-        """How long users waited (``waited_us``), for results or until now."""
+        """Percentiles of ``waited_us``, taking open requests into account."""
         took, waited = self._waits(self.orders.values() if orders is None else orders)
         if not took:
             return Finality()
@@ -148,7 +141,7 @@ class Demand:
         )
 
     def finality_over(self) -> tuple[str, ...]:
-        """Which values of ``finality`` are the longest wait so far, and not known yet."""
+        """The fields of ``finality`` that are only lower bounds."""
         took, waited = self._waits(self.orders.values())
         if not took:
             return ()
@@ -157,7 +150,7 @@ class Demand:
         return tuple(name for name, is_unknown in unknown.items() if is_unknown)
 
     def _waits(self, orders: Iterable[Order]) -> tuple[list[int], list[int]]:
-        """How long users waited for results, and how long others still wait; both sorted."""
+        """The sorted latencies of final requests, and the sorted ages of open ones."""
         took, waited = [], []
         for order in orders:
             if order.final_us is not None:
@@ -167,7 +160,7 @@ class Demand:
         return sorted(took), sorted(waited)
 
     def clients(self) -> tuple[ClientLine, ...]:
-        """Those that waited longest."""
+        """The clients that waited longest."""
         orders: dict[NodeId, list[Order]] = {}
         for order in self.orders.values():
             orders.setdefault(order.client, []).append(order)
@@ -186,8 +179,7 @@ class Demand:
         return tuple(sorted(found, key=lambda c: (-c.longest_us, c.id))[:MOST_CLIENTS])
 
     def owed(self) -> Iterator[tuple[int, int | None, bool]]:
-        """When the network owed somebody an answer: (from, until, whether it was given then), of
-        each request while its client was there to hear it; None: it owes it still."""
+        """Periods in which a running client awaited a reply: (start, end or None, answered)."""
         for order in self.sent():
             since_us = order.sent_us
             assert since_us is not None
@@ -201,7 +193,7 @@ class Demand:
                 yield since_us, end_us, order.final_us is not None
 
     def waits(self) -> dict[str, Wait]:
-        """What held requests up before they were sent, by reason."""
+        """Delays of requests before they were sent, by reason."""
         held: dict[str, list[int]] = {reason: [] for reason in REASONS}
         by_client: dict[NodeId, list[Order]] = {}
         for order in self.orders.values():
@@ -217,11 +209,11 @@ class Demand:
     def _held_up(
         self, orders: Sequence[Order], stops: Sequence[tuple[int, int]]
     ) -> Iterator[tuple[int, int, int]]:
-        """For each of one client's orders the times for ``REASONS``."""
+        """Splits the send delay of each of one client's requests into ``REASONS``."""
         number, first, room_us = 0, 0, 0
         for order in orders:
             number = order.number or number + 1
-            # It has room once everything a window before it is settled.
+            # A request fits the window once all requests a window before it are settled.
             while first < len(orders) and 0 < orders[first].number <= number - self._window:
                 earlier = orders[first]
                 settled_us = earlier.final_us or earlier.refused_us or NEVER_US
@@ -236,8 +228,8 @@ class Demand:
 
 
 def _within(took: Sequence[int], waited: Sequence[int], percent: int) -> int | None:
-    """The shortest time within which ``percent`` % were final, of all that had that much time
-    (nearest rank, if nothing is open); None if so many never were. Both are sorted."""
+    """The shortest time within which ``percent`` % of the requests observed for that long were
+    final, or None. Both inputs are sorted."""
     for place in range(max(0, -(-len(took) * percent // 100) - 1), len(took)):
         known = len(took) + len(waited) - bisect_left(waited, took[place])
         if (place + 1) * 100 >= percent * known:
@@ -250,14 +242,13 @@ def _overlap(stops: Iterable[tuple[int, int]], start_us: int, end_us: int) -> in
 
 
 def wait_of(times_us: list[int]) -> Wait:
-    """Sums up how long several requests waited, at least one."""
+    """Count, median and maximum of a non-empty list of waits."""
     times_us.sort()
     return Wait(requests=len(times_us), p50=times_us[(len(times_us) - 1) // 2], max=times_us[-1])
 
 
 def per_hour(moments_us: Sequence[int], until_us: int = 0) -> int | None:
-    """The rate of things that happened at these moments, from the first to the last, or until
-    ``until_us`` if somebody waited for more up to then; None if they don't make a rate."""
+    """The hourly rate from the first event to the last (or a later ``until_us``), if defined."""
     if len(moments_us) < 2:
         return None
     span_us = max(*moments_us, until_us) - min(moments_us)

@@ -1,9 +1,4 @@
-"""Finds leaders that signed two proposals for one slot.
-
-Validators notice that only if both come to one of them, and a leader takes care that they don't:
-it is deposed, and nobody in the run can say more than that it was slow. Yet each of those whom it
-told something has its signature. Held side by side, as an investigator would, they are the proof.
-"""
+"""Finds leaders that signed two proposals for one slot, even if no validator received both."""
 
 from __future__ import annotations
 
@@ -25,24 +20,22 @@ Slot = tuple[NodeId, int, int, int]
 
 
 class Equivocations:
-    """Listens to what hostile validators propose, until it can prove something of each."""
+    """Compares the proposals of Byzantine validators to collect evidence of equivocation."""
 
     def __init__(
         self,
         evidence: dict[tuple[NodeId, str], Misbehaviour | None],
         rules_of: Callable[[int], Rules | None],
     ) -> None:
-        """``evidence`` takes the proofs, by (culprit, kind). ``rules_of``: those of an epoch."""
+        """Adds proofs to ``evidence`` by (culprit, kind); ``rules_of`` takes an epoch."""
         self._evidence: Final = evidence
         self._rules_of: Final = rules_of
         self._first: Final[dict[Slot, Proposal]] = {}
 
     def listen(self, recorder: Recorder) -> None:
-        """Before the run."""
         recorder.subscribe(Proposed, self.on_record)
 
     def on_record(self, record: Proposed) -> None:
-        """Takes one record, in trace order."""
         proposal = record.proposal
         if self._evidence.get((record.node, _kind(proposal))) is not None:
             return
@@ -54,7 +47,7 @@ class Equivocations:
             del self._first[next(iter(self._first))]
 
     def _compare(self, slot: Slot, first: Proposal, second: Proposal) -> None:
-        """Only what it signed proves anything; a liar may send what nobody signed, too."""
+        """Records two conflicting proposals as evidence if both signatures are valid."""
         rules = self._rules_of(first.epoch)
         if rules is None or not rules.authentic(second):
             return

@@ -28,22 +28,22 @@ from scenarios.workload import Submission
 SAFETY_KINDS: Final = ("safety", "money")
 
 _ROUNDED: Final[dict[str, Callable[[int], str]]] = {DURATION: seconds, RATE: per_second}
-"""How people read a metric's value, by what it looks like."""
+"""Display formatters by type of metric."""
 
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):
-    """What came of a run, as far as expectations ask. Times in microseconds."""
+    """The results of a run that expectations are compared with; times in microseconds."""
 
     checks: tuple[CheckResult, ...]
     measures: Measures
     metrics: dict[str, int]
     """By the names of ``scenarios.metrics.METRICS``; what could not be measured is left out."""
     receipts: Iterable[Receipt]
-    """Of the agreed chain, in order."""
+    """The receipts of the agreed chain, in order."""
     submissions: Sequence[tuple[Submission, int]]
-    """All that was planned, each with its client's request number."""
+    """Every planned submission with its request number."""
     committees: Sequence[Committee]
-    """Of all epochs of the agreed chain, the first one first."""
+    """The committee of each epoch, in order."""
     balance: Callable[[str, str, str], int]
     """(account, asset, partition) -> minor units at the end."""
 
@@ -77,7 +77,7 @@ def exit_code(
     *,
     interrupted: bool = False,
 ) -> ExitCode:
-    """What the run's process ends with (docs/reference/commands.md, exit codes)."""
+    """The exit code of a run (docs/reference/commands.md)."""
     expect = scenario.expect
     codes = []
     if interrupted:
@@ -108,7 +108,7 @@ def _liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     expect = scenario.expect
     judged = any(check.judged for check in facts.checks if check.kind == "liveness")
     if expect.liveness == "recovers" and not judged:
-        return  # the network owed nobody anything
+        return  # no progress was required
     got = "stalls" if stalled(facts) else "recovers"
     progress = next((check for check in facts.checks if check.name == "liveness"), None)
     if expect.liveness == got == "recovers" and progress is not None and not progress.judged:
@@ -138,7 +138,7 @@ def _numbers(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 def _compared(
     facts: Facts, name: str, sign: str, bound: int, missing: str = "nothing measured"
 ) -> tuple[bool, str]:
-    """Whether a metric is known to keep to a bound, and what it is."""
+    """Whether a metric certainly satisfies a bound, and its formatted value."""
     value = facts.metrics.get(name)
     if value is None:
         return False, missing
@@ -148,8 +148,7 @@ def _compared(
 
 
 def _measured(name: str, value: int, bound: int) -> str:
-    """A metric's value as all other figures are told; exactly, if rounding would make it look
-    equal to a bound that it isn't."""
+    """Formats a metric, unrounded if rounding would make it look equal to the bound."""
     rounded = _ROUNDED.get(METRICS[name].value)
     if rounded is None or (value != bound and rounded(value) == rounded(bound)):
         return shown(name, value)
@@ -178,7 +177,7 @@ def _sometimes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def _coalitions(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """In every epoch that the agreed chain entered; the closest one is told."""
+    """Evaluates ``halt_alone_never`` over all epochs, reporting the closest one."""
     for role in scenario.expect.halt_alone_never:
         share = closest(role, facts.committees, roles_of(scenario))
         wanted = f"fewer than {share.needed} validators"
@@ -207,7 +206,7 @@ def _counts(wanted: ExpectReceipts, count: int) -> bool:
 
 
 def receipts_wanted(wanted: ExpectReceipts) -> str:
-    """How many, in words."""
+    """The expected number of receipts, as text."""
     if wanted.count is not None:
         return str(wanted.count)
     bounds = [("at least", wanted.min), ("at most", wanted.max)]
@@ -232,7 +231,7 @@ def _metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def _codes(_scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """The receipt of each submission whose author says what code it must get."""
+    """Compares each submission's ``expect_code`` with its receipt."""
     asked = {(s.party, number): s for s, number in facts.submissions if s.expect_code}
     if not asked:
         return

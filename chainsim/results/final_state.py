@@ -15,7 +15,7 @@ PARTITIONS = ("free", "reserved", "frozen")
 
 
 def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
-    """What the checks want to know at the end of a run."""
+    """Collects the final state of nodes, ledgers and clients for the checks."""
     ledgers = {
         host.id: ledger_status(node)
         for host in world.validators
@@ -35,7 +35,7 @@ def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
 
 
 def standings(world: World) -> dict[NodeId, NodeStatus]:
-    """Where each validator and observer stands."""
+    """The status of each validator and observer."""
     nodes: dict[NodeId, NodeStatus] = {}
     for host in world.validators:
         node, held = world.node(host.id), host.kept_most()
@@ -47,7 +47,7 @@ def standings(world: World) -> dict[NodeId, NodeStatus]:
 
 
 def node_status(validator: Validator, held: Mapping[str, int]) -> NodeStatus:
-    """Where a running validator stands; ``held`` as in ``NodeStatus``."""
+    """The status of a running validator; ``held`` is ``NodeStatus.held``."""
     view, active, executed, stable = validator.status()
     return NodeStatus(
         up=True,
@@ -67,7 +67,7 @@ def node_status(validator: Validator, held: Mapping[str, int]) -> NodeStatus:
 
 
 def ledger_status(validator: Validator) -> LedgerStatus:
-    """The money in its ledger."""
+    """The height and balances of a validator's ledger."""
     return LedgerStatus(height=validator.ledger.height, balances=_balances(validator.ledger))
 
 

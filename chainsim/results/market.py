@@ -27,13 +27,13 @@ from scenarios.units import PPM
 from scenarios.workload.days import Days
 
 PAID_IN_FULL: Final = "days_late"
-"""The result in whose presence a COUPON_PAY has paid the last holder."""
+"""The receipt field that shows that a COUPON_PAY has paid the last holder."""
 
 
 Owed = tuple[int, int | None, bool]
-"""(from when, until when somebody waited, whether an answer ended it)"""
+"""A client's wait for a reply: (start, end, whether a reply ended it)."""
 _COMES, _IS_SERVED, _GOES = 0, 1, 2
-"""What happens to who waits; at one moment in this order."""
+"""Events of a wait, in the order that breaks ties."""
 
 RECOVERIES_PER_DAY: Final = 12
 """The target is to be back within two hours of business time: a twelfth of a day."""
@@ -45,7 +45,7 @@ _COUNTED: Final[dict[str, tuple[str, str]]] = {
     "stranded_reservations": ("delivery-versus-payment", STRANDED),
     "unlicensed_acts": ("authority", ""),
 }
-"""What must be zero: the findings of a check, all or those of one category."""
+"""Measures that must be zero, each counting the findings of (check, category or "" for all)."""
 
 
 class Obligation(msgspec.Struct, frozen=True, kw_only=True):
@@ -82,7 +82,7 @@ def obligations(scenario: Scenario, genesis: Genesis, chain: Sequence[Block]) ->
 
 
 def late_coupon_days(scenario: Scenario, owed: Sequence[Obligation], end_us: int) -> int:
-    """Business days, begun ones counted whole, by which coupons were or still are late."""
+    """Total business days by which coupons were or still are late, each rounded up."""
     return sum(
         -(-late_us // scenario.calendar.day)
         for item in owed
@@ -121,11 +121,10 @@ def market(
     end_us: int,
     owed: Iterable[Owed] | None = None,
 ) -> dict[str, int]:
-    """All measures by name; ``spans`` are (wanted, final) of each transaction, in that order.
-    ``owed``: see ``Demand.owed``; None: from the first to the last moment of each span.
+    """The market measures that could be taken, by name; ``_us`` is virtual time.
 
-    Names that end in ``_us`` are virtual time, in ``_ppm`` parts per million; the others count.
-    What could not be measured is left out.
+    ``spans`` are each request's (offered, final) times. ``owed`` is ``Demand.owed``, and defaults
+    to the spans.
     """
     found = {
         name: _findings(checks, check, category) for name, (check, category) in _COUNTED.items()
@@ -177,20 +176,19 @@ def _day_ends(scenario: Scenario, at_us: int) -> int:
     return (at_us // scenario.calendar.day + 1) * scenario.calendar.day
 
 
-def _outages(patience_us: int, waits: Iterable[Owed], end_us: int) -> tuple[list[int], int]:
-    """Lengths of the times in which somebody waited and nobody was given anything, and the length
-    of the one that isn't over (or 0).
+def _outages(timeout_us: int, waits: Iterable[Owed], end_us: int) -> tuple[list[int], int]:
+    """The lengths of all outages, and of the one still in progress (or 0).
 
-    One begins ``patience_us`` after the last answer (or after the first who then waited came), and
-    ends with the next answer, when nobody waits any more, or with the run. They don't overlap.
+    An outage starts when clients have waited ``timeout_us`` without any reply. It ends with the
+    next reply, when no client waits any more, or with the run.
     """
     moments = [(since_us, _COMES) for since_us, _, _ in waits]
     moments += [(u, _IS_SERVED if served else _GOES) for _, u, served in waits if u is not None]
     waiting, silent_since_us, found = 0, 0, []
 
-    def heard(at_us: int) -> None:
-        if at_us - silent_since_us > patience_us:
-            found.append(at_us - silent_since_us - patience_us)
+    def end_silence(at_us: int) -> None:
+        if at_us - silent_since_us > timeout_us:
+            found.append(at_us - silent_since_us - timeout_us)
 
     for at_us, what in sorted(moments):
         if what == _COMES:
@@ -199,9 +197,9 @@ def _outages(patience_us: int, waits: Iterable[Owed], end_us: int) -> tuple[list
             continue
         waiting -= 1
         if what == _IS_SERVED or not waiting:
-            heard(at_us)
+            end_silence(at_us)
             silent_since_us = at_us
     over = len(found)
     if waiting:
-        heard(end_us)
+        end_silence(end_us)
     return found, sum(found[over:])

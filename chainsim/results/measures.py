@@ -1,9 +1,4 @@
-"""Figures of a run from its trace records alone (law 4). All are integers.
-
-One instance per run; it is a listener like the checks. What was submitted and became final,
-how long that took and where the time went, view changes, faults as they acted, and proofs of
-misbehaviour.
-"""
+"""Measures a run from its trace: transactions, latency, view changes, faults and misbehaviour."""
 
 from __future__ import annotations
 
@@ -29,7 +24,7 @@ STAGES: Final = ("wait and propose", "prepare", "commit and execute", "reply")
 
 
 class Measures:
-    """Listens to one run."""
+    """A trace subscriber that accumulates the measurements of one run."""
 
     def __init__(
         self,
@@ -38,18 +33,16 @@ class Measures:
         demand: Demand | None = None,
         protocol: Declaration | None = None,
     ) -> None:
-        """``honest``: those whose accusations count; None: everybody's. ``epochs`` grow with the
-        run; None: there is but one. ``demand`` isn't listening yet. Without ``protocol``: PBFT."""
+        """Only accusations by ``honest`` nodes count (None: all). ``demand`` must not be subscribed
+        yet. The defaults are a single epoch and PBFT."""
         self._protocol: Final = protocol or declaration_of(DEFAULT)
         self.demand: Final = demand or Demand()
-        """What users wanted, and when they had it."""
         self._honest = honest
         self._epochs = epochs
         self.views: set[tuple[int, int, int]] = set()
-        """(epoch, height, view) of views above 0 that somebody entered; the height only where views
-        are rounds."""
+        """(epoch, height, view) of entered views above 0; height is 0 unless views are rounds."""
         self._epoch: dict[str, int] = {}
-        """Of nodes that have come further than the first."""
+        """The epoch of each node that has left epoch 0."""
         self.codes: Counter[str] = Counter()
         self.evidence: dict[tuple[str, str], Misbehaviour | None] = {}
         """The first proof by (culprit, kind), in order of time."""
@@ -60,7 +53,6 @@ class Measures:
         self._faults: dict[int, list[FaultLine]] = {}
 
     def listen(self, recorder: Recorder) -> None:
-        """Has ``recorder`` tell all that is measured."""
         recorder.subscribe(Signed, self._on_proposed, (self._protocol.proposal.TYPE,))
         recorder.subscribe(Reached, self._on_prepared, ("prepared",))
         recorder.subscribe(Reached, self._on_view, ("new-view-entered",))
@@ -129,12 +121,12 @@ class Measures:
 
     @property
     def view_changes(self) -> int:
-        """How many new views were entered by at least one validator."""
+        """The number of new views that at least one validator entered."""
         return len(self.views)
 
     @property
     def transactions(self) -> Transactions:
-        """Submitted and final so far, by code."""
+        """Transaction counts so far."""
         final = self.codes.total()
         orders = self.demand.orders.values()
         return Transactions(
@@ -149,7 +141,7 @@ class Measures:
 
     @property
     def load(self) -> Load:
-        """What users wanted beside what came of it."""
+        """Offered, sent and final request rates, with queueing delays."""
         orders = self.demand.orders.values()
         now_us = self.demand.now_us
         unsent = any(order.open and order.sent_us is None for order in orders)
@@ -166,7 +158,7 @@ class Measures:
         )
 
     def _in_the_pool(self) -> Wait | None:
-        """From the first send to the first proposal of what was executed."""
+        """The wait of executed requests between their first send and their first proposal."""
         times_us = [
             proposed_us - order.sent_us
             for order in self.demand.sent()
@@ -178,8 +170,7 @@ class Measures:
 
     @property
     def spans(self) -> list[tuple[int, int | None]]:
-        """When each transaction was wanted and when it was final, in that order; without those that
-        never get a result."""
+        """(offered, final) times of each request, except those that will never get a result."""
         return [
             (order.offered_us, order.final_us)
             for order in self.demand.orders.values()
@@ -188,12 +179,11 @@ class Measures:
 
     @property
     def finality(self) -> Finality:
-        """How long users waited."""
         return self.demand.finality()
 
     @property
     def faults(self) -> tuple[FaultLine, ...]:
-        """As they acted, by their beginning."""
+        """The periods in which faults were active, by start time."""
         lines = [line for acts in self._faults.values() for line in acts]
         return tuple(sorted(lines, key=lambda line: line.from_us))
 

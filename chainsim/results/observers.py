@@ -1,4 +1,4 @@
-"""What light observers have proof of, read from the trace."""
+"""Counts the proofs that light observers verified, from the trace."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from consensus.types import Digest, NodeId, Sequence
 
 
 class _Watched:
-    """One observer; what it is shown again after a restart counts once."""
+    """One observer's verified proofs; a proof repeated after a restart counts once."""
 
     def __init__(self) -> None:
         self.height: Sequence = 0
@@ -52,22 +52,20 @@ class _Watched:
 
 
 class Watchers:
-    """Listens to a run, and counts for each light observer."""
+    """A trace subscriber that counts the verified proofs of each light observer."""
 
     def __init__(self, ids: frozenset[NodeId]) -> None:
         self._watched: Final = {id_: _Watched() for id_ in sorted(ids)}
 
     def listen(self, recorder: Recorder) -> None:
-        """Before the run; without light observers nothing is listened to."""
         if self._watched:
             recorder.subscribe(Proven, self.on_record)
             recorder.subscribe(Reached, self.on_record)
 
     def on_record(self, record: Record) -> None:
-        """Takes one record, in trace order."""
         if record.node in self._watched:
             self._watched[record.node].on_record(record)
 
     def lines(self) -> tuple[WatcherLine, ...]:
-        """One per observer, in order of id."""
+        """One summary row per observer, in order of id."""
         return tuple(watched.line(id_) for id_, watched in self._watched.items())

@@ -58,7 +58,7 @@ def _senders(refusals: Sequence[Receipt]) -> str:
 
 
 def _reason(refusals: Sequence[Receipt]) -> str:
-    """The code, how often, and the words of the first one."""
+    """The refusal code, its count, and the first receipt's detail."""
     code, words = refusals[0].code, _readable(refusals[0].detail)
     if len(refusals) == 1:
         return f"{code} ({words})" if words else code
@@ -66,7 +66,7 @@ def _reason(refusals: Sequence[Receipt]) -> str:
 
 
 def _readable(detail: str) -> str:
-    """The ledger's words, with money as people write it: it counts in paisa."""
+    """A receipt's detail with minor units formatted as amounts."""
     return _MINOR.sub(lambda found: show_amount(Amount(int(found[1]), found[2])), detail)
 
 

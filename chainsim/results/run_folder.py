@@ -1,8 +1,7 @@
-"""Where a run leaves its files, and how a run is found again.
+"""Creates, names and finds run folders.
 
-A folder is called NAME-SEED-DIGEST8 and is never overwritten: a repeat gets ``.2``. Since the
-digest is known only at the end, a run is written to a hidden folder beside it, which is given
-its name when the run is over; a run that dies leaves the hidden one, with what it got to.
+A folder is named NAME-SEED-DIGEST8 and never overwritten: a repeat gets ``.2``. A run writes to a
+hidden folder that is renamed once the digest is known; a killed run leaves the hidden one.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ SUMMARY: Final = "summary.json"
 TRACE: Final = "trace.jsonl.gz"
 CHAIN: Final = "chain.sqlite"
 GENESIS: Final = "genesis.json"
-"""Only of a deployed network, whose keys don't derive from the seed."""
+"""Written only for a deployed network, whose keys don't derive from the seed."""
 EVIDENCE: Final = "evidence"
 INPUTS: Final = "inputs"
 REPORT: Final = "report.html"
@@ -37,11 +36,11 @@ LAST: Final = "@last"
 DIGEST_DIGITS: Final = 8
 
 FORMAT: Final = 1
-"""Of all files of a folder together, as ``summary.json`` names it; the first ones name none."""
+"""The format version of a run folder, stored in ``summary.json``."""
 
 
 class RunNotFound(Refused):
-    """No run, or more than one, answers to what was asked for; the message says which."""
+    """No run, or more than one, matches the given name."""
 
 
 class Unwritable(Refused):
@@ -49,7 +48,7 @@ class Unwritable(Refused):
 
 
 def run_name(scenario: str, seed: int, digest: str) -> str:
-    """``quick-7-0a1b2c3d``."""
+    """The name of a run's folder, such as ``quick-7-0a1b2c3d``."""
     return f"{scenario}-{seed}-{digest[:DIGEST_DIGITS]}"
 
 
@@ -87,10 +86,7 @@ def finish(folder: Path, name: str) -> Path:
 
 
 def keep_inputs(folder: Path, files: Iterable[Path]) -> None:
-    """Copies the files that a run's scenario was made of; of one name the later ones are numbered.
-
-    Raises ``OSError``.
-    """
+    """Copies a scenario's input files, numbering duplicate names. Raises ``OSError``."""
     for number, file in enumerate(files, start=1):
         target = folder / INPUTS / file.name
         target.parent.mkdir(exist_ok=True)
@@ -100,10 +96,9 @@ def keep_inputs(folder: Path, files: Iterable[Path]) -> None:
 
 
 def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path:
-    """The folder of a run: a path, a unique prefix of a name in ``runs``, or ``@last``. A prefix
-    means another run than those that are ``taken``, if there is one.
+    """Resolves a path, a unique name prefix or ``@last``; a prefix prefers runs not in ``taken``.
 
-    Raises ``RunNotFound``, also where nobody may look, and for a format that isn't known.
+    Raises ``RunNotFound``, also for an unreadable folder or an unknown format.
     """
     try:
         folder = _found(argument, runs, taken)
@@ -114,7 +109,7 @@ def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path
 
 
 def _refuse_newer(folder: Path) -> None:
-    """A summary that is missing or damaged is for the commands that need it."""
+    """Rejects a newer folder format; ignores a missing or damaged summary."""
     try:
         summary = json.loads((folder / SUMMARY).read_bytes())
     except (OSError, ValueError, RecursionError):
@@ -171,7 +166,7 @@ def _last(runs: Path) -> Path:
 
 
 def _finished_at(folder: Path) -> tuple[int, str]:
-    """When its summary (or, of an interrupted one, its scenario) was written."""
+    """Sort key: the modification time of a run's summary, or else of its scenario."""
     summary = folder / SUMMARY
     written = summary if summary.exists() else folder / SCENARIO
     return written.stat().st_mtime_ns, folder.name

@@ -22,21 +22,21 @@ from nodes.ledger.receipts import Receipt
 
 
 class RunResult(msgspec.Struct, frozen=True, kw_only=True):
-    """What a run came to; times in microseconds of virtual time."""
+    """The outcome of a run; times in microseconds of virtual time."""
 
     ended: Ending
     digest: str
-    """Of the milestone stream, in hexadecimal."""
+    """The hash of the milestone stream, in hexadecimal."""
     virtual_time_us: int
     height: int
-    """Of the agreed chain."""
+    """The height of the agreed chain."""
     end: RunEnd
     state_root: bytes
     """At ``height``."""
     messages: MessageCounts
     measures: Measures
     watchers: tuple[WatcherLine, ...]
-    """What light observers had proven to them."""
+    """One row per light observer."""
     metrics: dict[str, int]
     market: dict[str, int]
     """See ``chainsim.results.market``."""
@@ -46,11 +46,11 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True):
     expectations: tuple[ExpectationLine, ...]
     exit_code: ExitCode
     epochs: tuple[tuple[Height, Committee], ...]
-    """The first height of each epoch of the agreed chain, and who decides from there on."""
+    """The first height and the committee of each epoch."""
     beside: Baseline | None = None
-    """The run and the undisturbed one, if the scenario asks for it."""
+    """The comparison with a fault-free run, if the scenario asks for it."""
     settling_us: int = 0
-    """How long the run went on after its time was up, to settle what was open."""
+    """Time that the run continued past its duration to settle open requests."""
     world: WorldKind = "simulated"
     resources: tuple[ResourceUse, ...] = ()
     """The load on CPUs, links and disks, settling time included; empty for real processes."""
@@ -62,7 +62,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Receipts:
-    """All receipts of a chain, which is read anew each time that they are gone through."""
+    """A re-iterable view of all receipts of a chain."""
 
     def __init__(self, chain: Sequence[Block]) -> None:
         self._chain: Final = chain
@@ -87,10 +87,7 @@ def metrics_of(
     market: dict[str, int],
     virtual_time_us: int,
 ) -> dict[str, int]:
-    """The metrics that expectations may name, of ``scenarios.metrics``; times in microseconds.
-
-    One that the run gives no figure for, like the finality of nothing, is missing.
-    """
+    """The values of ``scenarios.metrics`` that could be measured; times in microseconds."""
     transactions = measures.transactions
     finality = measures.finality
     settled = sum((r.type, r.code) == ("DVP_SETTLE", "OK") for r in receipts_of(chain))

@@ -1,4 +1,4 @@
-"""Who had a seat in the committee, between which heights, and each one's final state."""
+"""The membership periods and final state of each validator."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from scenarios.schema import Scenario, Validator, ledger_nodes
 def lines(
     scenario: Scenario, epochs: Iterable[tuple[Sequence, Committee]], end: RunEnd
 ) -> tuple[NodeLine, ...]:
-    """Validators in proposer order, then who joined; ``epochs`` with the first height of each."""
+    """Summary rows for the initial validators, then later ones; ``epochs`` gives first heights."""
     known = {node.id: node for node in ledger_nodes(scenario)}
-    # A script can seat a party that runs no node.
-    nobody = NodeStatus(up=False, view=0, active=False, executed=0)
+    # A script can add a validator that runs no node.
+    absent = NodeStatus(up=False, view=0, active=False, executed=0)
     found = []
     for id_, held in terms(epochs).items():
         node = known.get(id_) or Validator(id=id_, city="")
-        status = end.nodes.get(id_, nobody)
+        status = end.nodes.get(id_, absent)
         found.append(
             NodeLine(
                 id=id_,
@@ -38,10 +38,7 @@ def lines(
 
 
 def terms(epochs: Iterable[tuple[Sequence, Committee]]) -> dict[NodeId, tuple[Term, ...]]:
-    """Everybody's times in office, by who came first.
-
-    Who only gets another key at the end of an epoch keeps its seat.
-    """
+    """Each validator's membership periods, in joining order. A key rotation doesn't end one."""
     found: dict[NodeId, tuple[Term, ...]] = {}
     sitting: tuple[NodeId, ...] = ()
     for height, committee in epochs:

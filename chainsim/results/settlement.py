@@ -1,4 +1,4 @@
-"""What a chain settled, from its receipts: DvP instructions, auctions with published figures."""
+"""Summarises the DvP trades and auctions of a chain from its receipts."""
 
 from __future__ import annotations
 
@@ -50,12 +50,12 @@ MINOR_PER_MILLION: Final = 100_000_000
 
 
 def cancelled_by(receipt: Receipt) -> int:
-    """How many trades of others a transaction has cancelled."""
+    """The number of trades that a transaction cancelled as a side effect."""
     return sum(name == "dvp" for name, _ in receipt.data) if receipt.type in CANCELLING else 0
 
 
 def settlement(scenario: Scenario, blocks: Iterable[Block]) -> Settlement:
-    """What the blocks of a chain (in order of height) settled."""
+    """Summarises the DvP trades and auctions in ``blocks``, given in order of height."""
     steps: Counter[str] = Counter()
     auctions: list[Receipt] = []
     for receipt in receipts_of(blocks):  # once: there may be a million
@@ -94,7 +94,7 @@ def _auction(report: AuctionReport, log: str) -> Auction:
 
 
 def _standing(report: AuctionReport) -> str:
-    """How far an auction got, and when it was settled or should have been."""
+    """An auction's status and settlement date, for display."""
     if report.status == "SETTLED":
         return f"settled {report.settlement_date}"
     return f"{report.status.lower()}, not settled (due {report.settlement_date})"
@@ -107,7 +107,7 @@ def _published(log: str) -> dict[int, dict[str, str]]:
 
 
 def _row(row: Row, published: dict[str, str]) -> AuctionRow:
-    # Somebody else's bid may have the same reference: only the logged one has logged figures.
+    # Another bid may reuse the number; only the logged bid has published figures.
     same = published.get("bid_amount_pkr_m") == str(row.bid_amount_pkr_m) and published.get(
         "bid_price_per_100"
     ) == str(row.bid_price_per_100)
@@ -129,7 +129,7 @@ def _row(row: Row, published: dict[str, str]) -> AuctionRow:
 
 
 def _unpriced(bid: NonCompetitive) -> AuctionRow:
-    """A bid that pays what the others come to."""
+    """The row of a non-competitive bid, which pays the average price."""
     return AuctionRow(
         bid=str(bid.bid_no),
         bidder=bid.dealer,

@@ -22,11 +22,11 @@ Ending = Literal["settled", "duration", "interrupted", "failed"]
 MOST_CLIENTS: Final = 10
 
 IGNORED: Final = "ignore"
-"""What ``expect.safety`` and ``expect.liveness`` say if neither outcome is asked for."""
+"""The value of ``expect.safety`` or ``expect.liveness`` that accepts either outcome."""
 
 
 class Messages(msgspec.Struct, frozen=True, kw_only=True):
-    """Counted per receiver; ``by_type`` are those sent."""
+    """Message counts, one per receiver; ``by_type`` counts sent messages."""
 
     sent: int
     delivered: int
@@ -35,25 +35,23 @@ class Messages(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Transactions(msgspec.Struct, frozen=True, kw_only=True):
-    """``failed`` are final with another code than OK; ``by_code`` counts the final ones."""
+    """Transaction counts; ``failed`` are final but not OK, and ``by_code`` covers all final."""
 
     submitted: int
     final: int
     failed: int
     by_code: dict[str, int]
     offered: int = 0
-    """What users wanted done by then; ``submitted`` of it were sent."""
+    """Requests that were due by the end of the run, sent or not."""
     open: int = 0
-    """Of those offered: whose users still wait."""
+    """Offered requests that still await a result."""
     without_result: dict[str, int] = {}
-    """Of those offered: whose users will never hear, by reason (record ``refused``)."""
+    """Offered requests that will never get a result, by reason."""
 
 
 class Finality(msgspec.Struct, frozen=True, kw_only=True):
-    """From the moment at which a request was due, by its plan, to f+1 equal replies: the time
-    within which so many of those were final that had as much time; ``max`` is the longest wait,
-    over or not. Time in which the client's own machine was down doesn't count. None if nothing
-    became final."""
+    """Latency from a request's planned time to f+1 equal replies, less client downtime. Open
+    requests count with their age so far. All None if nothing became final."""
 
     p50: int | None = None
     p99: int | None = None
@@ -61,31 +59,26 @@ class Finality(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Wait(msgspec.Struct, frozen=True, kw_only=True):
-    """How long requests were held up for one reason, in microseconds."""
+    """The number of requests delayed for one reason, and their delays in microseconds."""
 
     requests: int
-    """How many."""
     p50: int
     max: int
 
 
 class Load(msgspec.Struct, frozen=True, kw_only=True):
-    """What users wanted beside what came of it. Rates are those between the first and the last
-    such moment, or to the end if any is still to come, faults and pauses included; None of fewer
-    than two."""
+    """Offered, sent and final request rates, from the first event to the last (or to the end of the
+    run if more are pending); None with fewer than two events."""
 
     offered_per_hour: int | None = None
-    """By plan."""
     sent_per_hour: int | None = None
     final_per_hour: int | None = None
     waits_us: dict[str, Wait] = {}
-    """By reason. Before a request is sent: client-down, request_window (as many of its client's
-    are open as the ledger tells apart), client-cpu; then pool: until a batch holds it."""
+    """Delays by reason: client-down, request_window, client-cpu, and pool (sent, not proposed)."""
 
 
 class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
-    """A property and whether it holds. If it wasn't ``judged``, since the run gave it nothing to
-    judge, ``ok`` is true and means nothing, and ``detail`` says why."""
+    """A check's verdict. Unless ``judged``, ``ok`` is vacuously true and ``detail`` says why."""
 
     name: str
     kind: str
@@ -93,7 +86,7 @@ class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
     detail: str
     judged: bool = True
     categories: tuple[str, ...] = ()
-    """The classes of its failures, where it tells several apart (``no-quorum``, ``starvation``)."""
+    """The categories of the check's failures, such as ``no-quorum``."""
 
 
 class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -106,7 +99,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def asked(self) -> bool:
-        """False of what the scenario ignores: ``got`` is told, and counts for nothing."""
+        """False if the scenario ignores this outcome, which is then only reported."""
         return self.wanted != IGNORED
 
 
@@ -131,7 +124,7 @@ class Figure(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class AuctionRow(msgspec.Struct, frozen=True, kw_only=True):
-    """One bid: who, how much at which price, what was allotted, and what follows from it."""
+    """One bid, with its allotment and computed figures."""
 
     bid: str
     bidder: str
@@ -142,7 +135,7 @@ class AuctionRow(msgspec.Struct, frozen=True, kw_only=True):
     outcome: str = ""
     """bid, rejected, allotted, settled or lapsed."""
     reason: str = ""
-    """Code for which it lapsed: E_FUNDS if the cash was missing."""
+    """The code for which the bid lapsed, such as E_FUNDS."""
 
 
 class Auction(msgspec.Struct, frozen=True, kw_only=True):
@@ -152,23 +145,23 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     title: str
     state: str
     source: str
-    """Whose figures are beside ours; empty if nobody's."""
+    """The source of the published figures; empty if there are none."""
     rows: tuple[AuctionRow, ...]
     totals: dict[str, str] = {}
 
     @property
     def compared(self) -> int:
-        """How many figures have a published one beside them."""
+        """The number of figures that have a published counterpart."""
         return sum(f.equal is not None for row in self.rows for f in row.figures.values())
 
     @property
     def differing(self) -> int:
-        """How many of those differ."""
+        """The number of figures that differ from the published ones."""
         return sum(f.equal is False for row in self.rows for f in row.figures.values())
 
 
 class Settlement(msgspec.Struct, frozen=True, kw_only=True):
-    """What the ledger settled: DvP instructions by state, and auctions."""
+    """Settlement results: DvP instructions by state, and auctions."""
 
     dvp: dict[str, int] = {}
     auctions: tuple[Auction, ...] = ()
@@ -177,15 +170,14 @@ class Settlement(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Term(msgspec.Struct, frozen=True, kw_only=True):
-    """A time with a seat in the committee: the first and the last height that it had a vote on;
-    ``until_height`` is None if it has its seat at the end."""
+    """The heights during which a node was a validator; ``until_height`` is None if it still is."""
 
     from_height: int
     until_height: int | None = None
 
 
 class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
-    """Where somebody stands at the end who had a seat in the committee at any time."""
+    """The final state of a node that was a validator at any time."""
 
     id: str
     role: str
@@ -199,7 +191,7 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def came_and_went(self) -> str:
-        """When it joined or left, in words; empty if it had its seat all the time."""
+        """Text saying when the validator joined or left; empty if it did neither."""
         words = []
         for term in self.terms:
             if term.from_height > 1:
@@ -210,7 +202,7 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class FirstViolation(msgspec.Struct, frozen=True, kw_only=True):
-    """The earliest breach; ``meaning`` is for people."""
+    """The earliest violation of a run; ``meaning`` explains it in plain words."""
 
     check: str
     at_us: int
@@ -220,30 +212,30 @@ class FirstViolation(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
-    """A fault as it acted; ``until_us`` is None if it never ended."""
+    """One active period of a fault; ``until_us`` is None if it never ended."""
 
     kind: str
     nodes: tuple[str, ...]
     from_us: int
     until_us: int | None = None
     index: int = 0
-    """Its place among the scenario's faults."""
+    """The index in the scenario's faults."""
     groups: tuple[tuple[str, ...], ...] = ()
-    """Of a partition: who was cut off from whom, as the scenario names them."""
+    """The sides of a partition, as the scenario names them."""
     behaviour: str = ""
-    """Of hostile nodes: what they did."""
+    """The Byzantine behaviour, if any."""
     touched: dict[str, int] = {}
-    """How much of what went otherwise because of it."""
+    """Counts of the fault's effects, by kind."""
     nothing: str = ""
-    """Why it did nothing; empty if it did something."""
+    """The reason why the fault had no effect; empty if it had one."""
     began: bool = True
-    """False if it never did; then both times are those of the run's end."""
+    """False if the fault never started; both times are then the run's end."""
     hostile: bool = False
-    """Whether its nodes lie because of it, or lose what they acknowledged."""
+    """Whether the fault makes its nodes count as Byzantine."""
 
     @property
     def who(self) -> str:
-        """``a, b``, or of a partition ``a, b | c``."""
+        """The affected nodes: ``a, b``, or ``a, b | c`` for a partition."""
         return " | ".join(", ".join(group) for group in self.groups or (self.nodes,))
 
     @property
@@ -254,13 +246,13 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def period(self) -> tuple[str, str]:
-        """From when and until when, for people."""
+        """The start and end, formatted for display."""
         until = "the end" if self.until_us is None else seconds(self.until_us)
         return (seconds(self.from_us), until) if self.began else ("never", "")
 
 
 class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
-    """What a light observer had proven to it, up to ``height``; each thing counts once."""
+    """Counts of the distinct proofs that a light observer verified up to ``height``."""
 
     id: str
     height: int
@@ -268,27 +260,25 @@ class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
     balances: int
     committee_changes: int
     liars: tuple[str, ...] = ()
-    """Validators that it caught with a wrong answer."""
+    """Validators that sent the observer an invalid answer."""
     skipped: int = 0
-    """Blocks that it believes without having seen their headers, and so their receipts."""
+    """Blocks whose headers and receipts the observer did not see."""
     stopped: str = ""
-    """Why it went no further; empty if it did."""
+    """The reason why the observer stopped; empty if it didn't."""
 
 
 class ClientLine(msgspec.Struct, frozen=True, kw_only=True):
-    """How one client was served."""
+    """One client's counts of offered and open requests, and its longest wait."""
 
     id: str
     offered: int
-    """What its user wanted done."""
     open: int
-    """Of that: what its user still waits for."""
     longest_us: int
     """The longest wait, over or not, as in ``Finality``."""
 
 
 class Pace(msgspec.Struct, frozen=True, kw_only=True):
-    """How well clients were served, of what the workload sends (not of what a fault sends)."""
+    """Throughput and latency of the workload's requests, excluding those that faults send."""
 
     submitted: int
     final: int
@@ -297,7 +287,7 @@ class Pace(msgspec.Struct, frozen=True, kw_only=True):
     finality_us: Finality
     view_changes: int
     offered: int = 0
-    """By plan: ``submitted`` of it were sent."""
+    """Requests that were due, sent or not."""
 
 
 class Baseline(msgspec.Struct, frozen=True, kw_only=True):
@@ -306,11 +296,11 @@ class Baseline(msgspec.Struct, frozen=True, kw_only=True):
     disturbed: Pace
     undisturbed: Pace
     digest: str
-    """Of the undisturbed run."""
+    """The digest of the fault-free run."""
 
 
 class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
-    """Everything that a finished (or interrupted) run has to say."""
+    """The summary of a finished or interrupted run, as stored in ``summary.json``."""
 
     scenario: str
     seed: int
@@ -341,18 +331,16 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """Medians of the steps of an ordered transaction, in their order."""
     watchers: tuple[WatcherLine, ...] = ()
     beside: Baseline | None = None
-    """If the scenario asks for it (``expect.beside``)."""
+    """The comparison with a fault-free run, if ``expect.beside`` is set."""
     settling_us: int = 0
-    """How long the run went on after its duration, to settle what was open. Of that time only
-    safety, money and liveness are judged; all else is as it was at the end of the duration."""
+    """Time run past the duration, during which only safety, money and liveness are checked."""
     load: Load = Load()
     clients: tuple[ClientLine, ...] = ()
-    """Those that waited longest, at most ``MOST_CLIENTS``, the longest wait first."""
+    """Up to ``MOST_CLIENTS`` clients, the longest wait first."""
     format: int = FORMAT
-    """Of the run folder; summaries of the first releases have none, and are of format 1."""
+    """The run folder's format version; a summary without one has format 1."""
     finality_over: tuple[str, ...] = ()
-    """Those values of ``finality_us`` that are the longest wait so far, as too few requests were
-    final: the true value is higher."""
+    """The fields of ``finality_us`` that are only lower bounds, because requests are open."""
     protocol: str = DEFAULT
     """``consensus.protocol`` of the scenario."""
     world: WorldKind = "simulated"
@@ -363,12 +351,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def effective_faults(self) -> list[FaultLine]:
-        """Those that did something: pictures show no others."""
+        """The faults that had an effect; charts show only these."""
         return [fault for fault in self.faults if not fault.nothing]
 
     def waits(self) -> dict[str, str]:
-        """What nodes wait for that aren't level or are between views; if the network stalls, what
-        all of them wait for. By name."""
+        """The blocking condition of each lagging or view-changing node; in a stall, of all."""
         top = max((node.height for node in self.nodes), default=0)
         stalls = any(check.kind == "liveness" and not check.ok for check in self.checks)
         return {
@@ -378,7 +365,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         }
 
     def finality(self, name: str) -> str:
-        """A value of ``finality_us``, for people."""
+        """A field of ``finality_us``, formatted for display."""
         value = getattr(self.finality_us, name)
         return f"over {seconds(value)}" if name in self.finality_over else seconds(value)
 

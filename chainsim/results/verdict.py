@@ -1,4 +1,4 @@
-"""What a run came to, in one line: a pure function of its summary."""
+"""Derives the one-line verdict of a run from its summary."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ VERDICTS: Final[dict[int, str]] = {
 """By exit code."""
 
 FAILURES: Final = {"violated": "safety is violated", "stalls": "the network stalls"}
-"""Of what can come of ``expect.safety`` and ``expect.liveness``, what is bad, in words."""
+"""Display text for the failing outcomes of ``expect.safety`` and ``expect.liveness``."""
 
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "disk": "disk"}
 """Display names of the resources."""
 
 STEP: Final = re.compile(r"workload\[\d+\]\.steps\[\d+\] ")
-"""How the name of a script step's expectation begins."""
+"""Matches the name of a script step's expectation."""
 
 
 def verdict(summary: RunSummary) -> str:
-    """What it came to, in one line."""
+    """The closing line of a run: its outcome, and counts of checks and expectations."""
     words = VERDICTS.get(summary.exit_code, f"exit code {summary.exit_code}")
     checks = [check for check in counted(summary) if check.judged]
     held = sum(check.ok for check in checks)
@@ -67,7 +67,7 @@ def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
 
 
 def _as_expected(summary: RunSummary) -> str:
-    """Of a run whose checks fail and that exits with 0: what it was asked, and what it wasn't."""
+    """The verdict of a run whose failed checks are expected or ignored by the scenario."""
     got = {line.got: line.asked for line in summary.expectations if line.got in FAILURES}
     unasked = " and ".join(FAILURES[what] for what in got if not got[what])
     if not unasked:
@@ -77,7 +77,7 @@ def _as_expected(summary: RunSummary) -> str:
 
 
 def counted(summary: RunSummary) -> tuple[CheckLine, ...]:
-    """The checks that count. Of a run that was cut short nobody expects what was still to come."""
+    """The checks that count for the verdict; coverage doesn't in an interrupted run."""
     whole = summary.ended != "interrupted"
     return tuple(check for check in summary.checks if whole or check.kind != "coverage")
 

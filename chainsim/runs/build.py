@@ -1,11 +1,4 @@
-"""Builds a simulation from a scenario: nodes, world, checks and recorder.
-
-    simulation = build(load("quick"))
-    result = simulation.run()
-
-``Simulation`` holds a world full of nodes, the planned submissions and faults, and the
-listeners (checks, measures, the chain's receipts). It can be run once.
-"""
+"""Builds a single-use simulation from a scenario: ``build(load("quick")).run()``."""
 
 from __future__ import annotations
 
@@ -52,11 +45,11 @@ SETTLING_ROUNDS: Final = 200
 """After its duration and its faults, a run is given up as not judged once it has sent
 ``SETTLING_MESSAGES``, and this many all-to-all rounds, without a request becoming final."""
 REAL_FSYNC_US: Final = 100_000
-"""What checks take a real fsync to last on a busy machine, whatever the scenario says of disks."""
+"""The fsync time that checks assume for real processes on a busy machine."""
 
 
 class Reading(NamedTuple):
-    """Where everything stood at one moment."""
+    """A snapshot of node states and message counts."""
 
     at_us: int
     end: RunEnd
@@ -77,9 +70,8 @@ class Simulation(Setup):
         world: MakeWorld = World,
         genesis: Genesis | None = None,
     ) -> None:
-        """``hostile``: the validators that are so at some time; None: to be found out.
-        ``further``: checks of ``chainsim.checks.ON_REQUEST`` besides all others. With another
-        ``world`` than the simulated one it only judges: see ``judge``."""
+        """``hostile`` names the Byzantine validators (None: derive them); ``further`` adds checks
+        from ``ON_REQUEST``. With a ``world`` that isn't simulated, use only ``judge``."""
         super().__init__(scenario, recorder, world, genesis)
         self.recorder: Final = recorder
         self.memo: Final = memo
@@ -104,7 +96,7 @@ class Simulation(Setup):
         self._chain: Final = AgreedChain()
         self._progress: Callable[[Progress], None] | None = None
         self._closing: Reading | None = None
-        """When the time was up. None: the run didn't have to go on after its time."""
+        """The snapshot at the end of the measured run; None unless the run continued."""
         self._finals, self._give_up_at = -1, 0
         """While settling: the requests final so far, and the message count that ends the run."""
         self.suite.listen(recorder)
@@ -114,10 +106,9 @@ class Simulation(Setup):
         recorder.subscribe(Executed, self._keep_block)
 
     def run(self, progress: Callable[[Progress], None] | None = None) -> RunResult:
-        """Runs to the end: no work left, or the scenario's duration; then settles what is open.
+        """Runs until no work is left or the duration ends, then settles open requests.
 
-        What ``progress`` raises comes through; ``finish("interrupted")`` then tells what was
-        done so far.
+        Exceptions from ``progress`` propagate; ``finish("interrupted")`` gives a partial result.
         """
         self._progress = progress
         self.world.go_ahead()
@@ -125,14 +116,12 @@ class Simulation(Setup):
         return self.conclude()
 
     def settled(self) -> bool:
-        """No work is left: what was submitted is final, all are level, and no fault is to come."""
+        """Whether all requests are final, all nodes have caught up and no fault is pending."""
         return self.world.settled() and not self.suite.is_waiting()
 
     def conclude(self) -> RunResult:
-        """Judges a run that is over. If its time was up before everything was decided, it goes on
-        for that alone: nothing is submitted, no fault begins, and what is measured or expected is
-        as it was when the time was up; only safety, money and liveness are still watched. So it
-        does, with nothing left to do, while a validator may still come back to the others."""
+        """Ends the measured run and returns its result. While a verdict is undecided, the run
+        continues without new load, and only safety, money and liveness are checked."""
         settled = self.settled()
         self.world.close()
         if not settled or self._wants_more():
@@ -170,8 +159,7 @@ class Simulation(Setup):
         same.world.run(self.scenario.duration, stop=same.settled)
 
     def finish(self, ended: Ending) -> RunResult:
-        """Judges the run as it stands. Call once; if the scenario has another run beside it, that
-        is run now, and what ``progress`` raises comes through."""
+        """Judges the run as it stands, after running its baseline if it has one. Call once."""
         if ended == "interrupted":
             self.world.tell_faults()
         baseline = self._baseline() if ended != "interrupted" else None
@@ -186,9 +174,8 @@ class Simulation(Setup):
         baseline: Baseline | None = None,
         instead: Sequence[CheckResult] = (),
     ) -> RunResult:
-        """The result of the run that the recorder was told. ``closing`` is what is measured, when
-        the time was up; ``last`` is when it had settled. ``instead``: verdicts that replace those
-        of its own checks."""
+        """Builds the result from the snapshots before (``closing``) and after (``last``) settling.
+        ``instead`` overrides the verdicts of the checks that it names."""
         at_us, end, messages = closing
         given = {check.name: check for check in instead}
         concluded = self.world.closed and ended != "interrupted"
@@ -248,8 +235,7 @@ class Simulation(Setup):
         )
 
     def _numbered(self) -> list[tuple[Submission, int]]:
-        """The plan, with the numbers that clients really gave: one that lost its disk takes others,
-        and what was never sent has none (it gets a negative one here)."""
+        """Planned submissions with their actual request numbers; negative if never sent."""
         orders = self.measures.demand.orders
         numbered = []
         for submission, ticket in self.plan:
@@ -258,7 +244,7 @@ class Simulation(Setup):
         return numbered
 
     def pace(self) -> Pace:
-        """How well the workload was served so far; what faults submit doesn't count."""
+        """The workload's throughput and latency so far, excluding requests that faults send."""
         requests = (
             (self.nodes.client_of(submission.party), number)
             for submission, number in self.plan
@@ -275,22 +261,22 @@ class Simulation(Setup):
         return Baseline(disturbed=self.pace(), undisturbed=other.pace(), digest=result.digest)
 
     def discard(self) -> None:
-        """Gives the memory of a finished run back at once; only its result can be used then."""
+        """Frees the memory of a finished run; only its result stays usable."""
         self.world.discard()
         self.recorder.forget_subscribers()
 
     def honest_clients(self) -> Mapping[NodeId, str]:
-        """Those whose records the checks can rely on, each with its party."""
+        """Maps each honest client node to its party."""
         attacking = hostile_parties(self.scenario)
         return {node: party for node, party in self.clients.items() if party not in attacking}
 
     def _memo_of(self, id_: NodeId) -> Memo | None:
-        """Who is ever hostile may look at what honest validators made of a block, and no more."""
+        """The execution cache for a validator; read-only for a Byzantine one."""
         memo = self.memo
         return memo if memo is None or id_ in self.context.honest else memo.reader()
 
     def _rules_of(self, epoch: int) -> Rules | None:
-        """What signed messages of an epoch are held against; None: it isn't known yet."""
+        """The rules for verifying an epoch's signed messages; None for an unknown epoch."""
         committees = {committee.epoch: committee for committee in self.epochs.all()}
         if epoch not in committees:
             return None
@@ -300,7 +286,7 @@ class Simulation(Setup):
         return public_rules(self.genesis.hash, committees[epoch], before, window, verifier, kinds)
 
     def _keep_block(self, record: Executed) -> None:
-        """Honest validators execute the same blocks (agreement's business): the first is kept."""
+        """Stores the first block that an honest validator executes at each height."""
         block = record.block
         if block is None or record.node not in self.context.honest:
             return
@@ -316,12 +302,11 @@ def build(
     plain: bool = False,
     further: Sequence[str] = (),
 ) -> Simulation:
-    """A simulation of a scenario that ``scenarios.loader`` made; ``recorder`` gets its trace.
+    """Builds a simulation of a loaded scenario; ``recorder`` receives its trace.
 
-    ``memoise``: each block is executed once, and its outcome shared by all honest validators; a
-    run is the same, only faster. Not for code that may be wrong in what it makes of a state.
-    ``plain``: every message goes the long way (``World.plain``), as it does with planted bugs.
-    ``further``: checks to be had on request, like ``("specification",)``.
+    ``memoise`` executes each block once for all honest validators, which is faster but can hide
+    execution bugs. ``plain`` disables the fast path for messages, as mutants do. ``further`` names
+    optional checks, such as ``("specification",)``.
     """
     memo = ExecutionMemo() if memoise else None
     simulation = Simulation(scenario, recorder or Recorder(), memo=memo, further=further)

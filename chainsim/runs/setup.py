@@ -29,7 +29,7 @@ MakeWorld = Callable[[WorldSettings, Recorder, Declaration], World]
 
 
 class Setup:
-    """A world full of nodes, in which nothing is scheduled yet."""
+    """A world populated with a scenario's nodes, with nothing scheduled yet."""
 
     def __init__(
         self,
@@ -46,18 +46,16 @@ class Setup:
         self.spec: Final = chain_spec(scenario, self.genesis, self.verifier)
         self.parameters: Final = self.spec.parameters
         self.plan: Final = tuple(number(submissions(scenario, self.genesis, self.keys)))
-        """Every submission with its user's ticket: the request number that its client will give it,
-        unless that loses its disk or refuses something."""
+        """Every submission with its ticket, which normally becomes its request number."""
         self.world: Final = world(world_settings(scenario), recorder, self.spec.declared)
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         self.clients: Final = self.nodes.add_to(self.world, [s for s, _ in self.plan])
-        """Client node -> the party that it speaks for."""
+        """Maps each client node to its party."""
         self.world.adversary = self._adversary
         self.world.intruder = self._intruder
 
     def _adversary(self, id_: NodeId, behaviour: str, options: Options, draws: Draws) -> Disguise:
-        """A disguise of ``nodes.byzantine`` with its own validator's keys only, and with those of
-        its coalition if the scenario says that it colludes (law 5)."""
+        """Builds a Byzantine behaviour that has only its validator's or its coalition's keys."""
         members = options.members if behaviour == COALITION else ()
         attacker = Attacker(
             id=id_,
@@ -76,13 +74,13 @@ class Setup:
         return disguise(behaviour, attacker, partial(self.nodes.validator, id_))
 
     def _keys_of(self, id_: NodeId) -> tuple[Signer, ...]:
-        """Those that a validator holds now, the oldest first."""
+        """A validator's current signing keys, oldest first."""
         return self.nodes.key_rings[id_].held
 
     def _intruder(
         self, id_: NodeId, attack: str, tactics: Tactics, draws: Draws, key: TimerKey
     ) -> Disguise:
-        """An attack of ``nodes.hostile_clients`` with its own party's signer only (law 5)."""
+        """Builds a client attack that has only its own party's signing key."""
         party = self.clients[id_]
         attacker = ClientAttacker(
             id=id_,
@@ -97,5 +95,5 @@ class Setup:
         return lambda inner: Rogue(inner, partial(ATTACKS[attack], attacker), key)
 
     def _memo_of(self, id_: NodeId) -> Memo | None:
-        """What a validator may look up of the executions of others."""
+        """The shared execution cache for a validator, if any."""
         return None

@@ -1,1 +1,1 @@
-"""What is printed: summaries of runs and views of scenarios, as pure functions of values."""
+"""Renders run summaries and scenarios for the terminal."""

@@ -17,7 +17,7 @@ from chainsim.results.summary import Auction, AuctionRow, Figure
 from chainsim.terminal.layout import grid
 
 WIDE: Final = 120
-"""Columns from which the bid's own data have room."""
+"""The terminal width from which bidder, price and amount are shown."""
 
 SHOWN: Final[dict[str, str]] = {
     "bid_yield_pct": "yield %",
@@ -29,7 +29,7 @@ SHOWN: Final[dict[str, str]] = {
 
 
 class AuctionView(msgspec.Struct, frozen=True):
-    """One row for a bid, one line below for the comparison."""
+    """Renders an auction's bids and their comparison with the published figures."""
 
     auction: Auction
     good: str
@@ -64,7 +64,7 @@ class AuctionView(msgspec.Struct, frozen=True):
         return table
 
     def _facts(self, *, wide: bool) -> tuple[str, ...]:
-        """The columns before the figures: at 80 columns, what the bidder got."""
+        """The names of the columns before the computed figures."""
         everything = ("bid", "bidder", "price", "amount", "allotted")
         facts = everything if wide or not self.auction.compared else ("bid", "allotted")
         lapsed = any(row.outcome == "lapsed" for row in self.auction.rows)

@@ -11,8 +11,7 @@ from consensus.declaration import Declaration
 
 
 def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
-    """One line for each figure: this run's, the undisturbed one's, and the first in terms of the
-    second."""
+    """A table of the run's figures, the fault-free baseline's, and their ratios."""
     table = grid("", ">this run", ">undisturbed", ">")
     table.columns[0].style = "dim"
     one, other = baseline.disturbed, baseline.undisturbed

@@ -1,4 +1,4 @@
-"""What all printed views are made of: borderless tables, and sections."""
+"""Shared layout elements: borderless tables and titled sections."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Prints a scenario: cast, coalitions, timeline and expectations."""
+"""Prints a scenario: participants, coalitions, timeline and expectations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from scenarios.genesis import merged
 from scenarios.schema import Scenario, Validator
 from scenarios.units import show_duration
 
-MOST_SEATS: Final = 30
+MAX_LISTED_VALIDATORS: Final = 30
 """Validators that are listed one by one; more are counted by role and city."""
 
 
@@ -38,12 +38,12 @@ class ScenarioView:
             title.append(f": {scenario.title}", style="not bold")
         yield title
         if scenario.description:
-            # Files break lines where it suits them; paragraphs are ours to fill.
+            # Rewrap each paragraph to the terminal's width.
             for paragraph in scenario.description.split("\n\n"):
                 yield Padding(Text(" ".join(paragraph.split())), (0, 0, 0, 2))
         if scenario.tags:
             yield Text(f"  tags: {', '.join(scenario.tags)}", style="dim")
-        yield section("Cast", _cast(scenario))
+        yield section("Participants", _participants(scenario))
         yield section("Who can halt or fork it", Group(*_coalitions(scenario)))
         drawn = timeline(scenario, options.max_width - 2, plain=options.ascii_only)
         yield section("Timeline", drawn)
@@ -53,9 +53,11 @@ class ScenarioView:
             yield section("Only in a simulation, not with --real", faults)
 
 
-def _cast(scenario: Scenario) -> RenderableType:
-    if len(scenario.validators) > MOST_SEATS:
-        rows = [(ids, "", role, city) for ids, role, city in _seats(scenario.validators)]
+def _participants(scenario: Scenario) -> RenderableType:
+    if len(scenario.validators) > MAX_LISTED_VALIDATORS:
+        rows = [
+            (ids, "", role, city) for ids, role, city in _grouped_validators(scenario.validators)
+        ]
     else:
         rows = [(node.id, node.name, node.role, node.city) for node in scenario.validators]
     for observer in scenario.observers:
@@ -70,8 +72,8 @@ def _cast(scenario: Scenario) -> RenderableType:
     return Group(table, Text(f"clients: {parties}", style="dim")) if parties else table
 
 
-def _seats(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str]]:
-    """How many sit in each role and city, with the first and the last of them."""
+def _grouped_validators(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str]]:
+    """One row per role and city: the validator count, and the first and last id."""
     groups: dict[tuple[str, str], list[str]] = {}
     for validator in validators:
         groups.setdefault((validator.role, validator.city), []).append(validator.id)
@@ -80,7 +82,7 @@ def _seats(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str]]:
 
 
 def _parties(scenario: Scenario) -> str:
-    """Who can send transactions without being a validator, by role."""
+    """Lists the parties that aren't validators, by role."""
     seats = {validator.id for validator in scenario.validators}
     spec = merged(scenario)
     roles: dict[str, list[str]] = {}

@@ -15,7 +15,7 @@ from chainsim.results.coalitions import Coalition, smallest, to_fork, to_halt
 from consensus.types import max_faulty, quorum_size
 from scenarios.schema import Validator
 
-MOST_ALTERNATIVES: Final = 6
+MAX_ALTERNATIVES: Final = 6
 GROUPINGS: Final = ("role", "city", "owner")
 """Fields of a validator that several can share."""
 
@@ -23,7 +23,7 @@ GROUPINGS: Final = ("role", "city", "owner")
 def committee_view(members: Sequence[Validator], change: str = "") -> RenderableType:
     """The counts, then the smallest coalitions; ``change`` says what led to this committee."""
     n = len(members)
-    facts = f"{n} validators, quorum {quorum_size(n)}, {max_faulty(n)} may be hostile"
+    facts = f"{n} validators, quorum {quorum_size(n)}, {max_faulty(n)} may be Byzantine"
     table = Table(box=None, show_header=False, pad_edge=False)
     table.add_column(no_wrap=True)
     table.add_column(no_wrap=True, style="dim")
@@ -47,14 +47,14 @@ def committee_view(members: Sequence[Validator], change: str = "") -> Renderable
 
 
 def _groupings(members: Sequence[Validator]) -> list[str]:
-    """Those that tell the members apart."""
+    """The ``GROUPINGS`` in which the members differ."""
     return [name for name in GROUPINGS if len({getattr(m, name) for m in members}) > 1]
 
 
 def _owners(owners: Sequence[str], needed: int) -> str:
-    """Each owner of several validators, with how many others it takes besides."""
+    """Lists each owner with the number of other validators that it needs to reach ``needed``."""
     words = []
-    for owner, count in Counter(filter(None, owners)).most_common(MOST_ALTERNATIVES):
+    for owner, count in Counter(filter(None, owners)).most_common(MAX_ALTERNATIVES):
         more = needed - count
         words.append(owner if more <= 0 else f"{owner} + any {more} other{'s' if more > 1 else ''}")
     return "; ".join(words)
@@ -62,9 +62,9 @@ def _owners(owners: Sequence[str], needed: int) -> str:
 
 def _alternatives(groups: Sequence[str], needed: int) -> str:
     coalitions = smallest(groups, needed)
-    shown = [_words(coalition, needed) for coalition in coalitions[:MOST_ALTERNATIVES]]
-    if len(coalitions) > MOST_ALTERNATIVES:
-        shown.append(f"and {len(coalitions) - MOST_ALTERNATIVES} more")
+    shown = [_words(coalition, needed) for coalition in coalitions[:MAX_ALTERNATIVES]]
+    if len(coalitions) > MAX_ALTERNATIVES:
+        shown.append(f"and {len(coalitions) - MAX_ALTERNATIVES} more")
     return "; ".join(shown) if shown else "only more than four together"
 
 

@@ -1,8 +1,4 @@
-"""The summary at the end of a run, for a terminal: a pure function of a ``RunSummary``.
-
-Every verdict is said in words as well as by mark and colour, so that it reads the same
-without colour, and over a pipe.
-"""
+"""Renders a ``RunSummary`` for the terminal; every verdict is also readable without colour."""
 
 from __future__ import annotations
 
@@ -32,14 +28,14 @@ from chainsim.terminal.layout import grid, section
 from chainsim.text.quantities import per_second, plural, ppm_percent, seconds
 from consensus.protocol import known
 
-WORTH_TELLING_US: Final = 1_000
-"""Requests that no client held back for longer were sent on time."""
+MIN_SHOWN_WAIT_US: Final = 1_000
+"""Shorter request delays are not shown."""
 
 TWO_HOURS_US: Final = 7_200_000_000
 
 
 class Marks(msgspec.Struct, frozen=True):
-    """Signs that the terminal can show."""
+    """Status symbols for one character set."""
 
     good: str
     bad: str
@@ -55,19 +51,18 @@ ASCII: Final = Marks("ok", "X", "-", "?")
 def print_summary(
     console: Console, summary: RunSummary, commands: Iterable[tuple[str, str]] = ()
 ) -> None:
-    """The whole summary, then what to do next: ``commands`` are (what for, command line)."""
+    """Prints the summary, then the suggested ``commands``: (purpose, command line)."""
     console.print(Group(*_sections(summary, console.options)))
     offers = [("run folder", summary.run_dir)] if summary.run_dir else []
     offers += commands
     pad = max((len(purpose) for purpose, _ in offers), default=0) + 2
     for purpose, command in offers:
         line = Text(f"  {purpose:<{pad}}", style="dim").append(command, style="not dim bold")
-        # Wrapped by the terminal, not by us: a person copies it whole.
+        # Let the terminal wrap, so that the command can be copied in one piece.
         console.print(line, soft_wrap=True)
 
 
 def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
-    """Up to and including the verdict."""
     marks = ASCII if options.ascii_only else UNICODE
     yield from _heading(summary, marks)
     yield section("Validators", _nodes(summary, marks, wide=options.max_width >= 120))
@@ -121,7 +116,7 @@ def _nodes(summary: RunSummary, marks: Marks, *, wide: bool) -> Table:
         elif node.height < top:
             state = Text(f"{marks.bad} {top - node.height} behind", style="yellow")
         else:
-            state = Text(f"{marks.good} level", style="green")
+            state = Text(f"{marks.good} caught up", style="green")
         if node.up and not node.active:
             state.append(say(", changing view"), style="yellow")
         if node.came_and_went:
@@ -200,7 +195,7 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
 
 
 def _load(load: Load, gap: str) -> Iterable[tuple[str, RenderableType]]:
-    """What users wanted beside what came of it, and what held it up if clients were late."""
+    """Rows for the request rates and, if clients sent late, for the causes."""
     rates = {
         "offered": load.offered_per_hour,
         "sent": load.sent_per_hour,
@@ -211,14 +206,14 @@ def _load(load: Load, gap: str) -> Iterable[tuple[str, RenderableType]]:
             f"{name} {'-' if rate is None else per_second(rate)}" for name, rate in rates.items()
         )
         yield "load", gap.join(words)
-    waits = {name: wait for name, wait in load.waits_us.items() if wait.max >= WORTH_TELLING_US}
+    waits = {name: wait for name, wait in load.waits_us.items() if wait.max >= MIN_SHOWN_WAIT_US}
     if waits.keys() - {"pool"}:
         words = (f"{name} {w.requests:,}, up to {seconds(w.max)}" for name, w in waits.items())
         yield "waited for", gap.join(words)
 
 
 def _market(market: Mapping[str, int]) -> Iterable[str]:
-    """The measures of a market infrastructure that people ask for first."""
+    """Formats the main market measures."""
     yield f"available {ppm_percent(market['availability_ppm'])}"
     if "final_by_value_date_ppm" in market:
         yield f"final by value date {ppm_percent(market['final_by_value_date_ppm'])}"
@@ -227,14 +222,14 @@ def _market(market: Mapping[str, int]) -> Iterable[str]:
         yield f"coupons {late} days late"
     if longest:
         target_us = market["recovery_target_us"]
-        # Where a business day is shorter than a day, two hours of it are no time for a network.
+        # The two-hour target is meaningless when the business day is compressed.
         target = f" (target {seconds(target_us)})" if target_us == TWO_HOURS_US else ""
         over = "over " if "unrecovered" in market else ""
         yield f"longest recovery {over}{seconds(longest)}{target}"
 
 
 def _watchers(watchers: Iterable[WatcherLine], marks: Marks) -> Table:
-    """What each had proven to it."""
+    """A table of the proofs that each light observer verified."""
     table = grid("", "", header=False)
     for watcher in watchers:
         words = (
@@ -247,7 +242,9 @@ def _watchers(watchers: Iterable[WatcherLine], marks: Marks) -> Table:
         if watcher.skipped:
             text.append(f" {marks.dot} {plural(watcher.skipped, 'block')} skipped", style="yellow")
         if watcher.liars:
-            text.append(f" {marks.dot} caught lying: {', '.join(watcher.liars)}", style="yellow")
+            text.append(
+                f" {marks.dot} invalid answers from: {', '.join(watcher.liars)}", style="yellow"
+            )
         if watcher.stopped:
             text.append(f" {marks.dot} {marks.bad} stopped: {watcher.stopped}", style="red")
         table.add_row(Text(watcher.id, style="bold"), text)
@@ -279,7 +276,7 @@ def _mark(ok: bool, marks: Marks) -> Text:
 
 
 def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
-    """One row each, but for the many steps of scripts that went as they should."""
+    """A table of expectations, with all passed script steps collapsed into one row."""
     table = grid("", "", header=False)
     smooth = 0
     for line in lines:

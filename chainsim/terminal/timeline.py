@@ -1,7 +1,4 @@
-"""The planned load and faults of a scenario over virtual time.
-
-A fault that something sets off has no time: it is told, not drawn.
-"""
+"""The planned load and faults of a scenario over virtual time."""
 
 from __future__ import annotations
 
@@ -23,12 +20,12 @@ from scenarios.syntax.toml_writer import to_document
 from scenarios.units import show_duration
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
-_WHOM: Final[dict[type[Fault], frozenset[str]]] = {
+_TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
     NodeFault: frozenset({"node", "nodes"}),
     LineFault: frozenset({"from", "to"}),
     Partition: frozenset({"groups", "asymmetric"}),
 }
-"""Fields that say whom a fault hits."""
+"""The fields that select a fault's targets."""
 _STEPS_US: Final = tuple(
     mantissa * 10**exponent for exponent in range(3, 13) for mantissa in (1, 2, 5)
 )
@@ -43,14 +40,14 @@ class Load(msgspec.Struct, frozen=True):
 
 
 class Planned(msgspec.Struct, frozen=True):
-    """One fault: whom it hits and how; ``windows`` is empty if something sets it off."""
+    """One fault on the timeline; ``windows`` is empty if an event triggers it."""
 
     label: str
     windows: tuple[Window, ...]
     note: str
     hostile: bool = False
     trigger: str = ""
-    """What sets it off, in words."""
+    """A description of the triggering event."""
 
 
 def loads(scenario: Scenario) -> Iterator[Load]:
@@ -78,7 +75,7 @@ def planned(scenario: Scenario) -> Iterator[Planned]:
 
 
 def horizon_us(loads_: Iterable[Load], faults: Iterable[Planned], duration_us: int) -> int:
-    """Where a drawing ends: a little after the last beginning or end, and by the duration."""
+    """The chart's end time: shortly after the last event, and at most the duration."""
     last = [load.times_us[-1] for load in loads_]
     for fault in faults:
         for window in fault.windows:
@@ -88,20 +85,20 @@ def horizon_us(loads_: Iterable[Load], faults: Iterable[Planned], duration_us: i
 
 
 def tick_us(horizon: int, most: int) -> int:
-    """A round distance of which at most ``most`` fit into ``horizon`` microseconds."""
+    """A round tick interval that fits at most ``most`` times into ``horizon`` microseconds."""
     return next((step for step in _STEPS_US if horizon // step <= most), horizon)
 
 
 def _note(fault: Fault) -> str:
-    parts = [_whom(fault), *_details(fault)]
+    parts = [_targets(fault), *_details(fault)]
     if fault.every is not None:
         parts.append(f"every {show_duration(fault.every)}")
     return ", ".join(part for part in parts if part)
 
 
-def _whom(fault: Fault) -> str:
+def _targets(fault: Fault) -> str:
     if isinstance(fault, Partition):
-        # The smallest first: what is cut off still shows where the line is too long.
+        # Smallest group first, so that it stays visible in a truncated line.
         between = " -> " if fault.asymmetric else " | "
         groups = fault.groups if fault.asymmetric else sorted(fault.groups, key=len)
         return between.join(" ".join(group) for group in groups)
@@ -112,9 +109,11 @@ def _whom(fault: Fault) -> str:
 
 
 def _details(fault: Fault) -> Iterator[str]:
-    """What the file says of it beside whom and when; what is left at its default isn't told."""
+    """Describes a fault's non-default fields, except targets and timing."""
     document = to_document(fault)
-    whom = next((names for base, names in _WHOM.items() if isinstance(fault, base)), frozenset())
+    whom = next(
+        (names for base, names in _TARGET_FIELDS.items() if isinstance(fault, base)), frozenset()
+    )
     for field in msgspec.structs.fields(type(fault)):
         name = field.encode_name
         if name in _TIMES | whom or name not in document:

@@ -28,16 +28,16 @@ FULL: Final = 4
 
 
 class Glyphs(msgspec.Struct, frozen=True):
-    """What a chart is made of."""
+    """The characters that a timeline is drawn with."""
 
     nothing: str
     once: str
     levels: str
-    """Of load, from little to much."""
+    """Load levels, from low to high."""
     acts: str
     moment: str
     on: str
-    """The last cell of what never ends."""
+    """The last cell of a fault that continues past the chart."""
 
 
 UNICODE: Final = Glyphs("·", "•", "▁▂▃▄▅▆▇█", "█", "◆", "▶")
@@ -45,7 +45,7 @@ ASCII: Final = Glyphs(".", "o", "-+#", "#", "x", ">")
 
 
 def timeline(scenario: Scenario, width: int, *, plain: bool) -> RenderableType:
-    """The whole section, at most ``width`` columns wide; ``plain``: in ASCII."""
+    """Renders a scenario's timeline in at most ``width`` columns; in ASCII if ``plain``."""
     load, faults = tuple(loads(scenario)), tuple(planned(scenario))
     drawn = tuple(fault for fault in faults if not fault.trigger)
     set_off = tuple(fault for fault in faults if fault.trigger)
@@ -56,13 +56,13 @@ def timeline(scenario: Scenario, width: int, *, plain: bool) -> RenderableType:
     if load or drawn:
         parts.append(chart.table(load, drawn))
     if set_off:
-        parts.append(Text("\nset off by what happens, at no time of their own", style="dim"))
+        parts.append(Text("\ntriggered by events", style="dim"))
         parts.append(_events(set_off))
     return Group(*parts)
 
 
 class _Chart:
-    """One scale for all lines."""
+    """Draws workloads and faults on a shared time scale."""
 
     def __init__(
         self,
@@ -95,7 +95,7 @@ class _Chart:
         return table
 
     def _axis(self) -> Text:
-        """Labels that begin where their moment is."""
+        """The time axis; each label starts in the column of its time."""
         cells = [" "] * self._width
         step_us = tick_us(self._end_us, max(1, self._width // COLUMNS_PER_TICK))
         for at_us in range(0, self._end_us + 1, step_us):

@@ -41,16 +41,16 @@ _SHARED: dict[type[Record], str] = {
 """The field that is an object shared in memory: neither in files nor in the digest."""
 
 _PENDING_LIMIT = 512
-"""Records that are not hashed or written yet: they never change, so it can wait."""
+"""The number of records buffered before they are hashed and written."""
 _COMPRESSION = 3
-"""Of trace files, out of 9: 12 % longer than 6 makes them, in less than half the time."""
+"""The gzip level of traces: 12 % larger than level 6, in less than half the time."""
 
 Level = Literal["off", "milestones", "messages"]
 Subscriber = Callable[[Any], object]
 
 
 def shared_field(record: Record) -> str:
-    """The name of its field that is neither in files nor in the digest; empty if all are."""
+    """The name of the record's field that is left out of files and digest, or an empty string."""
     return _SHARED.get(type(record), "")
 
 
@@ -61,11 +61,10 @@ def without_shared(record: Record) -> Record:
 
 
 class Recorder:
-    """Takes the records of a run in order: hashes milestones, tells subscribers, writes a file.
+    """Hashes a run's milestones, notifies subscribers and writes the trace file.
 
-    Neither the level nor who listens changes the digest (laws 3 and 4). ``messages`` is true if
-    message records are wanted by the file or by anybody, ``work`` if somebody wants to know what
-    CPUs do, ``withheld`` if when things happened that are told later: else nobody builds them.
+    Neither the level nor subscribers change the digest. ``messages``, ``work`` and ``withheld`` say
+    whether ``MessageMoved``, ``Worked`` and ``Withheld`` records need to be built.
     """
 
     def __init__(self, level: Level = "off", path: Path | None = None) -> None:
@@ -74,13 +73,13 @@ class Recorder:
         self.withheld = False
         self._subscribers: dict[type[Record], list[Subscriber]] = {}
         self._signed: dict[str, list[Subscriber]] = {}
-        """By type of message, of those that somebody asks for by name: all who want it."""
+        """Subscribers to ``Signed``, for each message type that a subscription names."""
         self._reached: dict[str, list[Subscriber]] = {}
-        """By event, likewise."""
+        """Subscribers to ``Reached``, for each event that a subscription names."""
         self.arriving: list[Subscriber] = []
-        """Who wants to know what arrives."""
+        """Subscribers to ``Arrived``."""
         self.sent: Final[dict[str, list[Subscriber]]] = {}
-        """By type of message: who wants to know when one leaves. Of other types nobody is told."""
+        """Subscribers to ``Sent``, by message type; other types are not emitted."""
         self._hash = sha256()
         self._unhashed: list[Record] = []
         self._file = None
@@ -95,11 +94,9 @@ class Recorder:
     def subscribe(
         self, kind: type[Record], subscriber: Subscriber, names: Iterable[str] = ()
     ) -> None:
-        """Calls ``subscriber`` with each later record of exactly this type; before the run, as
-        message records are built only if somebody wants them when it starts.
+        """Calls ``subscriber`` with each record of exactly this type. Subscribe before the run.
 
-        ``names``: of ``Signed`` records only these types, of ``Reached`` only these events; of
-        ``Sent`` the types must be named.
+        ``names`` filters ``Reached`` by event, and ``Signed`` and ``Sent`` (required) by type.
         """
         to_all = self._subscribers.setdefault(kind, [])
         to_some = {Signed: self._signed, Reached: self._reached, Sent: self.sent}.get(kind)
@@ -119,8 +116,7 @@ class Recorder:
             self.withheld = True
 
     def seal(self) -> None:
-        """The recorded part of the run is over: what comes adds nothing to digest and file, and
-        only those hear of it who subscribe anew. (Findings are still written and told.)"""
+        """Freezes the digest and file and drops subscribers; only violations still go through."""
         self._settle()
         self.sealed = True
         found = self._subscribers.get(Violation, [])
@@ -128,13 +124,12 @@ class Recorder:
         self._subscribers[Violation] = found
 
     def forget_subscribers(self) -> None:
-        """Nobody listens any more."""
         for subscribers in (self._subscribers, self._signed, self._reached, self.sent):
             subscribers.clear()
         self.arriving = []
 
     def record(self, record: Record) -> None:
-        """Takes a milestone."""
+        """Hashes, writes and publishes a milestone."""
         kind = type(record)
         if not self.sealed:
             plain = record if kind not in _SHARED else without_shared(record)
@@ -153,7 +148,7 @@ class Recorder:
             subscriber(record)
 
     def take(self, record: Any) -> None:
-        """Takes a milestone, a note or a detail of whatever type."""
+        """Dispatches a record by type to ``record``, ``note`` or ``detail``."""
         if isinstance(record, MILESTONES):
             self.record(record)
         elif type(record) in NOTES:
@@ -169,12 +164,12 @@ class Recorder:
             subscriber(record)
 
     def detail(self, record: Record) -> None:
-        """Takes what the milestones around it don't say: for subscribers alone."""
+        """Publishes a record to subscribers without hashing or writing it."""
         for subscriber in self._subscribers.get(type(record), ()):
             subscriber(record)
 
     def leaves(self, record: Sent) -> None:
-        """Takes what left a node, of the types in ``sent``."""
+        """Publishes a ``Sent`` record, whose message type must be in ``sent``."""
         for subscriber in self.sent[record.message.TYPE]:
             subscriber(record)
 
@@ -191,8 +186,7 @@ class Recorder:
         return self._hash.hexdigest()
 
     def close(self) -> None:
-        """Writes what is left to the file and closes it. Raises ``OSError`` if there is no room
-        for it; nothing more is written then."""
+        """Flushes and closes the trace file, which is closed even on ``OSError``."""
         file = self._file
         if file is None:
             return
@@ -206,7 +200,7 @@ class Recorder:
                 self._raw.close()
 
     def _settle(self) -> None:
-        """Hashes and writes what waits for it."""
+        """Hashes and writes the buffered records."""
         # One list is encoded in half the time of its items; the list's own header isn't hashed.
         header = 1 if len(self._unhashed) < 16 else 3
         self._hash.update(_ENCODER.encode(self._unhashed)[header:])

@@ -1,8 +1,6 @@
-"""The records that a run leaves (``chainsim/trace/recorder.py`` takes them).
+"""The trace records of a run, in execution order; ``at_us`` is virtual time.
 
-Everything that watches (checks, summary, dashboard, report) consumes these records and
-nothing else, so watching can't change a run (law 4). Records come in execution order;
-``at_us`` is virtual time.
+Checks, summary, dashboard and report consume these records, so observing can't change a run.
 """
 
 from __future__ import annotations
@@ -18,14 +16,14 @@ from nodes.block import Block, Header
 
 
 class Record(msgspec.Struct, frozen=True, tag_field="record"):
-    """Base: when, and at which node (empty for the world's own)."""
+    """Base of all trace records: a time and a node (empty for global events)."""
 
     at_us: int
     node: NodeId
 
 
 class Signed(Record, frozen=True, tag="signed"):
-    """An own signed message left the node for the network (once per send or broadcast)."""
+    """A node sent a message that it signed; recorded once per send or broadcast."""
 
     type: str
     epoch: int
@@ -59,9 +57,8 @@ class Executed(Record, frozen=True, tag="executed"):
 
 
 class Installed(Record, frozen=True, tag="installed"):
-    """A validator took over the state after block ``sequence`` instead of executing up to it:
-    fetched from others, or (``replayed``) its own, from its disk. The roots are those of what it
-    holds. ``header`` is shared, and left out of files and digest."""
+    """A validator installed a snapshot of the state after block ``sequence``, from peers or (if
+    ``replayed``) from its disk. ``header`` is left out of files and digest."""
 
     sequence: Sequence
     header_hash: Digest
@@ -101,33 +98,30 @@ class Final(Record, frozen=True, tag="final"):
 
 
 class Offered(Record, frozen=True, tag="offered"):
-    """The user of a client (``node``) wants something done: the moment that was planned for it.
-
-    A client takes orders in this order, so its ``Submitted`` records come in that of ``ticket``.
-    """
+    """A planned request is due at a client (``node``), which sends in order of ``ticket``."""
 
     ticket: int
-    """The user's number of it, from 1."""
+    """The request's position among those offered to the client, from 1."""
 
 
 class Refused(Record, frozen=True, tag="refused"):
-    """The user of a client (``node``) will have no result for what it wanted. ``reason``:
+    """A request of a client (``node``) will never get a result. ``reason`` is one of:
 
-    - queue-full: the client has too much waiting already, and took no more;
-    - window-passed: the ledger has forgotten what came of it;
-    - disk-lost: the client has forgotten that it sent it. It may have taken effect all the same;
-    - abandoned: an operator gave it up, likewise.
+    - queue-full: the client's queue had no space;
+    - window-passed: the ledger no longer stores the result;
+    - disk-lost: the client lost its record of the request, which may still have executed;
+    - abandoned: an operator gave up the request, which may still have executed.
     """
 
     ticket: int
-    """0: told by ``number`` alone."""
+    """0 if only ``number`` identifies the request."""
     number: int
-    """Of the request; 0: it was never sent."""
+    """The request number; 0 if it was never sent."""
     reason: str
 
 
 class Proven(Record, frozen=True, tag="proven"):
-    """A light observer (``node``) has had something proven, after block ``sequence``.
+    """A light observer (``node``) verified a proof for height ``sequence``.
 
     ``what`` is blocks (``digest`` is the header's hash, ``amounts`` how many were proven and how
     many skipped), receipt (of ``account``; ``digest`` is its own), or balance (of ``asset`` in
@@ -143,7 +137,7 @@ class Proven(Record, frozen=True, tag="proven"):
 
     @property
     def subject(self) -> tuple[object, ...]:
-        """What it is about: equal in two records if the observer was shown one thing twice."""
+        """A key that is equal for repeated proofs of one fact."""
         if self.what == "receipt":
             return (self.digest,)
         return self.sequence, self.account, self.asset
@@ -159,17 +153,17 @@ class FaultChanged(Record, frozen=True, tag="fault"):
 
 
 class FaultTouched(Record, frozen=True, tag="touched"):
-    """What fault ``index`` has done to the run since it began at ``since_us``: told when it ends,
-    and again when the run is over, if more has come of it by then. For subscribers alone."""
+    """The effects of fault ``index`` since ``since_us``. Sent to subscribers only, when the fault
+    ends, and again at the end of the run if there were more."""
 
     index: int
     kind: str
     since_us: int | None
-    """None: it never began."""
+    """None if the fault never started."""
     touched: dict[str, int]
-    """How much of what (``nodes.touched``); empty: it did nothing."""
+    """Counts of effects by kind (``nodes.touched``)."""
     nothing: str = ""
-    """Why it did nothing."""
+    """The reason why the fault had no effect."""
 
 
 class NodeChanged(Record, frozen=True, tag="node"):
@@ -187,19 +181,17 @@ class Accused(Record, frozen=True, tag="accused"):
 
 
 class Proposed(Record, frozen=True, tag="proposed"):
-    """A hostile validator's own proposal leaves, as somebody is told it. For subscribers alone:
-    its ``Signed`` record is beside it."""
+    """A Byzantine validator sent a proposal of its own. For subscribers only."""
 
     proposal: Proposal
 
 
 class CertificatesShown(Record, frozen=True, tag="certificates"):
-    """A validator's VIEW-CHANGE leaves: what it says was prepared. Its ``Signed`` record, just
-    before, puts all of it under the run's digest; this one is in no file."""
+    """The prepared certificates in a VIEW-CHANGE that a validator sent. For subscribers only."""
 
     epoch: int
     view: View
-    """That it is for."""
+    """The target view."""
     stable: Sequence
     prepared: tuple[tuple[Sequence, View], ...]
     """(sequence, view) of each certificate."""
@@ -226,21 +218,21 @@ class Arrived(Record, frozen=True, tag="arrived"):
 
 
 class Withheld(Record, frozen=True, tag="withheld"):
-    """Something of the node happened now, whose record waits until a power cut can't undo it: the
-    oldest that waits is told next; what a crash undoes is never told. For subscribers alone."""
+    """A record of the node is buffered until its fsync. Buffered records are emitted in order, or
+    discarded by a crash. For subscribers only."""
 
 
 class Hindered(Record, frozen=True, tag="hindered"):
-    """What active faults hold from now on; all empty once they healed. For subscribers alone."""
+    """The impairments that active faults cause from now on. For subscribers only."""
 
     machines: tuple[NodeId, ...]
     """Nodes whose CPU or disk is slowed down."""
     lines: tuple[tuple[NodeId, NodeId], ...]
-    """(sender, receiver) of lines that can't be relied on."""
+    """(sender, receiver) of unreliable links."""
     latency_us: int
-    """The longest that faults make any other line take; 0: as usual."""
+    """The highest latency that faults cause on any other link; 0 if none."""
     loss_ppm: int
-    """The most that faults make any other line lose."""
+    """The highest loss rate that faults cause on any other link."""
     cut: tuple[tuple[NodeId, NodeId], ...] = ()
     """Links that carry nothing at all, even if no message has tried them yet."""
 
@@ -276,7 +268,7 @@ class Violation(Record, frozen=True, tag="violation"):
 
 
 class MessageMoved(Record, frozen=True, tag="message"):
-    """Only with messages traced: ``what`` is sent, delivered or dropped."""
+    """A message was sent, delivered or dropped (``what``); only if messages are traced."""
 
     what: str
     type: str
@@ -286,15 +278,13 @@ class MessageMoved(Record, frozen=True, tag="message"):
     size: int
     cause: str = ""
     flight: int = 0
-    """Names one sending to one receiver: it is sent once, and each of its copies is delivered or
-    dropped under the same number. 0 of what had no line to go over."""
+    """Identifies one send to one receiver, including its duplicates; 0 if there was no link."""
     message: Message | None = None
-    """What moved, for those who listen: shared, and left out of files."""
+    """The message itself, for subscribers; left out of files."""
 
 
 class Worked(Record, frozen=True, tag="work"):
-    """A node's CPU is busy from now on. Only for those who listen: neither in files nor in the
-    digest. (A process that dies or stands still meanwhile doesn't get that far.)"""
+    """A node's CPU starts work of ``busy_us``, barring a crash or pause. For subscribers only."""
 
     busy_us: int
     signatures: int
@@ -320,6 +310,6 @@ _Note = Offered | Refused | Violation
 AnyRecord = _Milestone | _Note | MessageMoved
 
 MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)
-"""What the digest is taken over (law 3)."""
+"""The record types that the run digest covers."""
 NOTES: tuple[type[Record], ...] = get_args(_Note)
-"""In files, and not in the digest: what is known of a run beyond what its nodes did."""
+"""The record types that are written to the trace but not hashed."""

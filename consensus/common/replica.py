@@ -125,7 +125,6 @@ class Replica(ABC):
 
     @property
     def committee(self) -> Committee:
-        """The current committee."""
         return self.core.committee
 
     def states_since(self, epoch: int) -> tuple[CertifiedState, ...]:

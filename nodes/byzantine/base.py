@@ -208,7 +208,6 @@ class Behaviour:
 
     @property
     def alarm_key(self) -> TimerKey:
-        """The key of the behaviour's own timer."""
         return ("alarm", type(self).__name__)
 
 

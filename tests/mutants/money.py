@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.simulation.swaps import swapped
 from consensus.effects import Effect
 from nodes.ledger import request_execution
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.market_records import Upcoming
 from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.transactions import DvpAccept, DvpSettle
@@ -22,14 +22,14 @@ Patch = AbstractContextManager[None]
 def one_leg() -> Patch:
     """Accepting reserves the legs that are covered, settling moves the legs that are reserved."""
 
-    def accept(act: Act, body: DvpAccept) -> None:
+    def accept(act: TxContext, body: DvpAccept) -> None:
         instruction = settlement._live(act, body.id, ("PROPOSED",))
         for lot in (instruction.delivery, instruction.payment):
             if act.balance(lot.source, lot.asset).free >= lot.amount:
                 act.move(lot.asset, lot.amount, (lot.source, "free"), (lot.source, "reserved"))
         act.put(("dvp", body.id), settlement.replace(instruction, status="ACCEPTED"))
 
-    def settle(act: Act, body: DvpSettle) -> None:
+    def settle(act: TxContext, body: DvpSettle) -> None:
         instruction = settlement._live(act, body.id, ("ACCEPTED",))
         for lot in (instruction.delivery, instruction.payment):
             if act.balance(lot.source, lot.asset).reserved >= lot.amount:

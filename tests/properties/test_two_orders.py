@@ -9,7 +9,7 @@ import pytest
 from chainsim.simulation.swaps import swapped
 from nodes.ledger.compliance import claims
 from nodes.ledger.compliance import conditions as compliance
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.records import Claim, Claims
 from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.settlement import restraint
@@ -38,7 +38,7 @@ def test_random_walks_cover_frozen_transfers_and_trades_cancelled_by_orders() ->
 
 
 def _first_approval(
-    act: Act, party: str, series: str, amount: int, buyer: str, *, named: bool = True
+    act: TxContext, party: str, series: str, amount: int, buyer: str, *, named: bool = True
 ) -> Claim | None:
     for claim in claims._claims(act, ("claim", party, "approval", series)):
         fits = not named or not claim.buyer or claim.buyer == buyer
@@ -47,13 +47,13 @@ def _first_approval(
     return None
 
 
-def _all_equal_ones(act: Act, party: str, series: str, claim: Claim) -> None:
+def _all_equal_ones(act: TxContext, party: str, series: str, claim: Claim) -> None:
     key = ("claim", party, "approval", series)
     left = tuple(other for other in claims._claims(act, key) if other != claim)
     act.put(key, Claims(left) if left else None)
 
 
-def _any_trade(act: Act, account: str, asset: str, wanted: int) -> None:
+def _any_trade(act: TxContext, account: str, asset: str, wanted: int) -> None:
     for id_ in act.group("gives", account):
         instruction = act.get(("dvp", id_))
         lot = next(lot for lot in instruction.legs if lot.source == account)
@@ -74,7 +74,7 @@ def _any_trade(act: Act, account: str, asset: str, wanted: int) -> None:
         (settlement, "check_not_frozen", lambda *_: None),
         (restraint, "release_for_order", _any_trade),
         (restraint, "check_holder", lambda *_: None),
-        (Act, "stopped_us", 0),
+        (TxContext, "stopped_us", 0),
     ],
     ids=[
         "oldest",

@@ -14,7 +14,7 @@ from chainsim.simulation.swaps import swapped
 from nodes.ledger import request_execution
 from nodes.ledger.compliance import claims
 from nodes.ledger.compliance import conditions as compliance
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from nodes.ledger.governance import evidence, validators
 from nodes.ledger.instruments import pricing
 from nodes.ledger.issuance import auction_book, auction_outcome, commodity, sealed_bids, series
@@ -36,7 +36,7 @@ def _handler(type_name: str, rule: Any) -> Patch:
 def forgetful_pages() -> Patch:
     """Every page of coupon payments restarts at the first account."""
 
-    def pay(act: Act, body: CouponPay) -> None:
+    def pay(act: TxContext, body: CouponPay) -> None:
         key = coupons.coupon_key(body.series, body.number)
         coupon = act.get(key)
         if coupon is not None:
@@ -49,7 +49,7 @@ def forgetful_pages() -> Patch:
 def coupons_never_over() -> Patch:
     """Once paid, a coupon can be paid again."""
 
-    def finish(act: Act, income: Any, coupon: Any) -> Any:
+    def finish(act: TxContext, income: Any, coupon: Any) -> Any:
         act.note("days_late", 0)
         return replace(coupon, last="", paid=0)
 
@@ -64,7 +64,7 @@ def redeemed_on_the_books_only() -> Patch:
 def redeemed_twice() -> Patch:
     """The ledger forgets that a series is redeemed."""
 
-    def redeem(act: Act, body: Redeem) -> None:
+    def redeem(act: TxContext, body: Redeem) -> None:
         redemption.redeem(act, body)
         act.put(("redeemed", body.series), None)
 
@@ -78,7 +78,7 @@ def licences_ignored_at_settlement() -> Patch:
 def no_cap() -> Patch:
     """The programme cap is tracked but never enforced."""
 
-    def count(act: Act, cents: int) -> None:
+    def count(act: TxContext, cents: int) -> None:
         used = act.get(PROGRAMME) or Programme()
         act.put(PROGRAMME, Programme(used.locked_cents + cents))
 
@@ -118,7 +118,7 @@ def removed_at_four() -> Patch:
 def anything_revealed() -> Patch:
     """A revealed bid is not compared with its commitment."""
 
-    def reveal(act: Act, body: Any) -> None:
+    def reveal(act: TxContext, body: Any) -> None:
         sealed_bids.enter_bid(act, sealed_bids.for_bids(act, body.auction, sealed=True), body)
 
     return _handler("BID_REVEAL", reveal)
@@ -132,7 +132,7 @@ def assets_back_many() -> Patch:
 def any_allotment() -> Patch:
     """The State Bank's allotment is accepted without recomputation."""
 
-    def allot(act: Act, body: AuctionAllot) -> None:
+    def allot(act: TxContext, body: AuctionAllot) -> None:
         auction = auction_outcome.in_state(act, body.auction, "CLOSED")
         for bid in auction_outcome.bids_of(act, auction):
             for item in body.allotments:
@@ -170,7 +170,7 @@ def no_travel_rule() -> Patch:
 def frozen_goes_first() -> Patch:
     """A forced transfer takes frozen holdings before free ones."""
 
-    def force(act: Act, body: ForcedTransfer) -> None:
+    def force(act: TxContext, body: ForcedTransfer) -> None:
         asset, left = body.amount.asset, body.amount.amount
         for order in restraint.orders_on(act, body.source, asset):
             part = min(order.amount, left)
@@ -203,7 +203,7 @@ def pauses_do_nothing() -> Patch:
 def anything_proves() -> Patch:
     """Evidence is accepted without verification."""
 
-    def take(act: Act, body: Any) -> None:
+    def take(act: TxContext, body: Any) -> None:
         act.put(("flagged", "somebody", body.misbehaviour[:4].hex()), None)
 
     return _handler("EVIDENCE", take)
@@ -212,7 +212,7 @@ def anything_proves() -> Patch:
 def evidence_always_rejected() -> Patch:
     """All evidence is rejected."""
 
-    def take(act: Act, body: Any) -> None:
+    def take(act: TxContext, body: Any) -> None:
         raise evidence.Refused("E_EVIDENCE", "never")
 
     return _handler("EVIDENCE", take)
@@ -221,7 +221,7 @@ def evidence_always_rejected() -> Patch:
 def trades_shelter() -> Patch:
     """Orders cannot seize assets that a trade reserves."""
 
-    def never(act: Act, account: str, asset: str, wanted: int) -> None:
+    def never(act: TxContext, account: str, asset: str, wanted: int) -> None:
         raise restraint.Refused("E_AMOUNT", "reserved")
 
     return swapped((restraint, "release_for_order", never))

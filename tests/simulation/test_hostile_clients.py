@@ -14,7 +14,7 @@ from consensus.common.requests import Requests
 from consensus.messages import Request
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import request_execution
-from nodes.ledger.context import Act, BlockScope
+from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
 from nodes.mempool import Mempool
@@ -121,10 +121,10 @@ def everything_is_authentic() -> AbstractContextManager[None]:
 
     def open_envelope(
         block: BlockScope, _replies: ReplyScope, _window: str, request: Request, _body: object
-    ) -> Act:
+    ) -> TxContext:
         sender = block.get(("party", request.sender))
         assert isinstance(sender, Party)
-        return Act(block, sender)
+        return TxContext(block, sender)
 
     return swapped(
         (Requests, "is_authentic", lambda self, request: True),

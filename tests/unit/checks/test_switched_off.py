@@ -16,7 +16,7 @@ from consensus.common.state_transfer import StateTransfer
 from consensus.events import Installed
 from consensus.messages import Batch
 from consensus.pbft.timeouts import Timeouts
-from nodes.ledger.context import Act
+from nodes.ledger.context import TxContext
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from tests.mutants import by_hand
@@ -79,12 +79,12 @@ def moved_double() -> AbstractContextManager[None]:
     """The payee receives twice the amount debited."""
 
     def move(
-        self: Act, asset: str, amount: int, source: tuple[str, str], target: tuple[str, str]
+        self: TxContext, asset: str, amount: int, source: tuple[str, str], target: tuple[str, str]
     ) -> None:
         self.post(source[0], asset, source[1], -amount)  # type: ignore[arg-type]
         self.post(target[0], asset, target[1], 2 * amount)  # type: ignore[arg-type]
 
-    return swapped((Act, "move", move))
+    return swapped((TxContext, "move", move))
 
 
 def mute_after_transfer() -> AbstractContextManager[None]:

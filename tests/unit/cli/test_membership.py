@@ -62,8 +62,8 @@ def test_membership_changes_appear_in_summary_text_and_comparison(summary: RunSu
     stream = io.StringIO()
     print_summary(Console(file=stream, width=120, color_system=None), summary)
     rows = {line.split()[0]: line for line in stream.getvalue().splitlines() if line.strip()}
-    assert rows["v0"].rstrip().endswith("level, left after height 90")
-    assert rows["exchange-b"].rstrip().endswith("level, joined at height 26")
+    assert rows["v0"].rstrip().endswith("caught up, left after height 90")
+    assert rows["exchange-b"].rstrip().endswith("caught up, joined at height 26")
     found = compare([Path(summary.run_dir)] * 2)
     (row,) = [row for row in found.rows if row.name == "exchange-b"]
     assert row.values[0].endswith("joined at height 26")

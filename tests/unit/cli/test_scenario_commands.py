@@ -63,7 +63,7 @@ def test_show_prints_validators_coalitions_and_timeline(tmp_path: Path) -> None:
     invoke("new", str(path))
     code, text = invoke("show", str(path), "--set", 'faults[0].at="30s"')
     assert code == 0
-    assert "4 validators, quorum 3, 1 may be hostile" in text
+    assert "4 validators, quorum 3, 1 may be Byzantine" in text
     assert "halt: silence of 2" in text
     (crash,) = [line for line in text.splitlines() if line.strip().startswith("crash")]
     bar = crash.split()[1]

@@ -11,10 +11,10 @@ def test_adding_a_validator_changes_the_halting_coalitions(chainsim: Chainsim) -
     done = chainsim("seats", "sovereign-day", "--add", "exchange:dubai", COLUMNS="200")
     assert done.returncode == 0, done.stderr
     today, then = done.stdout.split("changed: ")
-    assert "7 validators, quorum 5, 2 may be hostile" in today
+    assert "7 validators, quorum 5, 2 may be Byzantine" in today
     assert "by role  bank + exchange; " in today
     assert "by city  islamabad; dubai + karachi; karachi + london" in today
-    assert "8 validators, quorum 6, 2 may be hostile" in then
+    assert "8 validators, quorum 6, 2 may be Byzantine" in then
     assert "by role  exchange; " in then  # three exchanges are enough now
 
 
