@@ -105,7 +105,7 @@ class FaultSwitch:
         fault = choice.make(node, at_us)
         if isinstance(fault, ByzantineFault) and all(v.id != node for v in seats(run.scenario)):
             raise Refused(f"{node} began as an observer: a scenario can't make it Byzantine")
-        index = self._running(fault, node)
+        index = self._running(fault)
         if index is not None:
             run.end_live(index)
             return f"{kind_of(fault)} of {node} ends at {clock(at_us, 6)} s"
@@ -116,13 +116,13 @@ class FaultSwitch:
         run.inject(fault)
         return f"{kind_of(fault)} of {node} from {clock(at_us, 6)} s on{self._warning(fault)}"
 
-    def _running(self, fault: Fault, node: NodeId) -> int | None:
-        """The index of an open-ended live fault of the same type on ``node``, if any."""
+    def _running(self, fault: Fault) -> int | None:
+        """The index of an open-ended live fault that equals ``fault`` but for its start, if any."""
         run = self._run
         for index in range(len(run.scenario.faults) - 1, len(run.given) - 1, -1):
             known = run.scenario.faults[index]
             endless = known.until is None and known.length_us() is None
-            if endless and known.selectors() == (node,) and type(known) is type(fault):
+            if endless and msgspec.structs.replace(known, at=fault.at) == fault:
                 return index
         return None
 

@@ -159,5 +159,6 @@ def properties(run: LiveRun) -> tuple[Property, ...]:
         at_us = check.findings[0].at_us if check.findings else 0
         detail = verdict.detail if verdict is not None else ""
         reason = check.unjudged()
-        found.append(Property(check.name, check.kind, breaches, first, at_us, detail, reason))
+        kind = (verdict or check.result()).kind if breaches else check.kind
+        found.append(Property(check.name, kind, breaches, first, at_us, detail, reason))
     return tuple(found)

@@ -14,6 +14,7 @@ from chainsim.dashboard.live_faults import (
     Refused,
 )
 from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.scene import properties
 from chainsim.runs.build import build
 from chainsim.trace.records import Executed, Reached
 from scenarios.faults import FAULTS
@@ -231,3 +232,21 @@ def test_event_log_records_the_start_of_a_view_change() -> None:
     until(run, 2_200_000)
     started = [r for r in run.model.log if isinstance(r, Reached)]
     assert any(record.event == "view-change-started" for record in started)
+
+
+@pytest.mark.parametrize(("first", "second"), [("silent", "equivocate"), ("crash", "amnesia")])
+def test_live_fault_is_ended_only_by_choosing_the_same_fault(first: str, second: str) -> None:
+    run = live()
+    for step, name in enumerate((first, second, first), start=1):
+        until(run, step * 100_000)
+        FaultSwitch(run).switch(ALL[name], "v1")
+        arrive(run)
+    assert [fault.until for fault in run.live_faults] == [300_001, None]
+    assert finish(run).digest == unwatched(run.scenario).digest
+
+
+def test_missed_duty_of_the_specification_is_shown_as_a_liveness_failure() -> None:
+    run = live()
+    run.simulation = build(run.scenario, further=("specification",))
+    run.simulation.suite.checks[-1].fail(1, "v0", 0, "a missed duty")
+    assert [p.kind for p in properties(run) if p.breaches] == ["liveness"]
