@@ -1,4 +1,4 @@
-"""Merkle trees of RFC 9162 section 2.1: root, inclusion and consistency proofs.
+"""Merkle trees of RFC 9162 section 2.1: roots and inclusion proofs.
 
 Leaves are byte strings; ``root``, the proofs and the verifiers hash them as the RFC says: a
 leaf as SHA-256(0x00 || leaf), a node as SHA-256(0x01 || left || right), and the tree of
@@ -49,11 +49,6 @@ def _fold(level: list[Digest]) -> Digest:
     return level[0]
 
 
-def _split(size: int) -> int:
-    """The largest power of two below ``size`` (size > 1)."""
-    return 1 << ((size - 1).bit_length() - 1)
-
-
 def inclusion_proof(index: int, leaves: Sequence[bytes]) -> tuple[Digest, ...]:
     """The sibling hashes from leaf ``index`` up to the root (RFC 9162, section 2.1.3.1).
 
@@ -93,64 +88,6 @@ def verify_inclusion(
         position >>= 1
         last >>= 1
     return last == 0 and value == tree_root
-
-
-def consistency_proof(first: int, leaves: Sequence[bytes]) -> tuple[Digest, ...]:
-    """Prove that the first ``first`` leaves are a prefix of the tree (RFC 9162, 2.1.4.1).
-
-    Raises ``ValueError`` unless 0 < first <= len(leaves). Empty when they are equal.
-    """
-    if not 0 < first <= len(leaves):
-        raise ValueError(f"no prefix of {first} in a tree of {len(leaves)}")
-    hashes = [leaf_hash(leaf) for leaf in leaves]
-    proof: list[Digest] = []
-    low, high, complete = 0, len(hashes), True
-    while first != high - low:
-        split = _split(high - low)
-        if first <= split:
-            proof.append(_fold(hashes[low + split : high]))
-            high = low + split
-        else:
-            proof.append(_fold(hashes[low : low + split]))
-            first -= split
-            low += split
-            complete = False
-    if not complete:
-        proof.append(_fold(hashes[low:high]))
-    return tuple(reversed(proof))
-
-
-def verify_consistency(
-    first: int, second: int, first_root: Digest, second_root: Digest, proof: Sequence[Digest]
-) -> bool:
-    """Section 2.1.4.2: whether the tree of ``first`` leaves is a prefix of that of ``second``."""
-    if not 0 < first <= second or not _well_formed(proof):
-        return False
-    if first == second:
-        return not proof and first_root == second_root
-    # A complete first tree is its own first node, which the proof leaves out.
-    path = [first_root, *proof] if first & (first - 1) == 0 else list(proof)
-    if not path:
-        return False
-    position, last = first - 1, second - 1
-    while position & 1:
-        position >>= 1
-        last >>= 1
-    old = new = path[0]
-    for sibling in path[1:]:
-        if last == 0:
-            return False
-        if position & 1 or position == last:
-            old = node_hash(sibling, old)
-            new = node_hash(sibling, new)
-            while not position & 1 and position:
-                position >>= 1
-                last >>= 1
-        else:
-            new = node_hash(new, sibling)
-        position >>= 1
-        last >>= 1
-    return last == 0 and old == first_root and new == second_root
 
 
 def _well_formed(proof: Sequence[Digest]) -> bool:

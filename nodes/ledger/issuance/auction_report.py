@@ -24,8 +24,6 @@ from nodes.ledger.records import InstrumentName, Series
 MINOR_PER_MILLION: Final = 100_000_000
 AMOUNT_STEP: Final = Decimal("0.001")
 RATE_STEP: Final = Decimal("0.0001")
-CSV_COLUMNS: Final = 12
-"""The number of leading ``Row`` fields that are columns of the State Bank's bid log."""
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):

@@ -60,16 +60,6 @@ def test_inclusion_proofs_match_published_vectors(index: int, size: int, path: l
     assert [item.hex() for item in merkle.inclusion_proof(index, LEAVES[:size])] == path
 
 
-@pytest.mark.parametrize(
-    ("first", "second", "path"),
-    [(1, 1, []), (1, 8, [A, B, C]), (6, 8, [F, E, ROOTS[4]]), (2, 5, [B, D])],
-)
-def test_consistency_proofs_match_published_vectors(
-    first: int, second: int, path: list[str]
-) -> None:
-    assert [item.hex() for item in merkle.consistency_proof(first, LEAVES[:second])] == path
-
-
 def test_merkle_proofs_match_the_example_in_rfc_9162() -> None:
     """Section 2.1.5: the proofs in the tree of seven leaves, by the names drawn there."""
     data = [bytes([i]) for i in range(7)]
@@ -81,18 +71,12 @@ def test_merkle_proofs_match_the_example_in_rfc_9162() -> None:
     assert merkle.inclusion_proof(3, data) == (c, g, l_)
     assert merkle.inclusion_proof(4, data) == (f, j, k)
     assert merkle.inclusion_proof(6, data) == (i, k)
-    assert merkle.consistency_proof(3, data) == (c, d, g, l_)
-    assert merkle.consistency_proof(4, data) == (l_,)
-    assert merkle.consistency_proof(6, data) == (i, j, k)
 
 
 def test_merkle_proof_with_an_out_of_range_index_is_rejected() -> None:
     with pytest.raises(IndexError):
         merkle.inclusion_proof(2, LEAVES[:2])
-    with pytest.raises(ValueError, match="no prefix of 0"):
-        merkle.consistency_proof(0, LEAVES)
     assert not merkle.verify_inclusion(b"", 1, 1, [], merkle.root([b""]))
-    assert not merkle.verify_consistency(0, 1, merkle.root([]), merkle.root([b""]), [])
 
 
 leaves = st.lists(st.binary(max_size=3), min_size=1, max_size=40)
@@ -111,19 +95,3 @@ def test_inclusion_proof_verifies_only_if_unaltered(data: list[bytes], draw: st.
     for other in range(len(data)):
         if data[other] != data[index]:
             assert not merkle.verify_inclusion(data[index], other, len(data), proof, root)
-
-
-@given(leaves, st.data())
-def test_consistency_proof_verifies_only_if_unaltered(
-    data: list[bytes], draw: st.DataObject
-) -> None:
-    first = draw.draw(st.integers(1, len(data)))
-    proof = merkle.consistency_proof(first, data)
-    old, new = merkle.root(data[:first]), merkle.root(data)
-    assert merkle.verify_consistency(first, len(data), old, new, proof)
-    forged = merkle.root([*data[: first - 1], data[first - 1] + b"x"])
-    assert not merkle.verify_consistency(first, len(data), forged, new, proof)
-    assert not merkle.verify_consistency(first, len(data), old, forged, proof)
-    assert not merkle.verify_consistency(first, len(data), old, new, (*proof, new))
-    if proof:
-        assert not merkle.verify_consistency(first, len(data), old, new, proof[1:])
