@@ -118,7 +118,7 @@ def by(faults: str, *, seed: int = 1, at: tuple[str, ...] = ("100ms",)) -> Calla
 
 ALONE: dict[str, tuple[Bug, Callable[[], Scenario]]] = {
     "chain-integrity": (number(3), by(DOUBLED, seed=3)),
-    "one-prepared-digest": (number(5), by(by_hand.TWO_FACED)),
+    "one-prepared-digest": (number(5), by(by_hand.EQUIVOCATION)),
     "remembered-commits": (number(16), by(FORGOTTEN, at=("100ms", "110ms"))),
     "durability": (number(23), by(by_hand.POWER_CUT)),
     "bounded-memory": (number(29), by(FLOOD, at=("100ms", "1s", "3s"))),
