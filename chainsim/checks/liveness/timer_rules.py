@@ -39,8 +39,10 @@ class TimerRules:
             self._check_retransmission(client, number, end.at_us)
         yield from self._silent_clients.values()
         yield from self._late_view_changes(end)
+        # Only members can start a view change, so the trace shows no expiries of others.
+        members = self._context.honest.intersection(self._cluster.connectivity.committee.ids)
         for node, status in end.nodes.items():
-            if node in self._context.honest and not self._context.protocol.rounds:
+            if node in members and not self._context.protocol.rounds:
                 yield from self._wrong_timeouts(end.at_us, node, status)
 
     def _on_result(self, record: Finality | Refused) -> None:
