@@ -53,7 +53,7 @@ def frozen_now() -> Patch:
     """A mutant that freezes coupons by today's orders instead of those at the record date."""
 
     def frozen(income: entitlement.Income, account: str) -> tuple[int, object]:
-        orders = restraint.orders_on(income._act, account, income.series.id)
+        orders = restraint.orders_on(income._ctx, account, income.series.id)
         return (income.owed(account) if orders else 0), orders
 
     return swapped((entitlement.Income, "frozen", frozen))

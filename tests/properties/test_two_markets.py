@@ -58,7 +58,7 @@ def test_random_walks_cover_issuance_transactions_and_their_error_codes() -> Non
         broken_guards.no_cap,
         broken_guards.any_allotment,
         broken_guards.attestations_never_age,
-        broken_guards.seats_outlive_licences,
+        broken_guards.revoked_validators_stay,
         broken_guards.rates_not_ranked,
         broken_guards.locked_rounded_down,
     ],

@@ -8,6 +8,7 @@ from chainsim.results.verdict import verdict
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
+from tests.mutants.further import MUTANTS
 
 ONE_LEADER = "chainsim.examples.one_leader:OneLeader"
 
@@ -77,7 +78,15 @@ def test_a_run_that_is_undecided_at_the_cap_is_not_judged(monkeypatch):
 
 
 def test_a_payment_at_the_very_end_of_a_long_idle_time_is_awaited():
-    assert run(rate="1/m", stop="62s", duration="61001ms")[0] == 0
+    assert run(rate="1/m", stop="61001ms", duration="61001ms")[0] == 0
+
+
+def test_many_misses_of_within_do_not_displace_another_finding():
+    faults = """{ kind = "crash", node = "v0", at = "0s" },
+        { kind = "mangle", type = "new-view", drop = true, at = "1s", for = "8s" }"""
+    with MUTANTS[306].apply():
+        _, _, categories = run('expect.within = "1ms"', faults=faults, rate="30/s")
+    assert categories >= {"late", "long-timeouts"}
 
 
 SCARCE = {"CPU": 'cpu.execute = "400ms"', "link": 'network.bandwidth = "48kbit"'}

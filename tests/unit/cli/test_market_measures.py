@@ -116,7 +116,7 @@ Drawn = st.lists(
 def test_availability_figures_stay_in_range_for_any_request_history(
     drawn: list[Any], end_us: int
 ) -> None:
-    known = sorted((since, took, served) for since, took, served in drawn if since <= end_us)
+    known = sorted((wait for wait in drawn if wait[0] <= end_us), key=lambda wait: wait[0])
     owed = [
         (since, None if took is None or since + took > end_us else since + took, served)
         for since, took, served in known

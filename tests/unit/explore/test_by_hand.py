@@ -29,7 +29,7 @@ def test_a_reference_scenario_fails_only_with_its_mutant(number: int) -> None:
         (4, "it took a second proposal, or forgot the first (PBFT rules 3 and 23)"),
         (6, "v1's is for batch "),
         (13, "v0, v1, v2, v3 wait for slot 1 in view 7: the proposal from v3, who proposed slot 2"),
-        (18, "though no timer of it had expired, it had seen no lie"),
+        (18, "though none of its timers had expired, it had seen no misbehaviour"),
         (20, "VIEW-CHANGEs, has none of any other (3 of them left for it too: not sent again"),
         (21, "v0 to propose request 1 of dealer-a in view 0 (rule 7); no timer watches over"),
         (23, "lost it, so it wasn't durable before the answer left (PBFT rule 23)"),

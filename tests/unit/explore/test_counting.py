@@ -4,17 +4,15 @@ import json
 from contextlib import closing
 
 import pytest
-from msgspec.structs import replace
 
 from chainsim import wall_clock
-from chainsim.checks.base import FINDINGS_KEPT, CheckResult, Finding
+from chainsim.checks.base import CheckResult, Finding
 from chainsim.explore.sweep import chunks, failures, outcome
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Here, sweep
 from chainsim.runs.build import Simulation
-from scenarios.expect_spec import Expect
 from tests.unit.explore.support import QUICK, a_job, quick_base
 
 STALL = Found("specification", "liveness", "a missed duty")
@@ -109,19 +107,6 @@ def test_the_time_limit_covers_all_rows_saving_and_shrinking(
     )
     assert (done.returncode, len(runs)) == (4, 4)
     assert all(row["groups"][0]["run_dir"] for row in json.loads(done.stdout)["sweeps"])
-
-
-def test_a_run_whose_findings_are_full_of_misses_is_checked_again_without_within(monkeypatch):
-    def run(simulation, real=Simulation.run):
-        names = ["late"] * FINDINGS_KEPT if simulation.scenario.expect.within else ["deadlock"]
-        findings = tuple(Finding(1, "v0", 0, "", name) for name in names)
-        return replace(
-            real(simulation), checks=(CheckResult("liveness", "liveness", False, "", findings),)
-        )
-
-    monkeypatch.setattr(Simulation, "run", run)
-    found = outcome.run_scenario(replace(quick_base(), expect=Expect(within=1))).found
-    assert [each.category for each in found] == ["deadlock", "late"]
 
 
 def test_the_repeat_of_a_single_seed_follows_another_run_to_expose_leaked_state(monkeypatch):

@@ -44,4 +44,4 @@ def test_schema_includes_the_tuning_of_shipped_protocols(monkeypatch: pytest.Mon
     table: dict[str, Any] = json_schema()["$defs"]["Consensus"]["properties"]["tuning"]
     gather = table["properties"]["gather"]
     assert (gather["type"], gather["default"]) == ("string", "50ms")
-    assert gather["description"].startswith("How long the leader waits")
+    assert gather["description"].startswith("The time that the leader waits")

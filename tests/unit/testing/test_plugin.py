@@ -264,5 +264,5 @@ def test_importing_the_plugin_loads_only_the_import_aliases() -> None:
     """
     command = [sys.executable, "-c", code]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    aliases = {"chainsim._compat", "consensus", "consensus.module_aliases"}
+    aliases = {"chainsim._compat", "consensus", "consensus._compat", "consensus.module_aliases"}
     assert set(done.stdout.split()) - aliases == {"chainsim.pytest_plugin"}

@@ -37,7 +37,7 @@ def test_drawn_schedule_is_recorded_as_a_scenario_that_reproduces_the_run(
 
 
 def test_schedule_shrinks_to_the_fewest_faults_and_nodes() -> None:
-    only = schedules(4, kinds=("isolate",), byzantine=False)
+    only = schedules(4, kinds=("isolate",), hostile=False)
     smallest = find(only, lambda schedule: len(schedule) > 1)
     assert len(smallest) == 2
     assert all(len(fault.selectors()) == 1 for fault in smallest)
