@@ -41,7 +41,8 @@ class Context(msgspec.Struct, frozen=True):
 
     def closed(self) -> frozenset[datetime.date]:
         """The holidays of genesis, and those that workloads add."""
-        return self.genesis.closed.union(*(it.holidays(self) for it in self.workloads))
+        first = self.genesis.first_business_day
+        return self.genesis.closed.union(*(it.holidays(first) for it in self.workloads))
 
     def days(self, start_us: int) -> Iterator[tuple[int, datetime.date]]:
         """Yield (start time, date) for each business day of the run."""
@@ -115,8 +116,8 @@ class Workload(
         """The approximate number of submissions if a rate sets it, otherwise 0."""
         return 0
 
-    def holidays(self, context: Context) -> Iterable[datetime.date]:
-        """The bank holidays that this workload adds; may be called before it is validated."""
+    def holidays(self, first: datetime.date) -> Iterable[datetime.date]:
+        """The bank holidays after ``first`` that it adds; may be called before validation."""
         return ()
 
     def buyers(self, context: Context, series: str) -> Iterable[str]:

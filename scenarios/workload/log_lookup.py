@@ -8,18 +8,18 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Final
 
-from nodes.ledger.calendar import SATURDAY, is_business_day
+from nodes.ledger.calendar import is_business_day
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.records import MAX_AMOUNT, Account
 from nodes.ledger.transactions import Money
 from scenarios.errors import did_you_mean, nearest, quoted
+from scenarios.timetable import CLOCK_DAY_US as CLOCK_DAY_US  # noqa: PLC0414
+from scenarios.timetable import Timetable
 from scenarios.units import parse_amount, show_duration
-from scenarios.workload.base import HOUR_US, Context
+from scenarios.workload.base import Context
 from scenarios.workload.days import Days
-
-CLOCK_DAY_US: Final = 24 * HOUR_US
 
 ADD_PARTIES: Final = (
     'to add all unknown names as dealers without funds, add defaults = { role = "dealer" } '
@@ -47,21 +47,22 @@ class Clock:
         self.first: Final = context.genesis.first_business_day
         self.opens_days: Final = days is not None
         self._context: Final = context
-        self._start_us: Final = days.start if days else 0
-        self._closed: Final = context.closed()
-        self._midnights_us: Final[dict[datetime.date, int]] = {}
+        openings_us = [days.start] if days else []
+        self._timetable: Final = Timetable(
+            self.first, context.closed(), context.day_us, openings_us
+        )
 
     def inside_us(self, day: datetime.date, clock_us: int, margin_us: int) -> int:
         """The virtual time of a clock time. Raises ``BadRow`` unless it is on a business day of the
         run, and ``margin_us`` before the end."""
-        if not is_business_day(day, self._closed):
+        if not is_business_day(day, self._timetable.closed):
             remedy = f"correct the date or genesis.calendar, or set {_OR_SKIP}"
             raise BadRow("date", f"{day} is not a business day; {remedy}", "closed")
         if day < self.first:
             text = f"{day} is before the run's first day, {self.first}"
             remedy = f"set calendar.start = {day}, or {_OR_SKIP}"
             raise BadRow("date", f"{text}; {remedy}", "early", -day.toordinal())
-        at_us = self._midnight_us(day) + clock_us * self._context.day_us // CLOCK_DAY_US
+        at_us = self._timetable.time_on(day, clock_us)
         if at_us + margin_us >= self._context.duration_us:
             needed = show_duration(-(-(self.end_us(day) + margin_us) // 10**6) * 10**6)
             text = f"{day} at this time is after the end of the run, which begins on {self.first}"
@@ -71,16 +72,7 @@ class Clock:
 
     def end_us(self, day: datetime.date) -> int:
         """The end of ``day`` or, if the market is closed then, of the next business day."""
-        return min(self._midnight_us(day) + self._context.day_us, 2**62 - 1)
-
-    def _midnight_us(self, day: datetime.date) -> int:
-        if day not in self._midnights_us:
-            weeks, rest = divmod((day - self.first).days, 7)
-            count = weeks * SATURDAY
-            count += sum((self.first.weekday() + n) % 7 < SATURDAY for n in range(rest))
-            count -= sum(self.first <= it < day and it.weekday() < SATURDAY for it in self._closed)
-            self._midnights_us[day] = self._start_us + count * self._context.day_us
-        return self._midnights_us[day]
+        return min(self._timetable.time_on(day, CLOCK_DAY_US), 2**62 - 1)
 
 
 def plain_name(name: str) -> str:

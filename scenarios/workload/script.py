@@ -77,14 +77,24 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 waits=bool(step.wait),
             )
 
-    def holidays(self, context: Context) -> Iterator[datetime.date]:
-        """The dates of HOLIDAYS_ADD steps, unless a step expects a refusal."""
+    def holidays(self, first: datetime.date) -> Iterator[datetime.date]:
+        for step in self._accepted("HOLIDAYS_ADD"):
+            dates = step.body.get("dates")
+            for day in dates if isinstance(dates, list) else ():
+                if type(day) is datetime.date and day > first:
+                    yield day
+
+    def openings(self) -> Iterator[tuple[int, datetime.date]]:
+        """Yield (time, date) for each business day that a step opens."""
+        for step in self._accepted("DAY_OPEN"):
+            if type(day := step.body.get("date")) is datetime.date:
+                yield step.at, day
+
+    def _accepted(self, tx: str) -> Iterator[Step]:
+        """The well-formed steps of one transaction type, except those that expect a refusal."""
         for _, step in entries("steps", self.steps, Step):
-            if step.tx == "HOLIDAYS_ADD" and whole(step) and step.expect_code in (None, OK):
-                dates = step.body.get("dates")
-                for day in dates if isinstance(dates, list) else ():
-                    if type(day) is datetime.date and day > context.genesis.first_business_day:
-                        yield day
+            if step.tx == tx and whole(step) and step.expect_code in (None, OK):
+                yield step
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         parties = [party.id for party in context.genesis.parties]

@@ -22,7 +22,7 @@ from scenarios.workload.evidence import EvidenceDesk
 from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.features import FEATURES, excluded, open_days, unmet
 from scenarios.workload.market.participants import Participants
-from scenarios.workload.market.plan import Draft, Plan
+from scenarios.workload.market.plan import Plan
 from scenarios.workload.script import Script
 
 MAX_DAYS: Final = 250
@@ -47,14 +47,17 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
     """The probability that a step comes with an attempt that has one thing wrong."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        for at_us, draft in self._drafts(context):
-            transaction = Transaction(draft.body, draft.expiry_height, draft.units)
-            operation = transaction.encode()
-            yield Submission(
-                at_us, draft.sender, transaction.type, operation, draft.cosigners, waits=True
-            )
+        plan = self.plan(context)
+        for number, drafts in enumerate(plan.rounds):
+            for draft in drafts:
+                transaction = Transaction(draft.body, draft.expiry_height, draft.units)
+                at_us, operation = plan.time_us(number), transaction.encode()
+                yield Submission(
+                    at_us, draft.sender, transaction.type, operation, draft.cosigners, waits=True
+                )
 
-    def _drafts(self, context: Context) -> Iterator[tuple[int, Draft]]:
+    def plan(self, context: Context) -> Plan:
+        """Draw the workload's holidays and transactions."""
         days = next((other for other in context.workloads if isinstance(other, Days)), None)
         start_us = self.start if days is None else days.start
         plan = Plan(context, _participants(context), start_us, self.stop, self.near_misses)
@@ -66,9 +69,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         for name in names:
             if name != "holidays":
                 _draw(plan, name)
-        for number, drafts in enumerate(plan.rounds):
-            for draft in drafts:
-                yield plan.time_us(number), draft
+        return plan
 
     def _drawn_features(self, plan: Plan) -> list[str]:
         """Draw the kind of each transaction sequence to generate, sorted in planning order."""
