@@ -4,12 +4,13 @@ from pathlib import Path
 
 import pytest
 
+from tests.stored.releases import RELEASES, STORED
 from tests.unit.cli.conftest import chainsim
 
 __all__ = ["chainsim"]
 
 
-@pytest.fixture(params=["6f8ddc4", "f4a4dff"])
+@pytest.fixture(params=RELEASES)
 def release(request) -> Path:
     """The folder with the samples of one release."""
-    return Path(__file__).parent / request.param
+    return STORED / request.param

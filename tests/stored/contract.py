@@ -16,6 +16,7 @@ import click
 import msgspec
 
 MODULES = (
+    "chainsim",
     "chainsim.testing",
     "chainsim.testing.strategies",
     "chainsim.pytest_plugin",
@@ -29,7 +30,7 @@ MODULES = (
     "consensus.records",
     "consensus.pbft.replica",
 )
-"""The modules of the test kit and of the protocol interface."""
+"""The modules of the Python API, the test kit and the protocol interface."""
 
 TABLES = {
     "fault": ("scenarios.faults", "FAULTS"),
@@ -38,6 +39,7 @@ TABLES = {
     "check": ("chainsim.checks", "CHECKS"),
     "protocol": ("consensus.protocol", "PROTOCOLS"),
     "transaction": ("nodes.ledger.transactions", "BODIES"),
+    "metric": ("scenarios.metrics", "METRICS"),
 }
 
 
@@ -49,6 +51,9 @@ def names() -> Iterator[str]:
         "summary", importlib.import_module("chainsim.results.summary").RunSummary, ()
     )
     yield from _fields("scenario", importlib.import_module("scenarios.schema").Scenario, ())
+    wire = importlib.import_module("chainsim.external.wire")
+    for line in (wire.AnyEvent, wire.Greeting, wire.Effect):
+        yield from _fields("json-lines", line, ())
     for module in MODULES:
         yield from _module(module)
     for kind, (module, table) in TABLES.items():

@@ -1,8 +1,9 @@
-"""Lists the fields of ``--json`` and CSV output: ``python -m tests.stored.outputs``."""
+"""Lists the fields of JSON, CSV and the API's results: ``python -m tests.stored.outputs``."""
 
 from __future__ import annotations
 
 import json
+import shlex
 import shutil
 import subprocess
 import sys
@@ -11,9 +12,10 @@ from collections.abc import Iterator
 from contextlib import chdir
 from pathlib import Path
 
+import chainsim as api
+from tests.stored.runs import FORK, RUNS, TRADES
 from tests.unit.cli.conftest import SMALL, environment
 
-FORK = Path(__file__).parent / "6f8ddc4/colluders-fork-1-eb706c95"
 COMMANDS = (
     "list --json",
     "run small.toml --vary validators=4,5 --csv",
@@ -24,14 +26,35 @@ COMMANDS = (
     "forensics fork --json",
     "verify fork/evidence/02-exchange-b-conflicting-prepare.json --json",
     "export fork --format csv -o tables",
+    "export trades --format csv -o tables",
+    "run small.toml --seeds 2 --json",
+    "run small.toml --vary validators=4 --json",
+    "run small.toml --vary cpu.sign=1ms..2ms --limit 'finality_p99 <= 1s' --burst --json",
+    "run small.toml --vary cpu.sign=1ms..2ms --limit 'finality_p99 <= 1s' --burst --csv",
+    "seats small.toml --json",
+    "costs small.toml --json",
+    "costs small.toml --trades 240/day --json",
 )
+CALLS = {
+    "chainsim.run": lambda: api.run("small.toml"),
+    "chainsim.open_run": lambda: api.open_run("trades"),
+    "chainsim.vary": lambda: api.vary("small.toml", {"validators": [4]}),
+    "chainsim.sweep": lambda: api.sweep("small.toml", seeds=1),
+}
+DATA_KEYS = frozenset(
+    {"by_code", "by_type", "coverage", "finality_stages_us", "lines", "views", "waits_us", "work"}
+)
+"""The objects whose keys are data, such as message types or validators, and not fields."""
 
 
 def fields(chainsim, command: str) -> list[str]:
-    """Runs ``command`` in the current folder; returns its CSV columns or JSON keys."""
+    """Runs a command or call in the current folder; returns its columns, keys or attributes."""
     Path("small.toml").write_text(SMALL, "utf-8")
-    shutil.copytree(FORK, "fork", dirs_exist_ok=True)
-    done = chainsim(*command.split())
+    shutil.copytree(RUNS[FORK], "fork")
+    shutil.copytree(RUNS[TRADES], "trades")
+    if command in CALLS:
+        return list(_attributes(CALLS[command]()))
+    done = chainsim(*shlex.split(command))
     if command.startswith("export"):
         tables = sorted(Path("tables").iterdir())
         return [f"{t.stem}.{name}" for t in tables for name in _columns(t.read_text("utf-8-sig"))]
@@ -46,12 +69,22 @@ def _columns(table: str) -> list[str]:
 
 
 def _keys(value: object, prefix: str = "") -> Iterator[str]:
-    """Descends only into lists: the keys of nested objects may be data, such as message types."""
     for item in value if isinstance(value, list) else [value]:
         for key, inner in item.items() if isinstance(item, dict) else ():
             yield prefix + key
             if isinstance(inner, list):
                 yield from _keys(inner, f"{prefix}{key}[].")
+            elif key not in DATA_KEYS:
+                yield from _keys(inner, f"{prefix}{key}.")
+
+
+def _attributes(result: object) -> Iterator[str]:
+    """Yields the public attributes of an API result, and the columns of its tables."""
+    for name in dir(result):
+        if not name.startswith("_"):
+            yield name
+            if isinstance(table := getattr(result, name), api.Table):
+                yield from (f"{name}.{column}" for column in table)
 
 
 def _in_subprocess(*arguments: str):
@@ -60,6 +93,8 @@ def _in_subprocess(*arguments: str):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        found = {command: " ".join(fields(_in_subprocess, command)) for command in COMMANDS}
+    found = {}
+    for command in (*COMMANDS, *CALLS):
+        with tempfile.TemporaryDirectory() as folder, chdir(folder):
+            found[command] = " ".join(fields(_in_subprocess, command))
     print(json.dumps(found, indent=1))

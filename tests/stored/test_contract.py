@@ -5,15 +5,18 @@ from __future__ import annotations
 import json
 from importlib import import_module
 from pathlib import Path
-from pkgutil import resolve_name
 
 import pytest
 
 from tests.stored.contract import names
+from tests.stored.documented import resolves
 from tests.stored.outputs import fields
+from tests.stored.releases import STORED, releases_with
 
-STORED = Path(__file__).parent
-OUTPUTS = json.loads((STORED / "f4a4dff/outputs.json").read_bytes())
+OUTPUTS = [
+    json.loads((STORED / release / "outputs.json").read_bytes())
+    for release in releases_with("outputs.json")
+]
 
 
 def test_released_commands_fields_and_signatures_still_exist(release: Path) -> None:
@@ -22,13 +25,10 @@ def test_released_commands_fields_and_signatures_still_exist(release: Path) -> N
     assert sorted(set(released) - set(names())) == []
 
 
-def test_names_in_released_docs_and_examples_import_at_their_old_paths() -> None:
-    missing = []
-    for name in (STORED / "f4a4dff/documented.txt").read_text("utf-8").split():
-        try:
-            resolve_name(name if ":" in name else f"{name}:")
-        except (ImportError, AttributeError):
-            missing.append(name)
+@pytest.mark.parametrize("commit", releases_with("documented.txt"))
+def test_names_in_released_docs_and_examples_import_at_their_old_paths(commit: str) -> None:
+    released = (STORED / commit / "documented.txt").read_text("utf-8").split()
+    missing = [name for name in released if not resolves(name)]
     assert not missing, " ".join(missing)
 
 
@@ -42,6 +42,7 @@ def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None
         assert module.__name__ == module.__spec__.name == f"{package}.{new}"
 
 
-@pytest.mark.parametrize("command", OUTPUTS)
-def test_json_and_csv_output_keeps_its_released_fields(chainsim, command: str) -> None:
-    assert sorted(set(OUTPUTS[command].split()) - set(fields(chainsim, command))) == []
+@pytest.mark.parametrize("command", sorted({command for each in OUTPUTS for command in each}))
+def test_json_csv_and_api_results_keep_their_released_fields(chainsim, command: str) -> None:
+    released = {field for each in OUTPUTS for field in each.get(command, "").split()}
+    assert sorted(released - set(fields(chainsim, command))) == []

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import msgspec
 
+from chainsim import __version__
 from chainsim.explore.sweep.journal import Header, Line
 from chainsim.selftest.bench import runner
 from scenarios.loader import load
@@ -39,11 +40,16 @@ def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
     stored = journal.read_bytes()
-    done = chainsim("explore", "explore-base", "--seeds", "1", "--jobs", "1", "--resume")
-    assert done.returncode == 0, done.stderr
-    assert journal.read_bytes().startswith(stored)
+    header, line = map(json.loads, stored.splitlines())
+    base = journal.parent.name.removeprefix(".explore-").rpartition("-swarm-")[0]
     # The base scenario of 6f8ddc4 differs, so its journal belongs to another sweep.
-    assert ("began this sweep" in done.stderr) == (release.name != "6f8ddc4")
+    resumed = 0 if release.name == "6f8ddc4" else line["count"]
+    seeds = str(resumed or 1)
+    done = chainsim("explore", base, "--seeds", seeds, "--jobs", "1", "--resume", "--json")
+    assert done.returncode == 0, done.stderr
+    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == resumed
+    assert journal.read_bytes().startswith(stored)
+    assert ("began this sweep" in done.stderr) == (resumed > 0 and header["version"] != __version__)
 
 
 def test_a_released_benchmark_file_loads_without_loss(release: Path) -> None:

@@ -1,15 +1,15 @@
 """Run folders of earlier releases open with every command that takes a run.
 
 ``6f8ddc4/`` has a quiet run, and two that come out differently today: a fork with evidence and a
-coupon day in a partition. ``f4a4dff/`` has a QBFT run and a run of real processes. Stored samples
-never change; each release adds a folder.
+coupon day in a partition. ``f4a4dff/`` has a QBFT run and a run of real processes. ``8c7a066/`` has
+queues, a retail offer, a replayed log with ``inputs/``, a fork under Besu's rules and a run of an
+external protocol. Stored samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
 
 import json
 import re
-import shutil
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -20,33 +20,30 @@ import pytest
 from chainsim.cli.scenario_argument import load_recorded
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from tests.cases import slow_if
+from tests.stored.releases import RULES_VERSIONS
+from tests.stored.runs import (
+    BESU,
+    COUPON,
+    EXTERNAL,
+    FORK,
+    QUIET,
+    REAL,
+    RETAIL,
+    RUNS,
+    TRADES,
+    copied,
+    summary_of,
+)
 from tests.unit.cli.conftest import Chainsim
 
-STORED = {path.parent.name: path.parent for path in Path(__file__).parent.glob("*/*/summary.json")}
-QUIET, FORK, COUPON = (
-    "quick-1-04e00a6d",
-    "colluders-fork-1-eb706c95",
-    "coupon-day-partition-1-34b792e1",
-)
-QBFT, REAL = "quick-1-4030b8f7", "quick-1-2f32aa6d"
-RUNS = (QUIET, FORK, COUPON, QBFT, REAL)
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
 
 
-@pytest.fixture(params=RUNS)
+@pytest.fixture(params=slow_if(lambda name: name in (RETAIL, TRADES), RUNS))
 def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return copied(request.param, tmp_path)
-
-
-def copied(name: str, tmp_path: Path) -> str:
-    """Copies a stored run into ``runs/``, because commands write into a run's folder."""
-    shutil.copytree(STORED[name], tmp_path / "runs" / name)
-    return name
-
-
-def summary_of(name: str) -> Any:
-    return json.loads((STORED[name] / "summary.json").read_text("utf-8"))
 
 
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
@@ -79,7 +76,8 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     for check in summary["checks"]:
         assert f'data-check="{check["name"]}" data-ok="{str(check["ok"]).lower()}"' in page
     for line in summary["expectations"]:
-        assert f'data-expectation="{line["name"]}"' in page
+        if not (line["ok"] and ".steps[" in line["name"]):  # these are only counted
+            assert f'data-expectation="{line["name"]}"' in page
     for line in summary["misbehaviour"]:
         assert f'data-culprit="{line["node"]}" data-kind="{line["kind"]}"' in page
     for figure in ("diagram", "heights", "finality", "throughput", "traffic"):
@@ -92,7 +90,7 @@ def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path
     from chainsim.report.observed import observe
     from scenarios.loader import load
 
-    folder, summary = STORED[COUPON], summary_of(COUPON)
+    folder, summary = RUNS[COUPON], summary_of(COUPON)
     observed = observe(load(str(folder / "scenario.toml")), folder)
     recording = observed.recording
     assert recording is not None
@@ -119,6 +117,9 @@ def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, 
     done = chainsim("replay", run, "--verify")
     if run == REAL:
         assert (done.returncode, "real processes" in done.stderr) == (2, True)
+        return
+    if run == EXTERNAL:
+        assert (done.returncode, "add --exec" in done.stderr) == (2, True)
         return
     if run not in DIVERGING and done.returncode == 0:
         assert re.search(r"equal: [\d,]+ milestones", done.stdout)
@@ -148,7 +149,16 @@ def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_p
         assert chainsim("verify", proof["evidence"]).returncode == 0
 
 
-@pytest.mark.parametrize("name", [QUIET, COUPON, QBFT, REAL])
+def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
+    done = chainsim("forensics", copied(BESU, tmp_path), "--json")
+    assert done.returncode == 0, done.stderr
+    found = json.loads(done.stdout)
+    assert (found["culprits"], [fork["sequence"] for fork in found["forks"]]) == (["v1", "v3"], [3])
+
+
+@pytest.mark.parametrize("name", [name for name in RUNS if name not in (FORK, BESU, EXTERNAL)])
 def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     chainsim: Chainsim, tmp_path: Path, name: str
 ) -> None:
@@ -196,7 +206,7 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
         done = chainsim(command, f"runs/{run}/scenario.toml")
         assert done.returncode == 0, done.stderr
     code = chainsim("run", f"runs/{run}/scenario.toml", "--trace", "off").returncode
-    assert code == summary_of(run)["exit_code"]
+    assert code == (2 if run == EXTERNAL else summary_of(run)["exit_code"])  # it needs --exec
 
 
 @pytest.mark.parametrize("command", ["shrink", "when"])
@@ -211,10 +221,9 @@ def test_the_shrink_and_when_commands_refuse_a_stored_run_whose_violation_is_exp
 def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, run: str) -> None:
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
-    assert genesis.rules_version == 1
-    if run in (QBFT, REAL):
-        with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:
-            assert dict(chain.execute("SELECT * FROM meta"))["chain"] == genesis.hash.hex()
+    assert genesis.rules_version == RULES_VERSIONS[RUNS[run].parent.name]
+    with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:
+        assert dict(chain.execute("SELECT * FROM meta"))["chain"] == genesis.hash.hex()
 
 
 def damaged(tmp_path: Path, **fields: Any) -> Path:

@@ -1,0 +1,13 @@
+"""The releases whose samples are stored here, oldest first."""
+
+from pathlib import Path
+
+STORED = Path(__file__).parent
+RULES_VERSIONS = {"6f8ddc4": 1, "f4a4dff": 1, "8c7a066": 2}
+"""The version of the ledger's rules that each release gives to a new chain."""
+RELEASES = tuple(RULES_VERSIONS)
+
+
+def releases_with(pattern: str) -> list[str]:
+    """The releases that have a sample matching the glob ``pattern``."""
+    return [release for release in RELEASES if any((STORED / release).glob(pattern))]

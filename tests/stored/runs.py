@@ -1,0 +1,34 @@
+"""The stored run folders of all releases."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+from typing import Any
+
+from tests.stored.releases import RELEASES, STORED
+
+RUNS = {
+    path.parent.name: path.parent
+    for release in RELEASES
+    for path in sorted((STORED / release).glob("*/summary.json"))
+}
+QUIET = "quick-1-04e00a6d"
+FORK = "colluders-fork-1-eb706c95"
+COUPON = "coupon-day-partition-1-34b792e1"
+REAL = "quick-1-2f32aa6d"
+BESU = "besu-restart-forks-1-8316a868"
+EXTERNAL = "explore-twins-1-9984179c"
+RETAIL = "euro-retail-bond-1-8c3ca2ac"
+TRADES = "next-day-trades-1-2cc33ad3"
+
+
+def copied(name: str, tmp_path: Path) -> str:
+    """Copies a stored run into ``runs/``, because commands write into a run's folder."""
+    shutil.copytree(RUNS[name], tmp_path / "runs" / name)
+    return name
+
+
+def summary_of(name: str) -> Any:
+    return json.loads((RUNS[name] / "summary.json").read_text("utf-8"))
