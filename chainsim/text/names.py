@@ -1,4 +1,4 @@
-"""Shortens lists of node names to a given width."""
+"""Names nodes for display, and shortens lists of names to a given width."""
 
 from __future__ import annotations
 
@@ -9,6 +9,13 @@ from typing import Final
 
 MIN_RANGE: Final = 3
 _NUMBERED: Final = re.compile(r"(.*?)([0-9]+)")
+
+
+def shown_node(node: str) -> str:
+    """A node's name in messages: ``bsp's client`` for ``bsp.desk``, the client of a party that is
+    also a validator. Any other id is a name from the scenario, and stays as it is."""
+    party = node.removesuffix(".desk")
+    return node if party == node else f"{party}'s client"
 
 
 def fit_names(names: Sequence[str], width: int) -> str:

@@ -1,0 +1,10 @@
+"""Node names in messages."""
+
+from __future__ import annotations
+
+from chainsim.text.names import shown_node
+
+
+def test_client_of_a_validator_is_named_by_its_party_and_other_nodes_by_their_id() -> None:
+    assert shown_node("bsp.desk") == "bsp's client"
+    assert [shown_node(it) for it in ("bsp", "help-desk", "")] == ["bsp", "help-desk", ""]
