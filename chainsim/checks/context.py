@@ -7,6 +7,7 @@ from typing import Any
 
 import msgspec
 
+from chainsim.text.moments import Clock
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
 from consensus.protocol import DEFAULT, Parameters, declaration_of
@@ -66,6 +67,8 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     client_settings: ClientSettings = ClientSettings()
     block_room: int | None = None
     """The number of planned requests that are sure to fit a block's bytes; None if unknown."""
+    clock: Clock = Clock()
+    """Formats the points in time that messages name."""
 
 
 class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):

@@ -36,6 +36,7 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import MessageCounts, Progress
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
+from chainsim.text.moments import Clock, clock_of
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
@@ -53,6 +54,7 @@ from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
 from scenarios.plan.attackers import hostile_parties
 from scenarios.schema import Scenario, ledger_nodes, light_observers
+from scenarios.timetable import CLOCK_DAY_US
 from scenarios.validation.fault_budget import total_clock_error_us
 from scenarios.workload import Submission
 
@@ -457,6 +459,7 @@ def _check_context(simulation: Simulation, hostile: frozenset[str]) -> CheckCont
     scenario = simulation.scenario
     committee = simulation.genesis.committee
     is_simulated = simulation.world.KIND == "simulated"
+    has_clock_times = simulation.FOLLOWS_PLAN and scenario.calendar.day == CLOCK_DAY_US
     machines = [host.machine for host in simulation.world.validators]
     return CheckContext(
         committee=committee,
@@ -486,4 +489,5 @@ def _check_context(simulation: Simulation, hostile: frozenset[str]) -> CheckCont
         sometimes=scenario.expect.sometimes,
         genesis=simulation.genesis,
         watchers=frozenset(observer.id for observer in light_observers(scenario)),
+        clock=clock_of(scenario) if has_clock_times else Clock(),
     )

@@ -1,0 +1,85 @@
+"""Formats points in virtual time as the dates and clock times of a run's business days."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Final
+
+import msgspec
+
+from chainsim.text.quantities import seconds
+from consensus.lazy import lazy
+from scenarios.plan.openings import planned_days
+from scenarios.schema import Scenario
+from scenarios.timetable import CLOCK_DAY_US, Timetable
+
+SECOND_US: Final = 1_000_000
+
+
+class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The fields of a ``Timetable``. The default, without a ``first`` day, shows virtual time."""
+
+    first: datetime.date | None = None
+    day_us: int = 0
+    closed: tuple[datetime.date, ...] = ()
+    openings_us: tuple[int, ...] = ()
+
+    @property
+    def is_real(self) -> bool:
+        """Whether a business day takes 24 hours, so that times are shown as clock times."""
+        return self.day_us == CLOCK_DAY_US
+
+    @lazy
+    def timetable(self) -> Timetable:
+        assert self.first is not None
+        return Timetable(self.first, self.closed, self.day_us, self.openings_us)
+
+    def date(self, at_us: int) -> datetime.date | None:
+        """The business date at a time; None if the run has no dates."""
+        return self.first and self.timetable.date_at(at_us)
+
+    def moment(self, at_us: int) -> datetime.datetime | None:
+        """The local date and time; None unless days are real."""
+        return self.timetable.moment_at(at_us) if self.is_real else None
+
+    def at(self, at_us: int, *, exact: bool = False) -> str:
+        """A point in time: ``2027-03-29 10:15`` with real days, ``50 s (2021-03-04)`` with
+        compressed ones, else ``50 s``. ``exact`` gives microseconds."""
+        day, time = self.date(at_us), self.time(at_us, exact=exact)
+        return f"{day} {time}" if self.is_real else f"{time} ({day})" if day else time
+
+    def time(self, at_us: int, *, exact: bool = False) -> str:
+        """A point in time without its date: ``10:15``, ``10:15:04`` or ``50 s``."""
+        moment = self.moment(at_us)
+        if moment is None:
+            return f"{at_us // SECOND_US}.{at_us % SECOND_US:06d} s" if exact else seconds(at_us)
+        if exact:
+            return f"{moment:%H:%M:%S.%f}"
+        rounded = moment + datetime.timedelta(microseconds=SECOND_US // 2)
+        text = f"{rounded if rounded.day == moment.day else moment:%H:%M:%S}"
+        return text.removesuffix(":00")
+
+    def span(self, from_us: int, until_us: int | None) -> str:
+        """A period, such as ``2027-03-29 10:15 to 12:15``; ``until_us`` is None if it never ends.
+        A date that both ends share is given once."""
+        if until_us is None:
+            return f"{self.at(from_us)} to the end"
+        if self.at(from_us) == self.at(until_us):
+            return self.at(from_us)
+        if self.date(from_us) != self.date(until_us):
+            return f"{self.at(from_us)} to {self.at(until_us)}"
+        if self.is_real:
+            return f"{self.at(from_us)} to {self.time(until_us)}"
+        return f"{self.time(from_us)} to {self.at(until_us)}"
+
+
+def clock_of(scenario: Scenario) -> Clock:
+    """The clock of a scenario; it has no dates if days are compressed and none is opened."""
+    day_us = scenario.calendar.day
+    first, closed, openings_us = planned_days(scenario, drawn=True)
+    if day_us != CLOCK_DAY_US and not openings_us:
+        return Clock()
+    # A run may go on past its duration to settle.
+    last = Timetable(first, closed, day_us, openings_us).date_at(2 * scenario.duration + day_us)
+    within = tuple(sorted(day for day in closed if first <= day <= last))
+    return Clock(first=first, day_us=day_us, closed=within, openings_us=tuple(openings_us))
