@@ -10,7 +10,7 @@ import inspect
 import re
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, get_args, get_type_hints
 
 import click
 import msgspec
@@ -56,6 +56,7 @@ def names() -> Iterator[str]:
         yield from _fields("json-lines", line, ())
     for module in MODULES:
         yield from _module(module)
+    yield from _party_results()
     for kind, (module, table) in TABLES.items():
         entries = getattr(importlib.import_module(module), table)
         for entry in entries:
@@ -85,6 +86,17 @@ def _commands() -> Iterator[str]:
 def _exit_codes() -> Iterator[str]:
     for code in importlib.import_module("chainsim.exit_codes").ExitCode:
         yield f"exit code {code.name} {code.value}"
+
+
+def _party_results() -> Iterator[str]:
+    """Yields the fields and methods of what each method of ``chainsim.Party`` returns."""
+    party = importlib.import_module("chainsim").Party
+    for name, method in inspect.getmembers(party, inspect.isfunction):
+        if not name.startswith("_"):
+            path, kind = f"chainsim.Party.{name}()", get_type_hints(method)["return"]
+            yield from _fields(path, kind, ())
+            if not get_args(kind):
+                yield from (f"{path}.{it}" for it in dir(kind) if not it.startswith("_"))
 
 
 def _fields(path: str, kind: Any, above: tuple[Any, ...]) -> Iterator[str]:

@@ -20,6 +20,7 @@ COUPON = "coupon-day-partition-1-34b792e1"
 REAL = "quick-1-2f32aa6d"
 BESU = "besu-restart-forks-1-8316a868"
 EXTERNAL = "explore-twins-1-9984179c"
+GRIDLOCK = "gridlock-1-93ce3cfa"
 RETAIL = "euro-retail-bond-1-8c3ca2ac"
 TRADES = "next-day-trades-1-2cc33ad3"
 

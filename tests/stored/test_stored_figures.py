@@ -1,0 +1,113 @@
+"""``report``, ``compare`` and the Python API show the figures that a stored run recorded."""
+
+from __future__ import annotations
+
+import json
+import re
+import sqlite3
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import pytest
+
+import chainsim as api
+from chainsim.text.quantities import seconds
+from tests.cases import slow_if
+from tests.stored.runs import GRIDLOCK, RUNS, copied, summary_of
+
+RECOUNTED, DIVERGING = "recounted", "diverging"
+CASES = [*RUNS, RECOUNTED, DIVERGING]
+"""The last two imitate a later release, which computes other figures from the same execution, or
+executes the scenario differently. Without them, a replay would give the recorded figures too."""
+
+COLUMNS = {
+    "transactions": ("height", "position", "sender", "number", "type", "digest", "body"),
+    "postings": ("height", "position", "account", "asset", "partition", "delta_minor"),
+    "balances": ("account", "asset", "partition", "amount_minor"),
+    "obligations": ("kind", "debtor", "creditor", "amount_minor", "outcome", "due_us", "late_us"),
+    "log": ("reference", "amount_minor", "outcome", "due_us", "settled_us", "delay_us"),
+}
+"""Columns of the API's tables; those of ``chain.sqlite`` have no suffix ``_minor``."""
+
+
+def prepared(case: str, tmp_path: Path) -> tuple[Path, Any]:
+    """A copy of the run for ``case``, and its summary."""
+    name = case if case in RUNS else GRIDLOCK
+    folder, summary = tmp_path / "runs" / copied(name, tmp_path), summary_of(name)
+    if case not in RUNS:
+        summary["version"] = "0.2.9"
+        summary["finality_us"]["p50"] += 7000
+        summary["messages"]["sent"] += 7
+        summary["settlement"]["market"]["availability_ppm"] -= 7
+        (folder / "summary.json").write_text(json.dumps(summary), "utf-8")
+    if case == DIVERGING:
+        scenario = folder / "scenario.toml"
+        scenario.write_text(scenario.read_text("utf-8").replace('"2s"', '"2500ms"'), "utf-8")
+    return folder, summary
+
+
+def flat(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
+    """Yields the dotted path and value of each scalar."""
+    if not isinstance(value, dict | list | tuple):
+        yield path, value
+        return
+    for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
+        yield from flat(inner, f"{path}.{key}" if path else key)
+
+
+@pytest.mark.parametrize("case", slow_if(lambda case: case in RUNS, CASES))
+def test_each_figure_in_a_report_is_the_recorded_one(chainsim, tmp_path: Path, case: str) -> None:
+    pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
+    folder, summary = prepared(case, tmp_path)
+    done = chainsim("report", str(folder))
+    assert done.returncode == 0, done.stderr
+    page = (folder / "report.html").read_text("utf-8")
+    assert "drawn from the recording" in page or case != DIVERGING
+    recorded = dict(flat(summary))
+    found = re.findall(r'value="([^"]*)" data-(?:path|settled)="([^"]*)"', page)
+    shown = [(path, value.replace(",", "")) for value, path in found]
+    assert dict(shown).keys() >= {"digest", "height", "messages.sent", "finality_us.p50"}
+    numbers = [it for it in shown if type(recorded.get(it[0])) is int or it[0] == "digest"]
+    assert numbers == [(path, str(recorded[path])) for path, _ in numbers]
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_compare_shows_the_recorded_figures(chainsim, tmp_path: Path, case: str) -> None:
+    folder, summary = prepared(case, tmp_path)
+    rows = json.loads(chainsim("compare", str(folder), str(folder), "--json").stdout)["rows"]
+    shown = {(row["section"], row["name"]): row["values"][0] for row in rows}
+    counts = {"height": summary["height"], "view changes": summary["view_changes"]}
+    counts |= {f"messages {it}": summary["messages"][it] for it in ("sent", "dropped")}
+    counts |= {f"code {code}": n for code, n in summary["transactions"]["by_code"].items()}
+    wanted = {("figures", name): f"{count:,}" for name, count in counts.items()}
+    for name in ("p50", "p99", "max"):
+        wanted["figures", f"finality {name}"] = seconds(summary["finality_us"][name])
+    for name in ("digest", "state_root", "exit_code"):
+        wanted["run", name.replace("_", " ")] = str(summary[name])
+    for name, value in flat(summary["settlement"].get("market") or {}, "market"):
+        if value is not None:
+            wanted["settlement", name] = str(value)
+    assert {key: shown.get(key) for key in wanted} == wanted
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_open_run_has_the_recorded_summary_and_tables(tmp_path: Path, case: str) -> None:
+    folder, summary = prepared(case, tmp_path)
+    run = api.open_run(folder)
+    recorded = dict(flat(summary | {"run_dir": run.summary.run_dir}))
+    opened = dict(flat(json.loads(msgspec.json.encode(run.summary))))
+    assert {path: opened.get(path) for path in recorded} == recorded
+    assert (run.digest, run.exit_code) == (summary["digest"], summary["exit_code"])
+    violated = [it["name"] for it in run.checks.rows() if it["verdict"] == "violated"]
+    assert violated == [check["name"] for check in summary["checks"] if not check["ok"]]
+
+    with closing(sqlite3.connect(folder / "chain.sqlite")) as chain:
+        stored = {name for (name,) in chain.execute("SELECT name FROM sqlite_master")}
+        for name in stored & COLUMNS.keys():
+            columns = ", ".join(column.removesuffix("_minor") for column in COLUMNS[name])
+            rows = zip(*(getattr(run, name)[column] for column in COLUMNS[name]), strict=True)
+            assert Counter(rows) == Counter(chain.execute(f"SELECT {columns} FROM {name}")), name

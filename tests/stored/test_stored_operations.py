@@ -1,0 +1,194 @@
+"""Operators finish what they began under an earlier release, with the files that it wrote.
+
+These are open orders, references in ``submissions.jsonl``, request files, block archives and
+successor definitions. ``deployment.py`` and ``deployment.toml`` describe the stored state.
+"""
+
+from __future__ import annotations
+
+import csv
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.cases import slow_if
+from tests.stored.deployment import INVOICE, SAMPLES
+from tests.stored.releases import releases_with
+from tests.stored.upgraded import collected, operate, restored
+from tests.unit.processes.network import Network
+from tests.unit.processes.test_submit_command import submit
+
+__all__ = ["submit"]
+
+RESULT_FIELDS = {
+    *("number", "code", "detail", "height", "index", "latency_us", "chain", "repeated"),
+    *("reference", "type", "body"),
+}
+"""The fields of a result in ``submit --json``, as released by 8c7a066."""
+
+
+@pytest.fixture(params=releases_with("deployment-recovery.tar.xz"))
+def commit(request) -> str:
+    """A release that has these formats."""
+    return request.param
+
+
+@pytest.fixture
+def call(submit, tmp_path: Path):
+    """Runs ``chainsim submit --json`` for a party, and returns its output."""
+
+    async def run(party: str, *arguments: str) -> dict:
+        code, text = await submit(tmp_path / "net" / party, *arguments, "--json")
+        output = json.loads(text)
+        assert output["exit_code"] == code
+        return output
+
+    return run
+
+
+def paying(reference: str) -> tuple[str, ...]:
+    return "bank-a", "TRANSFER", "--body", INVOICE, "--reference", reference
+
+
+async def free(call, account: str, asset: str = "PKR") -> int:
+    """The free minor units in an account, as its owner reads them."""
+    output = await call(account.partition("/")[0], "--balance", account)
+    assert output.keys() >= {"account", "height", "holdings"}
+    assert all(it.keys() >= {"reserved", "frozen"} for it in output["holdings"])
+    return sum(it["free"] for it in output["holdings"] if it["asset"] == asset)
+
+
+def rows(table: Path) -> list[dict[str, str]]:
+    return list(csv.DictReader(table.read_text("utf-8-sig").splitlines()))
+
+
+@pytest.mark.parametrize("sample", slow_if(lambda sample: sample != "snapshot", SAMPLES))
+def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
+    chainsim, call, tmp_path: Path, commit: str, sample: str
+) -> None:
+    async def code(type_: str, body: str) -> str:
+        return (await call("sbp", type_, "--body", body))["code"]
+
+    async def work(_: Network) -> None:
+        before = await free(call, "exchange-b/cash")
+        assert (
+            await code("CASH_MINT", 'account = "bank-b/cash", amount = "5000000000.00 PKR"') == "OK"
+        )
+        assert await free(call, "exchange-b/cash") == before + 5_000_000_000_00
+
+        before = await free(call, "client-1/main", "PIB-3Y")
+        assert await code("OFFER_CLOSE", 'offer = "open"') == "OK"
+        assert await code("DAY_OPEN", "date = 2021-03-08") == "E_DATE"
+        assert await code("DAY_OPEN", "date = 2021-03-09") == "OK"
+        assert await code("FX_FIX", "date = 2021-03-09, rate = 157.10") == "OK"
+        assert await code("OFFER_SETTLE", 'offer = "open"') == "OK"
+        assert await free(call, "client-1/main", "PIB-3Y") == before + 200_000_00
+
+    restored(commit, sample, tmp_path)
+    operate(tmp_path, work)
+    assert collected(chainsim)["rules_version"] == 2
+
+
+@pytest.mark.parametrize(
+    ("sample", "has_intents"),
+    slow_if(
+        lambda sample, _: sample == "successor",
+        [(sample, has) for sample in ("snapshot", "successor") for has in (True, False)],
+    ),
+)
+def test_repeating_a_stored_reference_returns_the_first_result_and_pays_nothing(
+    call, tmp_path: Path, commit: str, sample: str, has_intents: bool
+) -> None:
+    """Without the party's own record, the result comes from the ledger."""
+
+    async def work(network: Network) -> None:
+        repeated = await call(*paying("paid"))
+        assert repeated.keys() >= {"party", *RESULT_FIELDS}
+        assert repeated.items() >= {"code": "OK", "repeated": True, **expected["paid"]}.items()
+        reached_chain = network.services["v0"].validator.ledger.height > len(expected["blocks"])
+        assert reached_chain == (not has_intents or sample == "successor")
+        found = await call("bank-a", "--receipt", "paid")
+        assert found.keys() >= {"height", "unanswered"}
+        assert found["receipt"].keys() >= RESULT_FIELDS
+        assert found["receipt"].items() >= expected["paid"].items()
+        assert await free(call, "bank-a/cash") == expected["cash"]
+
+    expected = restored(commit, sample, tmp_path)
+    if not has_intents:
+        (tmp_path / "net/bank-a/submissions.jsonl").unlink()
+    operate(tmp_path, work)
+
+
+@pytest.mark.parametrize("file", ["signed.json", "unsigned.json"])
+def test_a_stored_request_file_takes_effect_once_and_its_copy_is_the_same_request(
+    call, submit, tmp_path: Path, commit: str, file: str
+) -> None:
+    async def work(network: Network) -> None:
+        path = str(tmp_path / file)
+        if file == "unsigned.json":
+            code, shown = await submit(network.root / "bank-a", "--sign", path, "--yes")
+            assert (code, "5.00 PKR" in shown) == (0, True)
+        assert (await call("sbp", "--send", path))["code"] == "OK"
+        assert (await call("sbp", "--send", str(tmp_path / "signed.json")))["code"] == "E_DUP"
+        assert await free(call, "bank-a/cash") == expected["cash"] - 500
+
+    expected = restored(commit, "pbft", tmp_path)
+    operate(tmp_path, work)
+
+
+@pytest.mark.parametrize("sample", SAMPLES)
+def test_a_stored_block_archive_alone_exports_the_complete_chain(
+    chainsim, tmp_path: Path, commit: str, sample: str
+) -> None:
+    expected = restored(commit, sample, tmp_path)
+    for name in ("data", "trace"):
+        shutil.rmtree(tmp_path / "net/v0" / name)
+    done = chainsim("export", "net/v0", "--format", "csv", "-o", "tables")
+    assert done.returncode == 0, done.stderr
+    blocks = rows(tmp_path / "tables/blocks.csv")
+    assert [[int(it["height"]), it["hash"], it["state_root"]] for it in blocks] == expected[
+        "blocks"
+    ]
+    cash = [it for it in rows(tmp_path / "tables/balances.csv") if it["account"] == "bank-a/cash"]
+    assert sum(int(it["amount"]) for it in cash) == expected["cash"]
+    receipts = rows(tmp_path / "tables/receipts.csv")
+    types = {it["type"] for it in receipts if it["code"] == "OK"}
+    assert types >= {"OFFER_SETTLE", "PAYMENT_SETTLE", "HOLIDAYS_ADD", "COUPON_PAY"}
+
+
+def test_a_stored_successor_definition_applies_and_its_pending_payment_is_paid_once(
+    chainsim, call, tmp_path: Path, commit: str
+) -> None:
+    async def work(_: Network) -> None:
+        assert await free(call, "bank-a/cash") == expected["cash"]
+        orders = [
+            {"reference": reference, "type": "TRANSFER", "body": INVOICE}
+            for reference in ("paid", "in-doubt")
+        ]
+        (file := tmp_path / "payments.json").write_text(json.dumps(orders), "utf-8")
+        paid, in_doubt = (await call("bank-a", "--file", str(file)))["results"]
+        assert paid.items() >= {"code": "OK", "repeated": True, **expected["paid"]}.items()
+        assert (in_doubt["code"], in_doubt["repeated"], in_doubt["chain"]) == ("OK", False, chain)
+        assert await free(call, "bank-a/cash") == expected["cash"] - 700
+
+    expected = restored(commit, "recovery", tmp_path)
+    chain = json.loads((tmp_path / "successor.json").read_bytes())["chain"]
+    for folder in sorted((tmp_path / "net").iterdir()):
+        done = chainsim("deploy", "--apply", "successor.json", "--out", str(folder))
+        assert done.returncode == 0, done.stderr
+        assert "In doubt, and left out" in done.stdout
+        assert ("(reference in-doubt) has no effect" in done.stdout) == (folder.name == "bank-a")
+    operate(tmp_path, work)
+    collected(chainsim)
+
+
+def test_the_retired_chain_of_a_stored_successor_exports(
+    chainsim, tmp_path: Path, commit: str
+) -> None:
+    expected = restored(commit, "successor", tmp_path)
+    retired = f"net/v0/{next(tmp_path.glob('net/v0/retired-*/')).name}"
+    done = chainsim("export", retired, "--format", "csv", "-o", "tables")
+    assert done.returncode == 0, done.stderr
+    assert len(rows(tmp_path / "tables/blocks.csv")) == expected["paid"]["height"]
