@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 import msgspec
 
 from scenarios.table import Table
-from scenarios.units import Duration, Probability
+from scenarios.units import Duration, Probability, Time
 
 Size = Annotated[int, msgspec.Meta(ge=1, le=512)]
 FaultCount = Annotated[int, msgspec.Meta(ge=0, le=1000)]
@@ -42,7 +42,7 @@ class Explore(Table, frozen=True, kw_only=True):
     """Probability that message loss in chosen protocol rounds replaces most ordinary faults."""
     fsyncs: tuple[Duration, ...] = (1_000, 8_000)
     """Values of ``disk.fsync`` to draw from; an empty list keeps the scenario's."""
-    faults_before: Duration = 0
+    faults_before: Time = 0
     """Timed faults start before or soon after this time. Zero: the end of the workload."""
     slow_network: Probability = 0
     """Probability that latency is 0.5 to 4 time-outs throughout a run."""

@@ -1,8 +1,8 @@
 """Loads a scenario from a path or by shipped name, reporting all errors at once.
 
 The stages are: parse the TOML (numbers as ``Decimal``), apply ``--set`` overrides, expand
-shorthands and data files, convert each field, and validate across fields. After parsing, each stage
-continues with the parts that are still valid.
+shorthands and data files, convert each field (see ``scenarios.notation`` for dates), and validate
+across fields. After parsing, each stage continues with the parts that are still valid.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.files.references import data_file_advice, expand, named_files
 from scenarios.files.summary import FileSummary, Report
 from scenarios.genesis import first_business_day, make_genesis, merged
+from scenarios.notation import Notation
 from scenarios.plan.submissions import context_of
 from scenarios.qbft_spec import expand_preset
 from scenarios.schema import Scenario, declared
@@ -133,11 +134,14 @@ def load_text(
     unread, located = expand(document, folder or Path(), read.append)
     errors += unread
     shorthands.spell_cities(document)
-    converter = Converter(FAMILIES)
+    notation = Notation(document)
+    errors += notation.rewrite_bodies()
+    converter = Converter(FAMILIES, notation.plain)
     scenario = converter.struct(Scenario, document)
     paths = [f"{error.path}." for error in unread]
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     if isinstance(scenario, Scenario):
+        errors += notation.problems(scenario)
         errors += problems(scenario, {error.path for error in errors})
     errors = [placement.located(error) for error in located(errors)]
     if errors:
@@ -148,6 +152,7 @@ def load_text(
         assets = {asset for it in read if isinstance(it, FileSummary) for asset in it.totals}
         warning = notation_warning(document.get("genesis"), in_text, assets)
         read += filter(None, (warning, _loss_warning(document, scenario)))
+        read += notation.warnings(scenario)
         for item in read:
             report(item)
     first = first_business_day(scenario, merged(scenario))

@@ -31,6 +31,7 @@ from scenarios.units import (
     Bandwidth,
     Duration,
     Probability,
+    Time,
     takes_file,
 )
 from scenarios.workload import Workload
@@ -255,7 +256,7 @@ class Scenario(Table, frozen=True, kw_only=True):
     """Keywords for ``chainsim list --tag``."""
     seed: Annotated[int, msgspec.Meta(ge=0, le=2**63 - 1)] = 1
     """The seed of all randomness: equal seeds give equal executions."""
-    duration: Duration
+    duration: Time
     """Virtual time at which the run ends at the latest. It ends sooner once all work is done."""
     calendar: Calendar = Calendar()
     """The mapping of virtual time to business days."""

@@ -8,20 +8,27 @@ name up in ``UNITS``; the JSON Schema shows what is written, not what is kept.
 type            written as                           kept as
 ==============  ===================================  =============================
 Duration        "60us" "100ms" "2m" "1h" "90d" "1y"  microseconds, 0 or more
+                or a sum: "82h15m"
 SignedDuration  the same, or with a leading minus    microseconds
+Time            a duration, or 2027-03-29T10:15:00   microseconds since the start
 Rate            "50/s" "10/m" "0.5/h"                events per hour
 Bandwidth       "100Mbit" "1Gbit" "64kbit/s"         bits per second
 Probability     0.05 "5%"                            parts per million, 0 to 10**6
 Factor          2.5                                  parts per million, 0 or more
 Money           "1000000.00 PKR"                     the same text in canonical form
+                or "1000.00 PHP RTB-31"
 ==============  ===================================  =============================
+
+``scenarios.notation`` rewrites dates and face values in major units before they are parsed.
 """
 
 from __future__ import annotations
 
+import datetime
 import re
 from collections.abc import Callable
 from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
+from itertools import pairwise
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -50,11 +57,18 @@ _DURATION_US: Final = {
 }
 _PER_HOUR: Final = {"s": 3600, "m": 60, "min": 60, "h": 1}
 _BITS: Final = {"bit": 1, "kbit": 10**3, "Mbit": 10**6, "Gbit": 10**9}
-_DURATION: Final = re.compile(_NUMBER + r"\s*(us|ms|s|m|min|h|d|y)")
+_PART: Final = re.compile(r"([0-9]{1,30}(?:\.[0-9]{1,30})?)\s*(us|ms|s|min|m|h|d|y)\s*")
+_DURATION: Final = re.compile(f"-?(?:{_PART.pattern})+")
+_DATE: Final = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
+_CLOCK: Final = r"[0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,6})?)?"
+_TIME: Final = re.compile(f"(?:{_DURATION.pattern}|{_DATE}[T ]{_CLOCK})")
+_DATED: Final = re.compile(f"{_DATE}|[0-9]{{1,2}}:[0-9]{{2}}")
 _RATE: Final = re.compile(_NUMBER + r"\s*/\s*(s|m|min|h)")
 _BANDWIDTH: Final = re.compile(_NUMBER + r"\s*(bit|kbit|Mbit|Gbit)(?:/s)?")
 _PERCENT: Final = re.compile(_NUMBER + r"\s*(%)")
 _MONEY: Final = re.compile(_NUMBER + r"\s+([A-Za-z0-9][A-Za-z0-9._-]{0,63})")
+_FACE: Final = re.compile(_NUMBER + r"\s+([A-Z]{3})\s+([A-Za-z0-9][A-Za-z0-9._-]{0,63})")
+_ANY_MONEY: Final = re.compile(f"(?:{_MONEY.pattern}|{_FACE.pattern})")
 
 
 class UnitError(ValueError):
@@ -99,20 +113,55 @@ def _match(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[Decimal, 
 
 
 _DURATION_WANTED: Final = 'a duration with its unit, like "2s", "100ms", "60us", "2m" or "1h"'
+_MOMENT_WANTED: Final = "a local date and time, like 2027-03-29T10:15:00"
+_TIME_WANTED: Final = f'a duration with its unit, like "2s" or "1h30m", or {_MOMENT_WANTED}'
 
 
-def parse_signed_duration(value: Any) -> int:
-    """Parse a duration such as ``"-1.5s"`` into microseconds. Raises ``UnitError``."""
-    number, unit = _match(_DURATION, value, _DURATION_WANTED)
-    return _whole(number, _DURATION_US[unit], "a microsecond")
+def parse_signed_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
+    """Parse a duration such as ``"-1.5s"`` or ``"1h30m"`` to microseconds. Raises ``UnitError``."""
+    if _is_dated(value):
+        raise UnitError('wanted a length of time, like "2s" or "1h30m", not a date or clock time')
+    _match(_DURATION, value, wanted)
+    parts = [(Decimal(number), _DURATION_US[unit]) for number, unit in _PART.findall(value)]
+    if any(left <= right for (_, left), (_, right) in pairwise(parts)):
+        raise UnitError('wanted each unit once and the largest first, like "1h30m"')
+    total_us = sum(_whole(number, size_us, "a microsecond") for number, size_us in parts)
+    return -total_us if "-" in value else total_us
 
 
-def parse_duration(value: Any) -> int:
+def parse_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
     """Parse a non-negative duration such as ``"1.5ms"`` into microseconds. Raises ``UnitError``."""
-    result = parse_signed_duration(value)
+    result = parse_signed_duration(value, wanted)
     if result < 0:
         raise UnitError(f"wanted {_DURATION_WANTED}, not a negative one")
     return result
+
+
+def _is_dated(value: Any) -> bool:
+    """Whether a value is meant as a date, a clock time or both."""
+    if isinstance(value, str):
+        return _DATED.match(value.strip()) is not None
+    return isinstance(value, datetime.date | datetime.time)
+
+
+def parse_moment(value: Any) -> datetime.datetime | None:
+    """Parse a local date and time, or its text; None if ``value`` is no date or clock time at all.
+    Raises ``UnitError`` for either of them alone, and for a UTC offset."""
+    if not _is_dated(value):
+        return None
+    text = str(value).strip()
+    if re.fullmatch(_DATE, text):  # as an end, it might or might not include that day
+        raise UnitError(f"wanted a clock time with the date, like {text}T00:00:00")
+    if not re.match(f"{_DATE}[Tt ]{_CLOCK}", text):
+        raise UnitError(f"wanted {_MOMENT_WANTED}")
+    try:
+        moment = datetime.datetime.fromisoformat(text)
+    except ValueError:
+        raise UnitError(f"wanted {_MOMENT_WANTED}, that exists") from None
+    if moment.tzinfo is not None:
+        local = moment.replace(tzinfo=None).isoformat()
+        raise UnitError(f"wanted the market's local time without a UTC offset, like {local}")
+    return moment
 
 
 def show_duration(value_us: int) -> str:
@@ -237,7 +286,19 @@ def parse_amount(value: Any) -> Amount:
         raise UnitError(f"wanted {_MONEY_WANTED}, not a negative one")
     places = CURRENCIES.get(asset, 0)
     finest = f"its {places} decimal places" if places else "a whole unit"
+    if asset not in CURRENCIES and number != number.to_integral_value():
+        major = f'for major units, wanted a face value like "{number} CURRENCY {asset}"'
+        raise UnitError(f"finer than a whole unit; {major}")
     return Amount(_whole(number, 10**places, finest), asset)
+
+
+def parse_face(text: str) -> tuple[Amount, str] | None:
+    """Parse a face value in major units, such as ``"1000.00 PHP RTB-31"``, into minor units of the
+    series, and the currency. None for any other notation. Raises ``UnitError``."""
+    found = _FACE.fullmatch(text.strip())
+    if found is None or found[2] not in CURRENCIES:
+        return None
+    return Amount(parse_amount(f"{found[1]} {found[2]}").minor, found[3]), found[2]
 
 
 def show_amount(amount: Amount) -> str:
@@ -264,6 +325,7 @@ def _canonical_money(value: Any) -> str:
 
 UNITS: Final[dict[str, Unit]] = {
     "duration": Unit(_DURATION_WANTED, parse_duration, show_duration),
+    "time": Unit(_TIME_WANTED, lambda value: parse_duration(value, _TIME_WANTED), show_duration),
     "signed-duration": Unit(
         _DURATION_WANTED,
         parse_signed_duration,
@@ -295,6 +357,7 @@ def takes_file(use: str) -> msgspec.Meta:
 # "x-unit" is the type written in a file; the JSON Schema uses it in place of "type".
 Duration = Annotated[int, _text("duration", _DURATION, "2s")]
 SignedDuration = Annotated[int, _text("signed-duration", _DURATION, "-2s")]
+Time = Annotated[int, _text("time", _TIME, "2s")]
 Rate = Annotated[int, _text("rate", _RATE, "50/s")]
 Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]
 Probability = Annotated[
@@ -310,4 +373,4 @@ Probability = Annotated[
     ),
 ]
 Factor = Annotated[int, _numeric("factor", minimum=0)]
-Money = Annotated[str, _text("money", _MONEY, "1000000.00 PKR")]
+Money = Annotated[str, _text("money", _ANY_MONEY, "1000000.00 PKR")]

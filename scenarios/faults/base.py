@@ -12,7 +12,7 @@ import msgspec
 
 from consensus.declaration import LEADER_ELECTED, Declaration
 from scenarios.faults.primitives import EVERYBODY, Primitive
-from scenarios.units import Duration
+from scenarios.units import Duration, Time
 
 Selector = Annotated[
     str,
@@ -84,11 +84,11 @@ class Fault(
     lasting ``for``.
     """
 
-    at: Duration | None = None
+    at: Time | None = None
     """The virtual time at which the fault begins."""
     for_: Duration | None = None
     """The duration of the fault, or of each repetition."""
-    until: Duration | None = None
+    until: Time | None = None
     """The virtual time at which the fault ends or, with ``every``, stops repeating."""
     every: Duration | None = None
     """The interval between the starts of repetitions."""

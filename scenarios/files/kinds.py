@@ -5,6 +5,7 @@ Amounts in files, including face values, are in major currency units such as rup
 
 from __future__ import annotations
 
+import datetime
 import re
 from collections.abc import Callable
 from typing import Any, Final
@@ -83,6 +84,8 @@ def _steps(sheets: list[Sheet], options: FileTable) -> Content:
 
 
 _SHORT: Final = {"sec": "s", "seconds": "s", "min": "m", "minutes": "m"}
+_DATE_OR_SUM: Final = re.compile(r"\d{4}-\d\d-|[\d.]+ ?(ms|s|m|min|h|d|y) ?\d")
+"""Matches the start of a time that is not one number, which the loader parses."""
 
 
 def _step(
@@ -91,9 +94,13 @@ def _step(
     """Convert a record to a step; add the keys of cells that name no field to ``unused``."""
     cells = record.cells
     at = record.required("at")
-    number, unit = found.number(at)
-    unit = unit or found.units.get("at", "")
-    step: dict[str, Any] = {"at": f"{number:f}{_SHORT.get(unit, unit)}"}
+    step: dict[str, Any] = {"at": at.value}
+    if isinstance(at.value, datetime.date):  # a workbook's cell at midnight
+        step["at"] = f"{at.value}T00:00:00"
+    elif not _DATE_OR_SUM.match(str(at.value)):
+        number, unit = found.number(at)
+        unit = unit or found.units.get("at", "")
+        step["at"] = f"{number:f}{_SHORT.get(unit, unit)}"
     step["from"] = str(record.required("from").value)
     step["tx"] = _constant(record.required("tx"))
     if "expect_code" in cells:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from decimal import Decimal
 from functools import cache
 from typing import Any, Final, TypeVar
@@ -22,6 +22,8 @@ from scenarios.units import UNITS, UnitError
 
 Families = Mapping[type, Mapping[str, type]]
 """Base class of tagged tables -> its members by the value of the tag field."""
+Plain = Callable[[str, Any, str], Any]
+"""(unit, value, path) -> the value in the notation that the unit parses. Raises ``UnitError``."""
 
 
 class _Failed:
@@ -64,9 +66,12 @@ class Converter:
     After an error, results may contain ``FAILED`` and serve only to find further errors.
     """
 
-    def __init__(self, families: Families) -> None:
+    def __init__(
+        self, families: Families, plain: Plain = lambda _unit, value, _path: value
+    ) -> None:
         self.errors: list[ScenarioError] = []
         self._families = families
+        self._plain = plain
 
     def reject(self, path: str, message: str) -> Any:
         """Record an error and return the ``FAILED`` placeholder."""
@@ -127,7 +132,7 @@ class Converter:
             if unit is None:
                 return self._described(type_, value, path)
             try:
-                return UNITS[unit].parse(value)
+                return UNITS[unit].parse(self._plain(unit, value, path))
             except UnitError as error:
                 return self.reject(path, f"{error}, got {quoted(value)}")
         if isinstance(type_, inspect.UnionType):

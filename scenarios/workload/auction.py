@@ -34,6 +34,7 @@ from scenarios.units import (
     Amount,
     Duration,
     Money,
+    Time,
     UnitError,
     parse_amount,
     show_amount,
@@ -129,17 +130,17 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     are taken up to the target."""
     accept: Money | None = None
     """The face value accepted. Left out: all bids down to the cut-off, up to the target."""
-    opens: Duration
+    opens: Time
     """When the auction opens."""
-    first_bid: Duration
+    first_bid: Time
     """When the first bid is sent."""
     bid_interval: Duration = 200_000
     """The time from one bid to the next."""
-    closes: Duration
+    closes: Time
     """When the central bank closes the auction."""
-    allots: Duration
+    allots: Time
     """When the allotment is sent."""
-    settles: Duration
+    settles: Time
     """When the auction is settled; the next business day must have opened by then."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:

@@ -105,15 +105,19 @@ def _units(type_: inspect.Type, name: str, value: Any) -> Iterator[str]:
 
 
 def convert_fields(
-    cls: type, fields: dict[str, Any], convert: Callable[[str, str, inspect.Type, Any], Any]
+    cls: type,
+    fields: dict[str, Any],
+    convert: Callable[[str, str, inspect.Type, Any], Any],
+    path: str = "",
 ) -> dict[str, Any]:
     """Apply ``convert(key, ledger name, type, value)`` to the plain values of a body, at any depth.
-    Drops fields that are None, and keeps unknown ones for ``read_body`` to report."""
+    Drops fields that are None, and keeps unknown ones for ``read_body`` to report. With the
+    body's ``path``, ``convert`` gets the path of each field in place of its key."""
 
     def converted(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
         core = _core(type_)
         if isinstance(core, inspect.StructType) and isinstance(value, dict):
-            return convert_fields(core.cls, value, convert)
+            return convert_fields(core.cls, value, convert, path and key)
         if isinstance(core, inspect.VarTupleType) and isinstance(value, list):
             return [converted(key, name, core.item_type, item) for item in value]
         return convert(key, name, core, value)
@@ -124,8 +128,15 @@ def convert_fields(
         if value is None:
             del found[key]
         elif name := key if key in known else short.get(key):
-            found[key] = converted(key, name, known[name].type, value)
+            found[key] = converted(join(path, key), name, known[name].type, value)
     return found
+
+
+def unit_of(type_: inspect.Type, name: str) -> str:
+    """The unit of a field that ``convert_fields`` visits: "time", "money", or else ""."""
+    if isinstance(type_, inspect.IntType):
+        return "time" if name.endswith(_US) else "money" if _is_amount(type_, name) else ""
+    return "money" if isinstance(type_, inspect.StructType) and type_.cls is Money else ""
 
 
 def _is_amount(type_: inspect.IntType, name: str) -> bool:

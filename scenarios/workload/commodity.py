@@ -12,7 +12,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
-from scenarios.units import Duration, UnitError, ten_thousandths
+from scenarios.units import Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("sbp", "mof", "vault")
@@ -26,7 +26,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     bars. Metal is minted a quarter into the day and redeemed halfway through it.
     """
 
-    start: Duration = 500_000
+    start: Time = 500_000
     """When day 0 begins: the ``start`` of ``days``."""
     series: str
     """The id of the commodity series."""

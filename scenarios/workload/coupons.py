@@ -13,7 +13,7 @@ from nodes.ledger.calendar import next_business_day
 from nodes.ledger.instruments.schedule import redemption_day, schedule
 from nodes.ledger.records import Series
 from scenarios.errors import ScenarioError, unknown
-from scenarios.units import Duration, show_duration
+from scenarios.units import Duration, Time, show_duration
 from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("sbp", "mof")
@@ -32,7 +32,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     then REDEEM if the series matures. The issuer's account must hold the money.
     """
 
-    start: Duration = 500_000
+    start: Time = 500_000
     """When day 0 begins: the ``start`` of ``days``."""
     series: tuple[str, ...] = ()
     """The securities to service. Left out: all in genesis."""

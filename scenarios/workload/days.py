@@ -13,7 +13,7 @@ from nodes.ledger.currencies import USD
 from nodes.ledger.transactions import DayOpen, FxFixing
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import foreign, rates_per_usd
-from scenarios.units import Duration, UnitError, ten_thousandths
+from scenarios.units import Duration, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 
 
@@ -24,7 +24,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     later, so that it doesn't overtake DAY_OPEN.
     """
 
-    start: Duration = 500_000
+    start: Time = 500_000
     """When the first day opens."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The number of days to open. Left out: all that begin before the end of the run."""

@@ -10,7 +10,7 @@ from nodes.ledger.records import Series
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.rng import Stream
-from scenarios.units import Duration, Rate, UnitError, ten_thousandths
+from scenarios.units import Duration, Rate, Time, UnitError, ten_thousandths
 from scenarios.workload.base import HOUR_US, Context, Submission, Workload, steady_problems
 
 _PER_100_E4 = 1_000_000
@@ -25,9 +25,9 @@ class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
 
     rate: Rate
     """The rate at which trades are proposed."""
-    start: Duration = 1_000_000
+    start: Time = 1_000_000
     """When the first trade is proposed."""
-    stop: Duration
+    stop: Time
     """The time from which no more trades are proposed."""
     series: str
     """The security that is traded."""

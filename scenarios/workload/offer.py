@@ -14,7 +14,7 @@ from nodes.ledger.records import MAX_AMOUNT, Account, Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Duration, Money, UnitError, parse_amount, ten_thousandths
+from scenarios.units import Duration, Money, Time, UnitError, parse_amount, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 
@@ -46,9 +46,9 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     """Cash that ``minter`` creates in each account, in the first quarter of the order period."""
     minter: PartyId | None = None
     """The authorised issuer of the deposits. Left out: the central bank."""
-    start: Duration = 2_000_000
+    start: Time = 2_000_000
     """When the offer opens."""
-    close: Duration
+    close: Time
     """When the offer closes."""
     settle_after: Duration = 2_000_000
     """From the beginning of the settlement day to the first OFFER_SETTLE."""

@@ -10,7 +10,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
-from scenarios.units import Duration
+from scenarios.units import Duration, Time
 from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("mof", "pvara", "secp")
@@ -25,7 +25,7 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     goAML, incorporate, apply for and grant the licence, register clients, and open their accounts.
     """
 
-    start: Duration = 1_000_000
+    start: Time = 1_000_000
     """When the first step is sent."""
     step: Duration = 3_000_000
     """The time from one step to the next."""

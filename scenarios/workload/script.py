@@ -15,7 +15,7 @@ from scenarios.genesis_spec import PartyId
 from scenarios.keys import Keys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
-from scenarios.units import Duration, takes_file
+from scenarios.units import Time, takes_file
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.bodies import (
     CODES,
@@ -31,7 +31,7 @@ from scenarios.workload.bodies import (
 class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     """One scripted transaction."""
 
-    at: Duration
+    at: Time
     """The virtual time at which the transaction is sent."""
     from_: PartyId
     """The sending party."""

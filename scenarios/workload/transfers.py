@@ -11,7 +11,7 @@ from nodes.ledger.transactions import Money as Quantity
 from nodes.ledger.transactions import PaymentQueue, Transfer
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
-from scenarios.units import Amount, Duration, Money, Rate, parse_amount
+from scenarios.units import Amount, Duration, Money, Rate, Time, parse_amount
 from scenarios.workload.base import HOUR_US, Context, Submission, Workload, steady_problems
 
 _SENDERS = ("dealer", "sbp")
@@ -29,9 +29,9 @@ class Transfers(Workload, frozen=True, kw_only=True, tag="transfers"):
 
     rate: Rate
     """The rate at which transfers are sent."""
-    start: Duration = 1_000_000
+    start: Time = 1_000_000
     """When the first transfer is sent."""
-    stop: Duration
+    stop: Time
     """The time from which no more transfers are sent."""
     between: tuple[AccountId, ...] = ()
     """The accounts among which cash moves. Left out: all that hold the currency at the start and

@@ -47,6 +47,7 @@ id = "auditor"
 SAMPLES: Final[dict[str, str]] = {
     "rate": '"50/s"',
     "duration": '"100ms"',
+    "time": '"100ms"',
     "signed-duration": '"400ms"',
     "factor": "20.0",
     "probability": "0.2",

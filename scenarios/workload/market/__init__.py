@@ -15,7 +15,7 @@ import msgspec
 from nodes.ledger.transactions import Transaction
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import whole
-from scenarios.units import Duration, Probability
+from scenarios.units import Probability, Time
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 from scenarios.workload.evidence import EvidenceDesk
@@ -35,9 +35,9 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
     results of the one before. The workload opens the days itself, unless there is a ``days``.
     """
 
-    start: Duration = 500_000
+    start: Time = 500_000
     """When the first business day opens. With a ``days`` workload, its ``start`` applies."""
-    stop: Duration
+    stop: Time
     """The time from which no more rounds are planned. Six business days fit every life cycle."""
     cycles: Annotated[int, msgspec.Meta(ge=1, le=10_000)] = 6
     """The number of life cycles."""

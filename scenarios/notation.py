@@ -1,0 +1,196 @@
+"""Rewrites the values whose meaning depends on the rest of the scenario.
+
+A date and time becomes a virtual time, by the scenario's timetable. A face value in major units,
+like ``"1000.00 PHP RTB-31"``, becomes minor units of the series, whose currency must match. A
+loaded scenario contains only the rewritten values, so no later stage knows these notations.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import cached_property
+from typing import Any, Final
+
+from msgspec import inspect
+
+from nodes.ledger.calendar import is_business_day
+from nodes.ledger.codes import OK
+from nodes.ledger.instruments.validation import LATEST_YEAR
+from nodes.ledger.transactions import BODIES, SeriesDefine
+from scenarios.data_files import shipped_calendars
+from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.genesis import first_business_day, home_currency, merged, series_currency
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import Converter, entries, whole
+from scenarios.timetable import Timetable, timetable_of
+from scenarios.units import (
+    CURRENCIES,
+    UnitError,
+    parse_face,
+    parse_moment,
+    show_amount,
+    show_duration,
+)
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload import WORKLOADS, Workload
+from scenarios.workload.bodies import convert_fields, read_body, unit_of
+from scenarios.workload.script import Script, Step
+
+Raw = dict[str, Any]
+
+
+class Notation:
+    """Rewrites the values of one document, whose overrides and data files are already applied."""
+
+    def __init__(self, document: Raw) -> None:
+        self._document: Final = document
+        self._faces: Final[dict[tuple[str, str], str]] = {}
+        """(series, stated currency) -> the path of the first such face value."""
+        self._decimals: Final[dict[str, tuple[str, str]]] = {}
+        """Series -> the path and text of its first amount in minor units with a decimal point."""
+
+    def plain(self, unit: str, value: Any, path: str) -> Any:
+        """``value`` as ``UNITS[unit]`` can parse it. Raises ``UnitError``."""
+        if unit == "time" and (moment := parse_moment(value)) is not None:
+            return show_duration(self._time_of(moment, path))
+        if unit == "money" and isinstance(value, str):
+            if (face := parse_face(value)) is not None:
+                amount, currency = face
+                self._faces.setdefault((amount.asset, currency), path)
+                return show_amount(amount)
+            words = value.split()
+            if len(words) == 2 and "." in words[0] and words[1] not in CURRENCIES:
+                self._decimals.setdefault(words[1], (path, words[0]))
+        return value
+
+    def rewrite_bodies(self) -> list[ScenarioError]:
+        """Rewrite the bodies of script steps, which have the ledger's types, in place."""
+        errors = []
+
+        def convert(path: str, name: str, type_: inspect.Type, value: Any) -> Any:
+            unit = unit_of(type_, name)
+            try:
+                return self.plain(unit, value, path)
+            except UnitError as error:
+                errors.append(ScenarioError(path, f"{error}, got {quoted(value)}"))
+                return "0s" if unit == "time" else "1 PKR"  # avoids a second error
+
+        for path, step in _steps(self._document):
+            if (cls := BODIES.get(str(step.get("tx")))) and isinstance(step.get("body"), dict):
+                step["body"] = convert_fields(cls, step["body"], convert, f"{path}.body")
+        return errors
+
+    def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
+        """Report the face values that are not in the currency of a known series."""
+        if not self._faces or not whole(scenario.genesis):
+            return
+        currencies = _series_currencies(scenario)
+        for (series, stated), path in self._faces.items():
+            yield from unknown(path, "series", series, currencies)
+            if (currency := currencies.get(series, stated)) != stated:
+                what = f"is in {currency}, not {stated}" if currency else "has no face value"
+                yield ScenarioError(path, f"{series} {what}")
+
+    def warnings(self, scenario: Scenario) -> Iterator[str]:
+        """Describe the amounts of a valid scenario that look like major units, but are minor."""
+        for series, (path, number) in self._decimals.items():
+            if CURRENCIES.get(currency := _series_currencies(scenario).get(series, "")):
+                yield (
+                    f'{path}: "{number} {series}" is in minor units; write "{number} {currency} '
+                    f'{series}" for major units, or no decimal point to confirm it'
+                )
+
+    def _time_of(self, moment: datetime.datetime, path: str) -> int:
+        timetable = self._timetable
+        if timetable is None:
+            raise UnitError("can't place a date until the errors in the calendar are corrected")
+        if path in self._openings:
+            day = self._openings[path] or timetable.first
+            if type(day) is datetime.date and moment.isoformat() != f"{day}T00:00:00":
+                raise UnitError(f"a business day opens at midnight; wanted {day}T00:00:00")
+        return timetable.time_of(moment)
+
+    @cached_property
+    def _openings(self) -> dict[str, Any]:
+        """The fields that open a day: path -> the date, or None for the first day."""
+        tables = _tables(self._document, "workload")
+        starts = (f"{path}.start" for path, it in tables if it.get("kind") in ("days", "market"))
+        return dict.fromkeys(starts) | {
+            f"{path}.at": step["body"].get("date")
+            for path, step in _steps(self._document)
+            if step.get("tx") == "DAY_OPEN" and isinstance(step.get("body"), dict)
+            if step.get("expect_code", OK) == OK
+        }
+
+    @cached_property
+    def _timetable(self) -> Timetable | None:
+        """The timetable; None if the calendar is invalid. Openings may be dates themselves, so a
+        first pass finds the business days, and a second places those openings on regular days."""
+        dates = _read_timetable(self._document, lambda _: 0)
+        if dates is None:
+            return None
+        regular = Timetable(dates.first, dates.closed, dates.day_us)
+        return _read_timetable(self._document, regular.time_of)
+
+
+def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) -> Timetable | None:
+    """Convert only the parts of a document that determine its timetable."""
+
+    def plain(unit: str, value: Any, _path: str) -> Any:
+        with suppress(UnitError):  # the conversion of the whole document reports it
+            return (
+                f"{time_of(moment)}us"
+                if unit == "time" and (moment := parse_moment(value))
+                else value
+            )
+        return "0s"
+
+    genesis = document.get("genesis", {})
+    if isinstance(genesis, dict):
+        genesis = {key: genesis[key] for key in ("include", "calendar", "fx") if key in genesis}
+    steps = [it for _, it in _steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
+    tables = (it for _, it in _tables(document, "workload") if it.get("kind") in ("days", "market"))
+    part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
+    part["calendar"] = document.get("calendar", {})
+    part["workload"] = [*tables, {"kind": "script", "steps": steps}]
+    converter = Converter({Workload: WORKLOADS}, plain)
+    scenario = converter.struct(Scenario, part)
+    calendar = scenario.genesis.calendar
+    if isinstance(calendar, str) and calendar not in shipped_calendars():
+        return None
+    if any(not it.path.startswith("workload") for it in converter.errors):
+        return None
+    if (
+        not scenario.calendar.day
+        or first_business_day(scenario, merged(scenario)).year > LATEST_YEAR
+    ):
+        return None
+    timetable = timetable_of(scenario, drawn=False)
+    return timetable if is_business_day(timetable.first, timetable.closed) else None
+
+
+def _tables(parent: Raw, key: str, prefix: str = "") -> Iterator[tuple[str, Raw]]:
+    """Yield (path, table) for the tables in the array ``key``, which is not validated yet."""
+    items = parent.get(key)
+    return entries(prefix + key, tuple(items) if isinstance(items, list) else (), dict)
+
+
+def _steps(document: Raw) -> Iterator[tuple[str, Raw]]:
+    for path, workload in _tables(document, "workload"):
+        yield from _tables(workload, "steps", f"{path}.")
+
+
+def _series_currencies(scenario: Scenario) -> dict[str, str]:
+    """The currency of each series that genesis or a script defines; empty for a metal."""
+    found = {}
+    for _, script in entries("", scenario.workload, Script):
+        for _, step in entries("", script.steps, Step):
+            if step.tx == "SERIES_DEFINE":
+                body = read_body(step.tx, step.body, cheap_keys(scenario), lambda *_: None)
+                if isinstance(body, SeriesDefine):
+                    found[body.id] = "" if body.metal else body.currency
+    spec = merged(scenario)
+    home = home_currency(spec)
+    return found | {it.id: "" if it.metal else series_currency(it, home) for it in spec.series}
