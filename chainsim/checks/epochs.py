@@ -6,7 +6,8 @@ from typing import Final
 
 from consensus.types import Committee, Member, Sequence
 from nodes.block import Block
-from nodes.ledger.receipts import EPOCH_END
+from nodes.ledger.codes import OK
+from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
 
 
 class Epochs:
@@ -14,11 +15,16 @@ class Epochs:
 
     def __init__(self, first: Committee) -> None:
         self._begins: Final[list[tuple[Sequence, Committee]]] = [(1, first)]
+        self.is_changing = False
+        """Whether a change of the committee is ordered and not in force yet."""
 
     def learn(self, block: Block) -> None:
         """Record the next committee if the verified ``block`` ends an epoch."""
-        for receipt in block.system_receipts:
-            if receipt.type == EPOCH_END and block.header.height >= self._begins[-1][0]:
+        for receipt in (*block.receipts, *block.system_receipts):
+            if receipt.type in ("VALIDATOR_UPDATE", VALIDATOR_REMOVAL) and receipt.code == OK:
+                self.is_changing = True
+            elif receipt.type == EPOCH_END and block.header.height >= self._begins[-1][0]:
+                self.is_changing = False
                 (_, epoch), *members = receipt.data
                 named = (Member(id_, bytes.fromhex(key)) for id_, key in members)
                 committee = self._begins[-1][1].successor(int(epoch), named)

@@ -7,9 +7,12 @@ import gc
 import pytest
 
 from chainsim.exit_codes import ExitCode
+from chainsim.results.run_result import RunResult
+from chainsim.runs.build import build
 from chainsim.simulation.scheduler import gc_disabled
 from consensus.common.core import Core
 from nodes.validator import Validator
+from scenarios.loader import load_text
 from tests.simulation.runs import Run
 
 
@@ -41,6 +44,71 @@ def test_the_return_of_a_validator_that_the_quorum_does_not_need_is_not_awaited(
     code, settling_us = ends(half_down("3h").replace(', "v2"', ""))
     assert code == ExitCode.OK
     assert settling_us < 1_000_000
+
+
+ISOLATED = '{ kind = "isolate", node = "v2", at = "3s" }'
+
+
+def run_with(protocol: str, faults: str, n: int = 4, light: bool = False) -> tuple[RunResult, str]:
+    """A run of 20 s with the observer ``o``, and the detail of its liveness check."""
+    besu = ", besu = { blockperiodseconds = 2, requesttimeoutseconds = 4 }" * (protocol == "besu")
+    text = f"""
+    schema = 1
+    name = "cut-off"
+    duration = "20s"
+    validators = {n}
+    observers = [{{ id = "o", light = {str(light).lower()} }}]
+    consensus = {{ protocol = "{protocol}", signatures = "fast"{besu} }}
+    network = {{ transport = "tcp", latency = {{ kind = "constant", value = "5ms" }} }}
+    workload = [{{ kind = "transfers", rate = "1/s", start = "1s", stop = "14s" }}]
+    faults = [{faults}]
+    """
+    result = build(load_text(text, "cut-off")).run()
+    return result, next(check.detail for check in result.checks if check.name == "liveness")
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu"])
+@pytest.mark.parametrize(
+    ("faults", "n", "light"),
+    [
+        (ISOLATED, 4, False),
+        ('{ kind = "partition", groups = [["v1", "v2"]], at = "3s" }', 7, False),
+        (ISOLATED.replace("v2", "o"), 4, False),
+        (ISOLATED.replace("v2", "o"), 4, True),
+    ],
+)
+def test_nodes_that_stay_cut_off_neither_prolong_a_run_nor_cause_a_timer_warning(
+    protocol: str, faults: str, n: int, light: bool
+) -> None:
+    result, detail = run_with(protocol, faults, n, light)
+    assert result.exit_code == ExitCode.OK
+    assert result.settling_us < 12_000_000  # the two failed rounds of one of Besu's blocks
+    assert "time-outs" not in detail
+
+
+def test_timers_of_an_isolated_validator_do_not_prolong_the_wait_for_an_open_request() -> None:
+    client = '{ kind = "isolate", node = "dealer-a", at = "3s" }'
+    alone, _ = run_with("besu", f"{client}, {ISOLATED.replace('isolate', 'crash')}")
+    result, _ = run_with("besu", f"{client}, {ISOLATED}")
+    assert result.exit_code == ExitCode.LIVENESS
+    assert abs(result.settling_us - alone.settling_us) < 1_000_000
+
+
+def test_a_reconfiguration_is_awaited_although_a_validator_stays_cut_off() -> None:
+    """The new member is down, so the next epoch has no quorum."""
+    added = '{ kind = "add-validator", node = "o", at = "19.7s" }'
+    _, detail = run_with(
+        "besu", f'{ISOLATED}, {{ kind = "crash", node = "o", at = "3s" }}, {added}'
+    )
+    assert "the run ends without a quorum (3 of 5" in detail
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_reachable_laggard_is_awaited_although_a_validator_stays_cut_off(protocol: str) -> None:
+    returns = '{ kind = "crash", node = "v4", at = "3s", for = "18s" }'
+    result, _ = run_with(protocol, f"{ISOLATED}, {returns}", 7)
+    assert result.exit_code == ExitCode.OK
+    assert 1_100_000 < result.settling_us < 10_000_000
 
 
 def test_a_discarded_run_leaves_no_validator_to_the_garbage_collector() -> None:

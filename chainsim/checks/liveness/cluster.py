@@ -169,6 +169,23 @@ class ClusterState:
                 available_us = self.block_us.get(state.height + 1, 0)
                 yield node, state.height, max(available_us, state.height_us)
 
+    def is_done_except_cut_off(self) -> bool:
+        """Whether some validators or observers are cut off, and the others have no work left: no
+        request, block, view change or reconfiguration is open."""
+        context, connectivity, states = self.context, self.connectivity, self.validators
+        if self.requests.count or self.epochs.is_changing or not connectivity.quorums():
+            return False
+        running = connectivity.running & (context.honest | context.watchers)
+        reachable = set(filter(connectivity.is_reachable, running))
+        members = [states[node] for node in reachable.intersection(connectivity.committee.ids)]
+        view = 0 if context.protocol.rounds else max((it.view for it in members), default=0)
+        place = connectivity.committee.epoch, view
+        return (
+            reachable != running
+            and reachable.isdisjoint(node for node, _, _ in self.laggards())
+            and all((it.epoch, it.view) == place and it.entered_us is not None for it in members)
+        )
+
     def timeout_us(self, quorum: Quorum, at_us: int) -> int:
         """The longest time-out that the protocol allowed any quorum member at ``at_us``."""
         allowed = (self.validators[node].timeouts.longest_at(at_us) for node in quorum.members)

@@ -143,10 +143,11 @@ class Connectivity:
         return [node for node in outside if any((node, to) not in self._cut for to in group)]
 
     def best_effort(self) -> Quorum:
-        """All running validators as one group, used for deadlines when no healthy quorum exists."""
+        """The largest group and the members that can send to it, healthy or not."""
+        group = self.largest_group()
         failed = self._failed_leaders(_clique(self._healthy_members(), self._impaired))
         spare = self.committee.n - self.committee.quorum
-        return Quorum(self.changed_us, frozenset(self._running_members()), min(failed, spare))
+        return Quorum(self.changed_us, group.union(self.interfering(group)), min(failed, spare))
 
     def connected_since(self, node: NodeId, quorum: Quorum) -> int | None:
         """Since when the node has been healthy and linked to enough members of the quorum."""

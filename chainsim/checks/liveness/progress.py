@@ -139,7 +139,9 @@ class Liveness(ClusterCheck):
 
     def is_decided(self, now_us: int) -> bool:
         self._check_deadlines(now_us)
-        return bool(self._overdue) or self._is_stuck(now_us)
+        return (
+            bool(self._overdue) or self.cluster.is_done_except_cut_off() or self._is_stuck(now_us)
+        )
 
     def _is_stuck(self, now_us: int) -> bool:
         """Whether the cluster has made no progress for longer than a correct protocol may need."""
@@ -164,8 +166,7 @@ class Liveness(ClusterCheck):
     def at_end(self, end: RunEnd) -> None:
         cluster = self.cluster
         self._check_deadlines(end.at_us)
-        honest = (status for node, status in end.nodes.items() if node in self.context.honest)
-        self._timeout_us = max((status.request_timeout_us for status in honest), default=0)
+        self._timeout_us = self._leader_change_us(end)
         self._flap_us = max((it.last_change_us(end.at_us) for it in cluster.flapping), default=0)
         self._explain_overdue(end)
         is_stuck = self._is_stuck(end.at_us)
@@ -181,6 +182,17 @@ class Liveness(ClusterCheck):
             self.fail(it.at_us, it.node, it.height, it.what, it.category)
         self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
+
+    def _leader_change_us(self, end: RunEnd) -> int:
+        """The longest time-out that must expire to replace a leader: that of the last of f+1 other
+        connected members, or of a quorum if the rest doesn't join them (rule 19)."""
+        committee = self.cluster.connectivity.committee
+        group = self.cluster.connectivity.largest_group() & self.context.honest
+        timeouts = sorted(it.request_timeout_us for node, it in end.nodes.items() if node in group)
+        joins = self.context.parameters.qbft.early_round_change
+        return max(
+            timeouts[: 1 + (committee.weak_quorum if joins else committee.quorum)], default=0
+        )
 
     def _timer_violations(self, end: RunEnd) -> tuple[Finding, ...]:
         return (*self._timers.at_end(end), *self._rounds.at_end(end))

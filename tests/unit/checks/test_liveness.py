@@ -23,6 +23,7 @@ from chainsim.trace.records import (
     Signed,
     TimerExpired,
 )
+from consensus.protocol import Parameters
 from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, judge
 
 ACT = Act("alice", 1)
@@ -448,12 +449,38 @@ def test_liveness_reports_timeouts_that_stay_doubled_after_all_requests_are_serv
     assert f"time-out is {2 * timeout_s} s" in finding.what
     assert after(story, 2 * longest_us, requests={"bob": 3}).ok
     busy = replace(status(1), requests={}, request_timeout_us=2 * longest_us)
-    result = verdict(story, 3 * SECOND, v2=busy, cpu_us=2 * SECOND)  # its records were late
-    assert result.detail.endswith(f"the next leader that fails costs up to {2 * timeout_s} s")
+    assert verdict(story, 3 * SECOND, v2=busy, cpu_us=2 * SECOND).ok  # its records were late
     left_view = Reached(2 * SECOND, "v2", "view-change-started", 1, 1, b"")
     assert after(with_records(story, left_view), 2 * longest_us).ok
     slow = [delayed(1, "v2", "disk", 1)]
     assert after(with_records(story, *slow), 2 * longest_us).ok
+
+
+@pytest.mark.parametrize(
+    ("timeouts_s", "joins", "isolated", "cost_s"),
+    [
+        ((2, 2, 2, 64), True, False, 0),  # the last one joins the two that time out first
+        ((2, 2, 8, 64), True, False, 8),  # the leader that fails may be one of the first two
+        ((2, 2, 2, 64), False, False, 64),
+        ((2, 2, 2, 64), False, True, 0),
+        ((8, 8, 8, 64), False, True, 8),
+    ],
+)
+def test_warning_about_doubled_timeouts_counts_only_timers_that_a_leader_change_needs(
+    timeouts_s: tuple[int, ...], joins: bool, isolated: bool, cost_s: int
+) -> None:
+    story = told(2 * SECOND)
+    story.add(impaired(3, *(cut_off("v3") if isolated else ())))
+    nodes = {
+        name: replace(status(1), requests={"bob": 1}, request_timeout_us=timeout_s * SECOND)
+        for name, timeout_s in zip(NAMES, timeouts_s, strict=True)
+    }
+    parameters = Parameters()
+    parameters = replace(parameters, qbft=replace(parameters.qbft, early_round_change=joins))
+    result = verdict(story, 4 * SECOND, parameters=parameters, **nodes)
+    assert result.ok
+    cost = result.detail.partition("the next leader that fails costs up to ")[2]
+    assert cost == (f"{cost_s} s" if cost_s else "")
 
 
 def test_a_client_that_skips_a_retransmission_is_reported() -> None:
