@@ -84,7 +84,7 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     """The peak size of each buffer of early messages, across restarts."""
     epoch: int = 0
     waits_for: str = ""
-    """Describes what blocks the validator. Starts with "nothing" if unblocked; empty if unknown."""
+    """Describes what blocks the validator, or why it is ``idle``; empty if unknown."""
     requests: Mapping[str, int] | None = None
     """The number of each party's oldest request in the mempool; None if unknown."""
     fetching: bool = False
@@ -94,6 +94,8 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     turn: tuple[Sequence, View] = (0, 0)
     """Grows with every change of the leader."""
     leader: NodeId = ""
+    idle: bool = False
+    """Whether the protocol says that nothing blocks the validator."""
 
 
 class LedgerStatus(msgspec.Struct, frozen=True, kw_only=True):

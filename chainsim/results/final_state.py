@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 
 from chainsim.checks.context import BalanceKey, LedgerStatus, NodeStatus, RunEnd
 from chainsim.simulation.world import World
+from consensus.common.waits import Idle
 from consensus.types import NodeId
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
@@ -60,6 +61,7 @@ def standings(world: World) -> dict[NodeId, NodeStatus]:
 def node_status(validator: Validator, held: Mapping[str, int]) -> NodeStatus:
     """The status of a running validator; ``held`` gives the peak size of each message buffer."""
     view, active, executed, stable = validator.status()
+    wait = validator.waits_for()
     return NodeStatus(
         up=True,
         view=view,
@@ -68,12 +70,13 @@ def node_status(validator: Validator, held: Mapping[str, int]) -> NodeStatus:
         stable=stable,
         epoch=validator.committee.epoch,
         held=held,
-        waits_for=validator.waits_for(),
+        waits_for=str(wait),  # msgspec encodes no subclass of str
         requests=dict(validator.mempool.oldest()),
         fetching=validator.full.fetching,
         request_timeout_us=validator.full.request_timeout_us,
         turn=validator.turn,
         leader=validator.leader,
+        idle=isinstance(wait, Idle),
     )
 
 

@@ -12,6 +12,7 @@ from typing import Final
 
 from consensus.certificates import prepared_certificate_is_valid
 from consensus.common.state_transfer import MANIFEST
+from consensus.common.waits import Idle
 from consensus.pbft.core import Core
 from consensus.pbft.slot import Phase, Slot
 from consensus.pbft.timeouts import FILL
@@ -23,13 +24,13 @@ MAX_NAMES: Final = 4
 
 
 def waits_for(core: Core) -> str:
-    """Describe what the replica waits for. The text starts with "nothing" if it is idle."""
+    """Describe what the replica waits for. The text is an ``Idle`` if it lacks nothing."""
     if core.halted:
-        return f"nothing: halted, because {core.halted} (rule 33)"
+        return Idle(f"nothing: halted, because {core.halted} (rule 33)")
     if core.muted:
         found = _state(core) or _block(core)
         reason = f"no vote ever again, because {core.muted} (rule 11)"
-        return f"{found}; {reason}" if found else f"nothing: {reason}"
+        return f"{found}; {reason}" if found else Idle(f"nothing: {reason}")
     found = _state(core)
     view = "" if found else _next_view(core)
     if view:  # blocks are executed meanwhile (rule 12)
@@ -40,8 +41,8 @@ def waits_for(core: Core) -> str:
         if found and _unwatched(core):
             found += "; no timer watches over open requests (rule 18)"
     if not core.votes:
-        return found or f"nothing: not in the validator set of epoch {core.committee.epoch}"
-    return found or "nothing: no open request is known here"
+        return found or Idle(f"nothing: not in the validator set of epoch {core.committee.epoch}")
+    return found or Idle("nothing: no open request is known here")
 
 
 # -- a later state (rule 22) -----------------------------------------------------------------

@@ -176,7 +176,7 @@ class Diagnosis:
         place = f"at height {status.executed}, {view}"
         if not status.waits_for:
             return 1, "is", "are", f" {place}"
-        if status.waits_for.startswith("nothing"):
+        if status.idle:
             return 1, f"{place}, waits", f"{place}, wait", f" for {status.waits_for}"
         return 0, "waits", "wait", f" for {status.waits_for}"
 

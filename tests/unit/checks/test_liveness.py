@@ -269,9 +269,9 @@ def test_a_stall_is_a_livelock_if_views_change_and_otherwise_a_deadlock() -> Non
 
 def test_a_finding_starts_with_the_missing_messages_grouped_by_validator() -> None:
     """The validators that lack the same thing are named together, before the symptom."""
-    vote = "slot 1 in view 3: 1 more COMMIT, has none of v2 (rule 5)"
+    vote = "nothing but slot 1 in view 3: 1 more COMMIT, has none of v2 (rule 5)"
     nodes = {name: status(0, waits=vote) for name in ("v0", "v1", "v3")}
-    nodes["v2"] = status(0, waits="nothing: no open request is known here")
+    nodes["v2"] = replace(status(0, waits="nothing: no open request is known here"), idle=True)
     what = verdict(told(None), 60 * SECOND, **nodes).findings[0].what
     assert what.startswith(
         f"v0, v1, v3 wait for {vote}; "

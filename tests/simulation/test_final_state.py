@@ -1,0 +1,32 @@
+"""The status of validators that the checks receive."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+
+from chainsim.checks import NodeStatus
+from chainsim.results.final_state import standings
+from consensus.pbft.replica import Replica
+from tests.simulation.runs import Run
+
+HALF_DOWN = '[[faults]]\nkind = "crash"\nnodes = ["v1", "v2"]\nat = "1s"'
+
+
+def status_of_v0(faults: str, protocol: str = "pbft") -> NodeStatus:
+    """The final status, encoded and decoded as between processes."""
+    run = Run(faults, settings=("duration=3s", f"consensus.protocol={protocol}"))
+    encoded = msgspec.msgpack.encode(standings(run.simulation.world)["v0"])
+    return msgspec.msgpack.decode(encoded, type=NodeStatus)
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_validator_is_idle_only_if_nothing_blocks_it(protocol: str) -> None:
+    assert status_of_v0("", protocol).idle
+    assert not status_of_v0(HALF_DOWN, protocol).idle
+
+
+def test_plain_text_of_a_protocol_is_quoted_as_a_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Replica, "waits_for", lambda _: "nothing but a vote")
+    status = status_of_v0("")
+    assert (status.waits_for, status.idle) == ("nothing but a vote", False)
