@@ -1,8 +1,11 @@
-"""The measures that ``[[expect.metric]]`` can name, and how their values are written."""
+"""Declares the figures of a run, once for expectations and for every output.
+
+``chainsim.results.figures`` has the formula of each.
+"""
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from scenarios.units import (
     UNITS,
@@ -13,6 +16,9 @@ from scenarios.units import (
     show_rate,
 )
 
+Unit = Literal["count", "duration", "rate", "share"]
+"""Values are integers: durations in microseconds, rates per hour, and shares in millionths."""
+
 NUMBER: Final = "a whole number"
 DURATION: Final = UNITS["duration"].wanted
 RATE: Final = UNITS["rate"].wanted
@@ -22,84 +28,244 @@ COMPARISON: Final = "beside_"
 
 
 class Metric(NamedTuple):
-    """A metric's value format and description."""
+    """A figure's unit, definition and labels. An output shows it if it has a label there."""
 
-    value: str
+    unit: Unit
     meaning: str
+    label: str = ""
+    """Its name in the report, in ``compare`` and in Python; the CSV of ``--vary`` gains it too."""
+    row: str = ""
+    """Its row in the terminal's summary and the dashboard, where it is called ``short``."""
+    short: str = ""
+    column: str = ""
+    """Its heading in the table of ``--vary``."""
+    plain: str = ""
+    """The words that follow its value at the top of the report, for non-technical readers."""
+    field: str = ""
+    """A place in ``summary.json`` that has it, besides ``figures``."""
+    shows_zero: bool = True
+    """Whether summaries show it when it is zero."""
+
+    @property
+    def value(self) -> str:
+        """The form in which a scenario writes a bound."""
+        return {"duration": DURATION, "rate": RATE}.get(self.unit, NUMBER)
 
 
 METRICS: Final[dict[str, Metric]] = {
-    "height": Metric(NUMBER, "blocks of the chain at the end"),
-    "view": Metric(NUMBER, "the highest view that a validator is in at the end"),
-    "view_changes": Metric(NUMBER, "views that were entered after the first"),
-    "view_changes_attempted": Metric(NUMBER, "views that any validator tried to change to"),
-    "messages_sent": Metric(NUMBER, "messages sent, counted per receiver"),
-    "messages_delivered": Metric(NUMBER, "messages that arrived"),
-    "messages_dropped": Metric(NUMBER, "messages that were lost"),
-    "transactions_submitted": Metric(NUMBER, "transactions that clients sent"),
-    "transactions_final": Metric(NUMBER, "transactions with f+1 equal replies"),
-    "transactions_failed": Metric(NUMBER, "final transactions that the ledger refused"),
-    "dvp_settled": Metric(NUMBER, "settled deliveries versus payment"),
-    "late_coupon_days": Metric(NUMBER, "business days by which coupons are late"),
-    "reverted_blocks": Metric(NUMBER, "final blocks that were replaced; must be 0"),
-    "half_settled_dvps": Metric(NUMBER, "instructions of which only one leg moved; must be 0"),
-    "stranded_reservations": Metric(NUMBER, "reservations without a live instruction; must be 0"),
-    "unlicensed_acts": Metric(NUMBER, "successes without the necessary right; must be 0"),
-    "availability_ppm": Metric(
-        NUMBER,
-        "share of the run in which the service timeline shows `serving`, in millionths",
+    "transactions_offered": Metric(
+        "count",
+        "transactions that were due",
+        label="transactions offered",
+        plain="transactions were requested by users",
+        field="transactions.offered",
     ),
-    "final_by_value_date_ppm": Metric(
-        NUMBER,
-        "share of payments and obligations that settled by the end of the business day on which "
-        "they were due, in millionths; a refused payment is not settled",
+    "transactions_submitted": Metric(
+        "count",
+        "transactions that clients sent",
+        label="transactions submitted",
+        field="transactions.submitted",
     ),
-    "longest_recovery": Metric(
-        DURATION,
-        "the longest outage: consecutive time without a quorum, changing leader or stalled",
+    "transactions_final": Metric(
+        "count",
+        "transactions with f+1 equal replies",
+        label="transactions final",
+        plain="of them got a final answer",
+        field="transactions.final",
     ),
-    "recovery_target": Metric(
-        DURATION,
-        "two hours of business time, the limit for `longest_recovery` in a run whose "
-        "`calendar.day` is 24h",
+    "transactions_failed": Metric(
+        "count",
+        "final transactions that the ledger refused",
+        label="transactions failed",
+        plain="of these were refused by the ledger's rules",
+        field="transactions.failed",
+    ),
+    "transactions_open": Metric(
+        "count",
+        "transactions that still wait for a result at the end",
+        label="transactions open",
+        field="transactions.open",
+        shows_zero=False,
+    ),
+    "finality_p50": Metric(
+        "duration",
+        "median time from when a transaction was due to f+1 equal replies",
+        label="finality p50",
+        row="finality",
+        short="p50",
+        column="p50",
+        plain="was enough for half of the answers",
+        field="finality_us.p50",
+    ),
+    "finality_p99": Metric(
+        "duration",
+        "99th percentile of the time to finality",
+        label="finality p99",
+        row="finality",
+        short="p99",
+        column="p99",
+        field="finality_us.p99",
+    ),
+    "finality_max": Metric(
+        "duration",
+        "the longest time to finality",
+        label="finality max",
+        row="finality",
+        short="longest",
+        column="longest",
+        field="finality_us.max",
+    ),
+    "finality_mean": Metric(
+        "duration",
+        "the mean time to finality; unknown while transactions are open",
+        field="finality_us.mean",
     ),
     "submit_to_final_p50": Metric(
-        DURATION,
+        "duration",
         "median time from when a transaction was due to its result; unlike `finality_p50` it "
         "includes time in which the client's machine was down, and leaves out open transactions",
+        field="settlement.market.submit_to_final_p50_us",
     ),
-    "submit_to_final_p99": Metric(DURATION, "99th percentile of the time from due to result"),
-    "receipts_proven": Metric(NUMBER, "receipts proven to light observers"),
-    "balances_proven": Metric(NUMBER, "balances proven to light observers"),
-    "proven_height": Metric(NUMBER, "the height up to which every light observer has proof"),
-    "finality_p50": Metric(
-        DURATION, "median time from when a transaction was due to f+1 equal replies"
+    "submit_to_final_p99": Metric(
+        "duration",
+        "99th percentile of the time from due to result",
+        field="settlement.market.submit_to_final_p99_us",
     ),
-    "finality_p99": Metric(DURATION, "99th percentile of the time to finality"),
-    "finality_max": Metric(DURATION, "the longest time to finality"),
-    "virtual_time": Metric(DURATION, "when the run ended"),
-    "throughput": Metric(
-        RATE,
-        "rate of final transactions of the workload, from the first due one to the last result",
+    "offered_rate": Metric(
+        "rate",
+        "rate of due transactions, from the first due time to the last",
+        label="offered rate",
+        row="load",
+        short="offered",
+        column="offered",
+        field="load.offered_per_hour",
     ),
-    "beside_throughput_ppm": Metric(
-        NUMBER, "with `beside`: throughput, in millionths of the undisturbed run's"
+    "sent_rate": Metric(
+        "rate",
+        "rate of sent transactions, defined like `final_rate`",
+        label="sent rate",
+        row="load",
+        short="sent",
+        column="sent",
+        field="load.sent_per_hour",
     ),
+    "final_rate": Metric(
+        "rate",
+        "rate of final transactions, from the first due time to the latest of the last due time, "
+        "the last result and, while transactions are open, the end of the run",
+        label="final rate",
+        row="load",
+        short="final",
+        column="final",
+        field="load.final_per_hour",
+    ),
+    "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),
+    "availability_ppm": Metric(
+        "share",
+        "share of the service timeline in the state `serving`: neither down nor slow",
+        label="full service",
+        row="service",
+        short="full service",
+        field="settlement.market.availability_ppm",
+    ),
+    "longest_recovery": Metric(
+        "duration",
+        "the longest outage: consecutive time without a quorum, changing leader or stalled",
+        label="longest outage",
+        row="service",
+        short="longest outage",
+        plain="was the longest time without service",
+        field="settlement.market.longest_recovery_us",
+        shows_zero=False,
+    ),
+    "recovery_target": Metric(
+        "duration",
+        "two hours of business time, the limit for `longest_recovery` in a run whose "
+        "`calendar.day` is 24h",
+        field="settlement.market.recovery_target_us",
+    ),
+    "final_by_value_date_ppm": Metric(
+        "share",
+        "share of payments and obligations that settled by the end of the business day on which "
+        "they were due; a refused payment is not settled",
+        label="final by value date",
+        row="market",
+        short="final by value date",
+        field="settlement.market.final_by_value_date_ppm",
+    ),
+    "late_coupon_days": Metric(
+        "count",
+        "business days by which coupons are late",
+        label="late coupon days",
+        row="market",
+        short="late coupon days",
+        field="settlement.market.late_coupon_days",
+        shows_zero=False,
+    ),
+    "obligations_unpaid": Metric("count", "obligations that are past due at the end"),
+    "obligations_failed": Metric("count", "obligations that ended without settlement"),
+    "obligations_late": Metric("count", "obligations that were settled after they were due"),
+    "dvp_settled": Metric("count", "settled deliveries versus payment"),
+    "reverted_blocks": Metric(
+        "count",
+        "final blocks that were replaced; must be 0",
+        field="settlement.market.reverted_blocks",
+    ),
+    "half_settled_dvps": Metric(
+        "count",
+        "instructions of which only one leg moved; must be 0",
+        field="settlement.market.half_settled_dvps",
+    ),
+    "stranded_reservations": Metric(
+        "count",
+        "reservations without a live instruction; must be 0",
+        field="settlement.market.stranded_reservations",
+    ),
+    "unlicensed_acts": Metric(
+        "count",
+        "successes without the necessary right; must be 0",
+        field="settlement.market.unlicensed_acts",
+    ),
+    "height": Metric("count", "blocks of the chain at the end", label="height", field="height"),
+    "virtual_time": Metric(
+        "duration", "when the run ended", label="length of the run", field="virtual_time_us"
+    ),
+    "view": Metric("count", "the highest view that a validator is in at the end"),
+    "view_changes": Metric(
+        "count",
+        "views that were entered after the first",
+        label="view changes",
+        column="views",
+        field="view_changes",
+    ),
+    "view_changes_attempted": Metric(
+        "count",
+        "views that any validator tried to change to",
+        label="view changes attempted",
+        field="view_changes_attempted",
+        shows_zero=False,
+    ),
+    "messages_sent": Metric(
+        "count", "messages sent, counted per receiver", label="messages sent", field="messages.sent"
+    ),
+    "messages_delivered": Metric(
+        "count", "messages that arrived", label="messages delivered", field="messages.delivered"
+    ),
+    "messages_dropped": Metric(
+        "count", "messages that were lost", label="messages dropped", field="messages.dropped"
+    ),
+    "receipts_proven": Metric("count", "receipts proven to light observers"),
+    "balances_proven": Metric("count", "balances proven to light observers"),
+    "proven_height": Metric("count", "the height up to which every light observer has proof"),
+    "beside_throughput_ppm": Metric("share", "with `beside`: throughput, against the baseline's"),
     "beside_finality_p50_ppm": Metric(
-        NUMBER, "with `beside`: median finality, in millionths of the baseline"
+        "share", "with `beside`: median finality, against the baseline's"
     ),
     "beside_finality_p99_ppm": Metric(
-        NUMBER, "with `beside`: p99 finality, in millionths of the baseline"
+        "share", "with `beside`: p99 finality, against the baseline's"
     ),
-    "transactions_offered": Metric(
-        NUMBER, "transactions that were due by the plan of the workload"
-    ),
-    "transactions_open": Metric(NUMBER, "transactions that still wait for a result at the end"),
-    "obligations_unpaid": Metric(NUMBER, "obligations that are past due at the end"),
-    "obligations_failed": Metric(NUMBER, "obligations that ended without settlement"),
-    "obligations_late": Metric(NUMBER, "obligations that were settled after they were due"),
 }
-"""All metrics by name; ``chainsim.results`` computes them."""
+"""All figures by name, in the order in which outputs show them."""
 
 
 def comparable(name: str, value: int | str) -> int | None:
@@ -107,12 +273,12 @@ def comparable(name: str, value: int | str) -> int | None:
     if METRICS[name].value == NUMBER:
         return value if isinstance(value, int) else None
     try:
-        return parse_rate(value) if METRICS[name].value == RATE else parse_duration(value)
+        return parse_rate(value) if METRICS[name].unit == "rate" else parse_duration(value)
     except UnitError:
         return None
 
 
 def shown(name: str, value: int) -> str:
-    """Format a measured value with the unit of its metric."""
-    show = {DURATION: show_duration, RATE: show_rate}.get(METRICS[name].value, str)
+    """Format a measured value exactly, as a scenario would write it."""
+    show = {"duration": show_duration, "rate": show_rate}.get(METRICS[name].unit, str)
     return show(value)

@@ -1,4 +1,4 @@
-"""The view model's data types: run information, slots, blocks, view changes and faults."""
+"""The view model's data types: run information, slots, blocks and planned faults."""
 
 from __future__ import annotations
 
@@ -78,52 +78,6 @@ class BlockRow(msgspec.Struct):
     transactions: int
     refused: int
     executed: int = 0
-
-
-class ViewChange(msgspec.Struct):
-    """The cause and progress of one view change."""
-
-    committee: Committee
-    """The committee that changes view; each committee starts in view 0."""
-    view: View
-    started_us: int
-    node: NodeId
-    """The first node to request the view change."""
-    cause: str
-    """The reason reported by the first node to request the change."""
-    primary_fault: str
-    """The fault affecting the old primary (``is down``, ``during partition``); empty if none."""
-    primary: NodeId
-    """The primary of the new view."""
-    before: NodeId
-    """The primary of the previous view."""
-    callers: int = 0
-    entered: int = 0
-    entered_us: int | None = None
-    """Time at which the first node entered the new view."""
-    is_election: bool = False
-    """Whether only the winner of an election is known, and not who followed it."""
-
-    def why(self, *, past: bool = False) -> str:
-        """Describes the fault that affected the replaced primary; empty if there was none."""
-        if not self.primary_fault or self.primary_fault.startswith(("during", "after")):
-            return self.primary_fault
-        words = f"{self.before} {self.primary_fault}"
-        return words.replace(" is ", " was ").replace(" has ", " had ") if past else words
-
-    def causes(self, *, past: bool = False) -> str:
-        """Describes why the view changed: the old primary's fault, and a validator's reason."""
-        return "; ".join(filter(None, (self.why(past=past), f"{self.node} says: {self.cause}")))
-
-
-class FaultRow(msgspec.Struct):
-    """One interval during which a fault is active."""
-
-    index: int
-    kind: str
-    nodes: tuple[NodeId, ...]
-    from_us: int
-    until_us: int | None = None
 
 
 def run_info(simulation: Simulation, given: int) -> RunInfo:

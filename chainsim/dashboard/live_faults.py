@@ -149,10 +149,10 @@ class FaultSwitch:
         run = self._run
         if not run.simulation.world.network.hosts[node].rules:
             return False
-        hitting = {row.index for row in run.model.faults if node in row.nodes}
+        hitting = {row.index for row in run.model.history.faults if node in row.nodes}
         faults = list(run.scenario.faults)
         healed = False
-        for row in run.model.faults:
+        for row in run.model.history.faults:
             fault = faults[row.index]
             cuts = row.until_us is None and isinstance(fault, CUTTING) and fault.every is None
             if cuts and (row.index in hitting or isinstance(fault, Partition)):

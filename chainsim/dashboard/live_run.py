@@ -92,7 +92,11 @@ class LiveRun:
 
     def service(self) -> Service:
         """The periods so far in which clients were served, and those of overload or outage."""
-        return self.result.service if self.result else self.simulation.service.read(self.now_us)
+        return (
+            self.result.service
+            if self.result
+            else self.simulation.measurement.service.read(self.now_us)
+        )
 
     def ledger(self) -> Ledger | None:
         """The ledger of the most advanced honest validator; None if all are down."""
@@ -261,7 +265,7 @@ class LiveRun:
 
     def _follow(self) -> None:
         info = run_info(self.simulation, len(self.given))
-        self.model = ViewModel(info, self.simulation.context.honest)
+        self.model = ViewModel(info, self.simulation.measurement.log)
         for kind, read in self.model.readers.items():
             self.simulation.recorder.subscribe(kind, read)
             self.simulation.recorder.subscribe(kind, self._watch)

@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.measures import percentile
+from chainsim.results.figures import percentile
 
 SLICE_US: Final = 1_000_000
 SLICES_KEPT: Final = 240

@@ -87,7 +87,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def primary(self) -> NodeId:
-        return self.model.leader(self.committee, self.view)
+        return self.model.history.leader(self.committee, self.view)
 
     @property
     def voting(self) -> tuple[NodeProbe, ...]:
@@ -161,7 +161,7 @@ class Collector:
         key = (run.executions, run.model.height, run.now_us * 24 // day_us)
         if key != self._owed_of:
             self._owed_of = key
-            self._owed = summarise(run.simulation.obligations.read(run.now_us), day_us)
+            self._owed = summarise(run.simulation.measurement.obligations.read(run.now_us), day_us)
         return self._owed
 
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 from chainsim.report import style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
-from chainsim.report.timeline import Lead
+from chainsim.results.history import Lead
 from consensus.declaration import Declaration
 
 Box = tuple[str, float, float, float, float]
@@ -37,7 +37,7 @@ def _draw(main: Any, name: str, boxes: list[Box], label: str = "", **look: Any) 
 
 def primaries(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
     """Draws a band on each leader's lane, from the start of its view to the start of the next."""
-    every = observed.timeline.leads
+    every = observed.timeline.history.leads
     ends = [*(seconds(lead.at_us) for lead in every[1:]), span_s]
     boxes = [
         (_leader_label(lead, observed.protocol), seconds(lead.at_us), end, y - 0.45, y + 0.45)
@@ -92,14 +92,15 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
     )
 
 
-def outages(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
+def outages(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     """Draws grey boxes for the periods in which a process is down or paused."""
-    boxes = []
-    for outage in observed.timeline.outages:
-        if (y := lanes.get(outage.node)) is not None:
-            until = seconds(outage.until_us) if outage.until_us >= 0 else span_s
-            text = f"{outage.node} is {outage.state}"
-            boxes.append((text, seconds(outage.from_us), until, y - 0.8, y + 0.8))
+    boxes = [
+        (f"{node} is {state}", seconds(from_us), seconds(until_us), y - 0.8, y + 0.8)
+        for node, state, from_us, until_us in observed.timeline.outages(
+            observed.summary.virtual_time_us
+        )
+        if (y := lanes.get(node)) is not None
+    ]
     _draw(
         main,
         "outages",

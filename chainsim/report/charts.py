@@ -110,7 +110,12 @@ def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
 
 def finality(observed: Observed) -> Any:
     """Plots finality as a histogram and over time; None if no request became final."""
-    rows = observed.workload.finality
+    requests = observed.requests
+    rows = [
+        (row.final_us, requests.finality_us(row) or 0, row.code == "OK")
+        for row in requests.rows
+        if row.final_us is not None
+    ]
     figures = observed.summary.finality_us
     if not rows or figures.p50 is None or figures.p99 is None:
         return None
@@ -139,11 +144,11 @@ def finality(observed: Observed) -> Any:
         style.text(
             drawn, [x], [counts.max()], 12, text=[name], text_color=colour, text_baseline="top"
         )
-    return column(drawn, _requests(observed), sizing_mode="stretch_width")
+    return column(drawn, _requests(observed, rows), sizing_mode="stretch_width")
 
 
-def _requests(observed: Observed) -> Any:
-    rows = observed.workload.finality
+def _requests(observed: Observed, rows: list[tuple[int, int, bool]]) -> Any:
+    """Plots requests, given as (when final, time to finality, whether it succeeded)."""
     if len(rows) > MAX_DOTS:
         slowest = sorted(rows, key=lambda row: row[1])[-MAX_DOTS // 4 :]
         rows = [*rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *slowest]
@@ -174,7 +179,7 @@ def _requests(observed: Observed) -> Any:
 
 def throughput(observed: Observed) -> Any:
     """Plots offered, sent and final requests per second."""
-    work = observed.workload
+    work, rows = observed.workload, observed.requests.rows
     drawn = style.timed(
         210, "requests/s", seconds(observed.summary.virtual_time_us), name="throughput"
     )
@@ -182,11 +187,11 @@ def throughput(observed: Observed) -> Any:
     merge = max(1, -(-work.bins // 80))
     width = seconds(work.bin_us) * merge
     for label, bins, colour, dash in (
-        ("offered", work.offered, style.INK, "dotted"),
-        ("sent", work.submitted, style.VERMILION, "dashed"),
-        ("final", work.final, style.BLUE, "solid"),
+        ("offered", work.counted(row.due_us for row in rows), style.INK, "dotted"),
+        ("sent", work.counted(row.sent_us for row in rows), style.VERMILION, "dashed"),
+        ("final", work.counted(row.final_us for row in rows), style.BLUE, "solid"),
     ):
-        if label == "offered" and not any(bins):
+        if label == "offered" and not observed.summary.transactions.offered:
             continue  # the first releases didn't record it
         rates = [sum(bins[at : at + merge]) / width for at in range(0, len(bins), merge)]
         times = [number * width for number in range(len(rates) + 1)]

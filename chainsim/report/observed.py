@@ -20,6 +20,9 @@ from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
 from chainsim.results import run_folder
+from chainsim.results.history import History
+from chainsim.results.request_log import RequestLog
+from chainsim.results.requests import Requests, read_requests
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import REAL, replay
 from chainsim.runs.settings import world_settings
@@ -29,7 +32,8 @@ from chainsim.trace.records import FaultChanged, MessageMoved, Reached, Record, 
 from consensus.declaration import Declaration
 from consensus.lazy import lazy
 from consensus.protocol import known
-from scenarios.schema import Scenario
+from consensus.types import Committee, Member
+from scenarios.schema import Scenario, ledger_nodes
 
 
 class NoSummary(Refused):
@@ -54,12 +58,18 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     messages: MessageLog
     timeline: Timeline
     workload: Workload
+    log: RequestLog
     recording: Recording | None = None
     """Set if the data comes from the recording, because a replay can't reproduce the run."""
 
     @lazy
     def protocol(self) -> Declaration:
         return known(self.summary.protocol)
+
+    @lazy
+    def requests(self) -> Requests:
+        """The table of requests, without the scenario's plan."""
+        return read_requests(self.log, self.summary.virtual_time_us, self.summary.service)
 
     @property
     def validators(self) -> tuple[str, ...]:
@@ -126,7 +136,10 @@ def observe(
 def _from_recording(played: Observed, recording: Recording) -> Observed:
     """Builds report data from the saved trace, for a run whose replay differed from it."""
     observed = _prepared(played.scenario, played.folder, played.summary)
-    recording.feed(observed.timeline, observed.workload, observed.messages)
+    recorder = Recorder()
+    recorder.seal()  # no digest is needed
+    _listen(recorder, observed)
+    recording.feed(recorder, observed.workload)
     messages = observed.messages
     if not recording.traced:
         messages = played.messages
@@ -141,16 +154,18 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
         moments.append(summary.first_violation.at_us)
     world = world_settings(scenario)
     own_costs = {node: machine.cpu.weights for node, machine in world.machines.items()}
+    # Leaders depend on names, not on keys.
+    first = Committee(0, (Member(validator.id, b"") for validator in scenario.validators))
+    hostile = {id_ for fault in summary.faults if fault.hostile for id_ in fault.nodes}
+    honest = {node.id for node in ledger_nodes(scenario)} - hostile
+    history = History(first, known(summary.protocol), honest or None)
     return Observed(
         folder=folder,
         scenario=scenario,
         summary=summary,
         messages=MessageLog(summary.messages.sent, moments),
-        timeline=Timeline(
-            validators=tuple(node.id for node in summary.nodes),
-            committee=tuple(validator.id for validator in scenario.validators),
-            protocol=known(summary.protocol),
-        ),
+        timeline=Timeline(tuple(node.id for node in summary.nodes), history),
+        log=RequestLog(history),
         workload=Workload(summary.virtual_time_us, world.cpu.weights, own_costs),
     )
 
@@ -163,9 +178,8 @@ def _listen(recorder: Recorder, observed: Observed) -> None:
 
     recorder.subscribe(FaultChanged, moment)
     recorder.subscribe(Reached, moment, ["view-change-started"])
-    for listener in (observed.timeline, workload):
-        for kind in listener.subscribes:
-            recorder.subscribe(kind, listener.on_record)
+    observed.timeline.listen(recorder)
+    observed.log.listen(recorder)
     recorder.subscribe(MessageMoved, messages.on_message)
     recorder.subscribe(MessageMoved, workload.on_message)
     recorder.subscribe(Worked, workload.on_work)

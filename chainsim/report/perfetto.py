@@ -107,11 +107,11 @@ def _views(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
 
 
 def _outages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
-    for outage in observed.timeline.outages:
-        until_us = outage.until_us if outage.until_us >= 0 else observed.summary.virtual_time_us
-        if outage.node in processes:
-            lasts_us = until_us - outage.from_us
-            yield _slice(processes[outage.node], STATE, outage.from_us, lasts_us, outage.state)
+    for node, state, from_us, until_us in observed.timeline.outages(
+        observed.summary.virtual_time_us
+    ):
+        if node in processes:
+            yield _slice(processes[node], STATE, from_us, until_us - from_us, state)
 
 
 def _moments(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:

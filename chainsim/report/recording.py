@@ -10,12 +10,10 @@ from itertools import chain
 from pathlib import Path
 from typing import Final
 
-from chainsim.report.messages import MessageLog
-from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
 from chainsim.runs.replay import CHANGED, UNREADABLE, Replayed
 from chainsim.text.quantities import seconds
-from chainsim.trace.recorder import read_trace
+from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import MessageMoved, Signed
 
 MAX_MARKS: Final = 20_000
@@ -51,8 +49,8 @@ class Recording:
         self.damage = ""
         """The error that stopped reading the trace; empty if it is intact."""
 
-    def feed(self, timeline: Timeline, workload: Workload, messages: MessageLog) -> None:
-        """Reads the trace, and passes each record to the collectors that subscribe to it."""
+    def feed(self, recorder: Recorder, workload: Workload) -> None:
+        """Reads the trace, and passes each record to the subscribers of ``recorder``."""
         try:
             for record in read_trace(self._trace):
                 self.records += 1
@@ -60,11 +58,7 @@ class Recording:
                     self.signed.setdefault(record.type, []).append(record)
                 elif isinstance(record, MessageMoved):
                     self.traced = True
-                    messages.on_message(record)
-                    workload.on_message(record)
-                for listener in (timeline, workload):
-                    if type(record) in listener.subscribes:
-                        listener.on_record(record)
+                recorder.take(record)
         except FileNotFoundError:
             pass  # ``--trace off``
         except UNREADABLE as error:

@@ -8,10 +8,14 @@ import msgspec
 
 from chainsim.report.observed import NoSummary, read_summary
 from chainsim.results import run_folder
-from chainsim.results.demand import Demand
+from chainsim.results.history import History
+from chainsim.results.request_log import RequestLog
+from chainsim.results.requests import read_requests
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import UNREADABLE
 from chainsim.trace.recorder import Recorder, read_trace
+from consensus.protocol import known
+from consensus.types import Committee, Member
 
 
 class Order(msgspec.Struct, frozen=True):
@@ -40,17 +44,16 @@ class Service(msgspec.Struct, frozen=True):
 def service(folder: Path, label: str) -> Service:
     """Loads a run's transaction timings. Raises ``NoSummary`` without a summary or a trace."""
     summary = read_summary(folder)
-    demand, recorder = Demand(), Recorder()
+    members = Committee(0, (Member(id_, b"") for id_ in summary.views))
+    log, recorder = RequestLog(History(members, known(summary.protocol))), Recorder()
     recorder.seal()  # no digest is needed
-    demand.listen(recorder)
+    log.history.listen(recorder)
+    log.listen(recorder)
     try:
         for record in read_trace(folder / run_folder.TRACE):
             recorder.take(record)
     except UNREADABLE as error:
         raise NoSummary(f"{folder} has no trace that can be read: {error}") from error
-    demand.now_us = max(demand.now_us, summary.virtual_time_us)
-    orders = [
-        Order(order.offered_us, demand.waited_us(order), order.final_us)
-        for order in demand.orders.values()
-    ]
-    return Service(label, summary, tuple(sorted(orders, key=lambda one: one.at_us)))
+    requests = read_requests(log, summary.virtual_time_us, summary.service)
+    orders = (Order(row.due_us, requests.wait_us(row), row.final_us) for row in requests.rows)
+    return Service(label, summary, tuple(orders))

@@ -69,7 +69,7 @@ def diagram(observed: Observed) -> Diagram:
     main = _empty(lanes, Range1d(first, last, bounds=(-0.05, span_s + 0.05), min_interval=1e-5))
     backdrop.primaries(main, observed, lanes, span_s)
     backdrop.faults(main, observed, lanes, span_s)
-    backdrop.outages(main, observed, lanes, span_s)
+    backdrop.outages(main, observed, lanes)
     types = _messages(main, observed, lanes)
     if observed.recording is not None and _signatures_only(observed):
         types = _signed(main, observed.protocol, observed.recording, lanes, types)

@@ -12,7 +12,6 @@ import msgspec
 
 from chainsim.report.observed import Observed
 from chainsim.report.style import Strokes
-from chainsim.report.timeline import Moment
 from chainsim.results.summary import Auction, FaultLine, RunSummary, Settlement
 from chainsim.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
@@ -162,7 +161,7 @@ def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
     lines: list[dict[str, Any]] = []
     open_: dict[tuple[str, str], dict[str, Any]] = {}
     for moment in observed.timeline.moments:
-        key = (moment.kind, _merge_key(moment))
+        key = (moment.kind, moment.event if moment.kind == "view change" else moment.text)
         line = open_.get(key)
         if line is not None and moment.at_us - line["at_us"] < BURST_US:
             if moment.node not in line["nodes"]:
@@ -177,11 +176,6 @@ def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
         open_[key] = line
         lines.append(line)
     return lines[:MAX_MOMENTS], max(0, len(lines) - MAX_MOMENTS) + observed.timeline.left_out
-
-
-def _merge_key(moment: Moment) -> str:
-    """The part of an event's text by which equal events at different nodes are merged."""
-    return moment.text.partition(":")[0] if moment.kind == "view change" else moment.text
 
 
 def settlement(settled: Settlement) -> list[dict[str, Any]]:

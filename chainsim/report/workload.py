@@ -1,20 +1,14 @@
-"""Traffic, finality and CPU work of a run, over time and in total. All are integers."""
+"""Traffic and CPU work of a run, over time and in total. All are integers."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
-from chainsim.results.demand import Demand
 from chainsim.trace import records as trace
 from chainsim.trace.records import (
     MessageMoved,
-    NodeChanged,
-    Offered,
-    Record,
-    Refused,
-    Submitted,
     Worked,
 )
 
@@ -26,9 +20,7 @@ MAX_SLICES: Final = 300_000
 
 
 class Workload:
-    """Accumulates message traffic, request counts and CPU time in time bins."""
-
-    subscribes: Final = (Offered, Submitted, Refused, trace.Final, NodeChanged)
+    """Accumulates message traffic and CPU time in time bins."""
 
     def __init__(
         self,
@@ -47,13 +39,6 @@ class Workload:
         self.sent_bytes: Counter[str] = Counter()
         self.lost: Counter[tuple[str, str]] = Counter()
         """(type, cause) -> messages that never arrived."""
-        self._demand: Final = Demand()
-        self.offered = [0] * self.bins
-        """Requests that the workload offered in each time bin."""
-        self.submitted = [0] * self.bins
-        self.final = [0] * self.bins
-        self.finality: list[tuple[int, int, bool]] = []
-        """(when final, how long its user waited, whether it succeeded), in order."""
         self.busy: dict[str, list[int]] = defaultdict(lambda: [0] * self.bins)
         """Busy microseconds in each time bin, by node; the last bin includes any overrun."""
         self.slices: list[Worked] = []
@@ -62,23 +47,10 @@ class Workload:
         self.work: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
         """Node -> microseconds of signing, verifying and executing."""
 
-    def on_record(self, record: Record) -> None:
-        """Counts a request's progress, or notes a change of a node's state."""
-        if isinstance(record, Offered):
-            self._demand.on_offered(record)
-            self.offered[self._bin(record.at_us)] += 1
-        elif isinstance(record, Submitted):
-            self._demand.on_submitted(record)
-            self.submitted[self._bin(record.at_us)] += 1
-        elif isinstance(record, Refused):
-            self._demand.on_refused(record)
-        elif isinstance(record, NodeChanged):
-            self._demand.on_node(record)
-        else:
-            assert isinstance(record, trace.Final)
-            waited_us = self._demand.on_final(record)
-            self.final[self._bin(record.at_us)] += 1
-            self.finality.append((record.at_us, waited_us, record.code == "OK"))
+    def counted(self, times_us: Iterable[int | None]) -> list[int]:
+        """The number of the given times in each time bin."""
+        counts = Counter(self._bin(at_us) for at_us in times_us if at_us is not None)
+        return [counts[number] for number in range(self.bins)]
 
     def on_message(self, record: MessageMoved) -> None:
         """Counts a sent or dropped message."""

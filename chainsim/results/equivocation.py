@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Final
 
+from chainsim.checks import CheckContext
+from chainsim.results.history import History
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proposed
-from consensus.evidence import Rules, verify
+from consensus.evidence import Rules, public_rules, verify
 from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId
@@ -22,14 +23,11 @@ Slot = tuple[NodeId, int, int, int]
 class Equivocations:
     """Compares the proposals of Byzantine validators to collect evidence of equivocation."""
 
-    def __init__(
-        self,
-        evidence: dict[tuple[NodeId, str], Misbehaviour | None],
-        rules_of: Callable[[int], Rules | None],
-    ) -> None:
-        """Proofs go into ``evidence``; ``rules_of(epoch)`` gives the rules to verify them."""
-        self._evidence: Final = evidence
-        self._rules_of: Final = rules_of
+    def __init__(self, history: History, context: CheckContext) -> None:
+        """Proofs go into the history's ``evidence``."""
+        self._evidence: Final = history.evidence
+        self._epochs: Final = history.epochs
+        self._context: Final = context
         self._first: Final[dict[Slot, Proposal]] = {}
 
     def listen(self, recorder: Recorder) -> None:
@@ -58,6 +56,15 @@ class Equivocations:
         found = Misbehaviour(kind, slot[0], first.with_batch(None), second.with_batch(None))
         if verify(found, rules).holds:
             self._evidence[slot[0], kind] = found
+
+    def _rules_of(self, epoch: int) -> Rules | None:
+        """The rules for verifying an epoch's signed messages; None for an unknown epoch."""
+        committees, context = {it.epoch: it for it in self._epochs.all()}, self._context
+        if epoch not in committees:
+            return None
+        members = committees[epoch], committees.get(epoch - 1)
+        window, kinds = context.parameters.window, context.protocol.evidence
+        return public_rules(context.chain, *members, window, context.verifier, kinds)
 
 
 def _kind(proposal: Proposal) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 import msgspec
@@ -10,36 +10,30 @@ import msgspec
 from chainsim.checks import CheckResult
 from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events, unseen
 from chainsim.exit_codes import ExitCode, decisive
-from chainsim.results.bounds import keeps, rising
 from chainsim.results.coalitions import closest, roles_of
-from chainsim.results.measures import Measures
+from chainsim.results.measured import FORMATS, Measured
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import Obligations
 from chainsim.results.refusals import refused_steps
-from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine
-from chainsim.text.quantities import per_second, seconds
+from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Subject
 from consensus.types import Committee
 from nodes.ledger.codes import E_CALENDAR
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect, ExpectReceipts
-from scenarios.metrics import DURATION, METRICS, RATE, comparable, shown
+from scenarios.metrics import METRICS, NUMBER, comparable, shown
 from scenarios.schema import Scenario, declared
 from scenarios.units import parse_amount, show_amount, show_duration
 from scenarios.workload import Submission
 
 SAFETY_KINDS: Final = ("safety", "money")
 
-_ROUNDED: Final[dict[str, Callable[[int], str]]] = {DURATION: seconds, RATE: per_second}
-"""Display formatters by type of metric."""
-
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):
     """The results of a run that expectations are compared with; times in microseconds."""
 
     checks: tuple[CheckResult, ...]
-    measures: Measures
-    metrics: dict[str, int]
-    """Measured values, keyed by the names in ``scenarios.metrics.METRICS``."""
+    figures: Mapping[str, Measured]
+    culprits: Sequence[str] = ()
     receipts: Iterable[Receipt]
     """The receipts of the agreed chain, in order."""
     submissions: Sequence[tuple[Submission, int]]
@@ -53,7 +47,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
 
 def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
     """Compare a run with its scenario's expectations: one row per assertion or ``expect_code``."""
-    return tuple(row for rule in _RULES for row in rule(scenario, facts))
+    rows = ((subject, row) for subject, rule in _RULES.items() for row in rule(scenario, facts))
+    return tuple(msgspec.structs.replace(row, subject=subject) for subject, row in rows)
 
 
 def violated(facts: Facts) -> bool:
@@ -102,7 +97,7 @@ def _safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     judged = any(check.judged for check in facts.checks if check.kind in SAFETY_KINDS)
     got = "violated" if violated(facts) else "holds" if judged else "not judged"
     wanted = scenario.expect.safety
-    if wanted == "holds" and not judged and facts.metrics.get("height") == 0:
+    if wanted == "holds" and not judged and facts.figures["height"].value == 0:
         return  # there was nothing to check
     yield _row("safety", wanted in (got, IGNORED), wanted, got)
 
@@ -122,18 +117,24 @@ def _liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     yield _row("liveness", expect.liveness in (got, IGNORED), expect.liveness + within, got)
 
 
-def _numbers(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+def _height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     expect = scenario.expect
     if expect.min_height is not None:
-        height = facts.metrics["height"]
+        height = facts.figures["height"].value
         ok = height >= expect.min_height
         yield _row("min_height", ok, f"at least {expect.min_height}", height)
+
+
+def _view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    expect = scenario.expect
     if expect.max_view_changes is not None:
-        changes = facts.metrics["view_changes"]
+        changes = facts.figures["view_changes"].value
         ok = changes <= expect.max_view_changes
         yield _row("max_view_changes", ok, f"at most {expect.max_view_changes}", changes)
-    if expect.finality_p99 is not None:
-        wanted = expect.finality_p99
+
+
+def _finality(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    if (wanted := scenario.expect.finality_p99) is not None:
         ok, got = _compared(facts, "finality_p99", "<=", wanted, missing="nothing became final")
         yield _row("finality_p99", ok, f"at most {show_duration(wanted)}", got)
 
@@ -142,18 +143,21 @@ def _compared(
     facts: Facts, name: str, sign: str, bound: int, missing: str = "nothing measured"
 ) -> tuple[bool, str]:
     """Whether a metric certainly satisfies a bound, and its formatted value."""
-    value = facts.metrics.get(name)
-    if value is None:
+    figure = facts.figures.get(name)
+    if figure is None:
         return False, missing
-    rises = name in rising(facts.measures.demand, facts.metrics)
-    got = _measured(name, value, bound)
-    return keeps(value, sign, bound, rising=rises), f"over {got}" if rises else got
+    got = _measured(name, figure.value, bound)
+    if figure.at_most is not None and figure.meets(sign, bound):
+        got += f" to {_measured(name, figure.at_most, bound)}"
+    elif figure.at_least:
+        got = f"at least {got}"
+    return figure.meets(sign, bound), got
 
 
 def _measured(name: str, value: int, bound: int) -> str:
-    """Formats a metric, unrounded if rounding would make it look equal to the bound."""
-    rounded = _ROUNDED.get(METRICS[name].value)
-    if rounded is None or (value != bound and rounded(value) == rounded(bound)):
+    """Formats a metric as its bound is written, unrounded if it would look equal to the bound."""
+    rounded = FORMATS[METRICS[name].unit]
+    if METRICS[name].value == NUMBER or (value != bound and rounded(value) == rounded(bound)):
         return shown(name, value)
     return rounded(value)
 
@@ -168,7 +172,7 @@ def _obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 def _culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if scenario.expect.culprits is not None:
         wanted = sorted(scenario.expect.culprits)
-        got = sorted({culprit for culprit, _ in facts.measures.evidence})
+        got = sorted(set(facts.culprits))
         yield _row("culprits", got == wanted, _names(wanted), _names(got))
 
 
@@ -263,21 +267,23 @@ def _codes(_scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def _refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    if facts.measures.transactions.failed:
+    if facts.figures["transactions_failed"].value:
         yield from refused_steps(scenario, facts.submissions, facts.receipts)
 
 
-_RULES: Final = (
-    _safety,
-    _liveness,
-    _numbers,
-    _obligations,
-    _culprits,
-    _sometimes,
-    _coalitions,
-    _receipts,
-    _balances,
-    _metrics,
-    _codes,
-    _refusals,
-)
+_RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {
+    "safety": _safety,
+    "liveness": _liveness,
+    "min_height": _height,
+    "max_view_changes": _view_changes,
+    "finality_p99": _finality,
+    "obligations": _obligations,
+    "culprits": _culprits,
+    "sometimes": _sometimes,
+    "halt_alone_never": _coalitions,
+    "receipts": _receipts,
+    "balance": _balances,
+    "metric": _metrics,
+    "step": _codes,
+    "refusals": _refusals,
+}

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import heapq
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
-from chainsim.results.demand import Order
 from chainsim.results.obligations.values import Batch
+from chainsim.results.request_log import RequestRow
 from chainsim.results.summary import LogDelay, LogDelays
+from chainsim.results.tables import Tables
 from chainsim.text.receipts import readable
 from nodes.block import Block
 from nodes.ledger.codes import OK
@@ -23,9 +24,6 @@ from scenarios.workload.log_lookup import CLOCK_DAY_US
 MAX_NAMED: Final = 5
 """The number of delayed rows, and of unsettled rows, that a summary names."""
 MINUTE_US: Final = 60_000_000
-
-Sent = tuple[Submission, Order | None]
-"""A planned submission, with its client's record of it once it was due."""
 
 
 class LogLine(NamedTuple):
@@ -58,30 +56,31 @@ class LogLine(NamedTuple):
     """The same delay on the log's clock, where ``calendar.day`` is 24 hours."""
 
 
-def log_lines(
-    scenario: Scenario, plan: Iterable[Sent], chain: Iterable[Block], owed: Sequence[Batch]
-) -> Iterator[LogLine]:
+def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Iterator[LogLine]:
     """Yield a line for each row of the scenario's logs, in the order of the files."""
     logs = {n: it for n, it in enumerate(scenario.workload) if isinstance(it, Log)}
     if not logs:
         return
-    sent: dict[str, list[Sent]] = {}
-    for item in plan:
-        sent.setdefault(item[0].path, []).append(item)
+    sent: dict[str, list[RequestRow]] = {}
+    for request_row in tables.requests.planned:
+        if request_row.plan:
+            sent.setdefault(request_row.plan.path, []).append(request_row)
     receipts: dict[bytes, tuple[int, int, str, str]] = {}
     for block in chain:
         executed = zip(block.batch.requests, block.receipts, strict=False)
         for position, (request, receipt) in enumerate(executed):
             found = (block.header.height, position, receipt.code, _reason(receipt))
             receipts.setdefault(request.digest, found)
-    batches: dict[tuple[str, str], Batch] = {(batch.kind, batch.reference): batch for batch in owed}
+    batches: dict[tuple[str, str], Batch] = {
+        (it.kind, it.reference): it for it in tables.obligations
+    }
     day_us = scenario.calendar.day
     for number, log in logs.items():
         for index, row in enumerate(log.rows):
             steps = sent.pop(f"workload[{number}].rows[{index}]", [])
             line = _as_written(number, row, row.date or scenario.calendar.start)
-            if steps:
-                line, start_us = _as_sent(line, steps[0][0], day_us)
+            if steps and steps[0].plan:
+                line, start_us = _as_sent(line, steps[0].plan, day_us)
                 line = _judged(line, steps, receipts, batches)
                 if line.settled_us is not None:
                     delay_us = max(0, line.settled_us - start_us)
@@ -164,14 +163,14 @@ def _as_sent(line: LogLine, first: Submission, day_us: int) -> tuple[LogLine, in
 
 def _judged(
     line: LogLine,
-    steps: list[Sent],
+    steps: list[RequestRow],
     receipts: dict[bytes, tuple[int, int, str, str]],
     batches: dict[tuple[str, str], Batch],
 ) -> LogLine:
     height = position = settled_us = None
-    for _, order in steps:
-        if order is None or order.digest not in receipts:
-            if order is not None and order.refused_us is not None:
+    for order in steps:
+        if order.digest not in receipts:
+            if order.refused_us is not None:
                 return line._replace(outcome="refused", reason="the client gave it up")
             return line._replace(outcome="waiting", reason="not in a block")
         height, position, code, reason = receipts[order.digest]

@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.measures import percentile
+from chainsim.results.figures import percentile
 from chainsim.results.summary import Liquidity, QueueLine, Queues
 from nodes.ledger.receipts import (
     DVP_EXPIRE,

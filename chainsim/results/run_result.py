@@ -1,4 +1,4 @@
-"""The result of a run, as ``Simulation.finish`` returns it, with its metrics."""
+"""The result of a run, as ``Simulation.finish`` returns it."""
 
 from __future__ import annotations
 
@@ -35,10 +35,6 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True):
     state_root: bytes
     messages: MessageCounts
     measures: Measures
-    watchers: tuple[WatcherLine, ...]
-    """One row per light observer."""
-    metrics: dict[str, int]
-    market: dict[str, int]
     chain: Sequence[Block]
     """The agreed chain, height 1 first."""
     checks: tuple[CheckResult, ...]
@@ -53,17 +49,40 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True):
     world: WorldKind = "simulated"
     resources: tuple[ResourceUse, ...] = ()
     """The load on CPUs, links and disks, settling time included; empty for real processes."""
-    service: Service = Service()
-    owed: Sequence[Batch] = ()
-    """Every obligation; ``obligations`` is their summary."""
     obligations: Obligations = Obligations()
-    value_date: ValueDate = ValueDate()
     log_delays: LogDelays | None = None
 
     @property
     def ok(self) -> bool:
         """Whether all checks and expectations pass, or fail as the scenario expects."""
         return self.exit_code == ExitCode.OK
+
+    @property
+    def metrics(self) -> dict[str, int]:
+        """The values of the known figures, by their names in ``scenarios.metrics``."""
+        return self.measures.values | self.measures.unrecovered
+
+    @property
+    def market(self) -> dict[str, int]:
+        return self.measures.market
+
+    @property
+    def service(self) -> Service:
+        return self.measures.tables.service
+
+    @property
+    def owed(self) -> Sequence[Batch]:
+        """Every obligation; ``obligations`` is their summary."""
+        return self.measures.tables.obligations
+
+    @property
+    def value_date(self) -> ValueDate:
+        return self.measures.tables.value_date
+
+    @property
+    def watchers(self) -> tuple[WatcherLine, ...]:
+        """One row per light observer."""
+        return tuple(self.measures.tables.watchers)
 
 
 class Receipts:
@@ -80,44 +99,3 @@ def receipts_of(chain: Iterable[Block]) -> Iterator[Receipt]:
     """All receipts of a chain, in the order in which they took effect."""
     for block in chain:
         yield from all_receipts(block)
-
-
-def metrics_of(
-    *,
-    chain: Sequence[Block],
-    end: RunEnd,
-    messages: MessageCounts,
-    measures: Measures,
-    watchers: Sequence[WatcherLine],
-    market: dict[str, int],
-    virtual_time_us: int,
-) -> dict[str, int]:
-    """A run's metrics by name, without those that couldn't be measured; times in microseconds."""
-    transactions = measures.transactions
-    finality = measures.finality
-    settled = sum((r.type, r.code) == ("DVP_SETTLE", "OK") for r in receipts_of(chain))
-    values: dict[str, int | None] = {
-        "height": len(chain),
-        "view": max((status.view for status in end.nodes.values()), default=0),
-        "view_changes": measures.view_changes,
-        "view_changes_attempted": len(measures.attempted),
-        "messages_sent": sum(messages.sent.values()),
-        "messages_delivered": sum(messages.delivered.values()),
-        "messages_dropped": sum(messages.dropped.values()),
-        "transactions_submitted": transactions.submitted,
-        "transactions_final": transactions.final,
-        "transactions_failed": transactions.failed,
-        "dvp_settled": settled,
-        "receipts_proven": sum(watcher.receipts for watcher in watchers),
-        "balances_proven": sum(watcher.balances for watcher in watchers),
-        "proven_height": min((watcher.height for watcher in watchers), default=0),
-        "finality_p50": finality.p50,
-        "finality_p99": finality.p99,
-        "finality_max": finality.max,
-        "virtual_time": virtual_time_us,
-        "transactions_offered": transactions.offered,
-        "transactions_open": transactions.open,
-        # As metrics, durations carry their own unit.
-        **{name.removesuffix("_us"): value for name, value in market.items()},
-    }
-    return {name: value for name, value in values.items() if value is not None}

@@ -6,10 +6,11 @@ struct. Times are microseconds of virtual time unless a name says otherwise.
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Any, Final, Literal, get_args
 
 import msgspec
 
+from chainsim.results.measured import Measured
 from chainsim.results.obligations.values import Obligations, ValueDate
 from chainsim.results.run_folder import FORMAT
 from chainsim.results.service.periods import Service
@@ -18,9 +19,28 @@ from chainsim.simulation.status import WorldKind
 from chainsim.text.json_input import decode_json
 from chainsim.text.quantities import seconds
 from consensus.protocol import DEFAULT
+from scenarios.metrics import METRICS
 
 Ending = Literal["settled", "duration", "interrupted", "failed"]
 """Why a run ended: no work was left, its time was up, Ctrl-C, or an internal error."""
+
+Subject = Literal[
+    "safety",
+    "liveness",
+    "min_height",
+    "max_view_changes",
+    "finality_p99",
+    "obligations",
+    "culprits",
+    "sometimes",
+    "halt_alone_never",
+    "receipts",
+    "balance",
+    "metric",
+    "step",
+    "refusals",
+]
+"""The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``."""
 
 MAX_CLIENTS: Final = 10
 
@@ -115,6 +135,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     got: str
     applicable: bool = True
     """False if the protocol doesn't show what is expected; ``ok`` is then vacuously true."""
+    subject: Subject | None = None
 
     @property
     def asked(self) -> bool:
@@ -436,6 +457,28 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """The views that any validator tried to change to, including those that nobody entered."""
     rules_version: int = 1
     """The version of the ledger's rules in the chain's genesis."""
+    figures: dict[str, int] = {}
+    """Every known figure, by its name in ``scenarios.metrics``; empty up to release 0.3.0."""
+    at_least: tuple[str, ...] = ()
+    """The figures that are only lower bounds."""
+
+    @property
+    def obligations(self) -> Obligations:
+        return self.settlement.obligations
+
+    @property
+    def measured(self) -> dict[str, Measured]:
+        """The figures as they were recorded, in the order of their declaration."""
+        bounds = {*self.at_least, *(f"finality_{name}" for name in self.finality_over)}
+        bounds |= {"longest_recovery"} if "unrecovered" in self.settlement.market else set()
+        found = {}
+        for name, metric in METRICS.items():
+            value: Any = self
+            for step in (metric.field or f"figures.{name}").split("."):
+                value = value.get(step) if isinstance(value, dict) else getattr(value, step)
+            if value is not None:
+                found[name] = Measured(name, value, name in bounds)
+        return found
 
     @property
     def effective_faults(self) -> list[FaultLine]:
@@ -453,9 +496,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         }
 
     def finality(self, name: str) -> str:
-        """The latency statistic ``name``, such as p99, as text; "over ..." for a lower bound."""
-        value = getattr(self.finality_us, name)
-        return f"over {seconds(value)}" if name in self.finality_over else seconds(value)
+        """The latency statistic ``name``, such as p99, as text."""
+        return str(self.measured.get(f"finality_{name}") or seconds(None))
 
 
 def to_json(summary: RunSummary, *, indent: int = 0) -> str:
@@ -466,4 +508,14 @@ def to_json(summary: RunSummary, *, indent: int = 0) -> str:
 
 def from_json(text: bytes) -> RunSummary:
     """Reads what ``to_json`` wrote. Raises ``msgspec.MsgspecError`` for anything else."""
-    return decode_json(text, RunSummary)
+    summary = decode_json(text, RunSummary)
+    lines = tuple(map(_with_subject, summary.expectations))
+    return msgspec.structs.replace(summary, expectations=lines)
+
+
+def _with_subject(line: ExpectationLine) -> ExpectationLine:
+    """Up to release 0.3.0, only the first word of an expectation's name gave its subject."""
+    word = line.name.partition(" ")[0]
+    other: Subject = "step" if "." in word else "refusals"
+    subject = next((it for it in get_args(Subject) if it == word), other)
+    return msgspec.structs.replace(line, subject=line.subject or subject)

@@ -13,7 +13,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.results.demand import NEVER_US, Order
+from chainsim.results.spans import NEVER_US
 from chainsim.runs.utilisation import Use, Utilisation
 from chainsim.text.quantities import per_second, percent, seconds
 from consensus.limits import BATCH_BYTES
@@ -140,17 +140,18 @@ def _flow_control(measured: Utilisation) -> Bottleneck | None:
 def _request_window(measured: Utilisation) -> Bottleneck | None:
     """A client's cap on open requests as the bottleneck, if it delays a quarter of them."""
     simulation = measured.simulation
-    window, demand = simulation.genesis.policies.request_window, simulation.measures.demand
-    orders: dict[NodeId, list[Order]] = defaultdict(list)
-    for order in demand.orders.values():
-        if order.refused_us is None and demand.waited_us(order):
-            orders[order.client].append(order)
-    shares = {}
-    for client, own in orders.items():
+    requests = simulation.measurement.requests(simulation.world.now_us)
+    window, shares = requests.window, {}
+    for client, rows in requests.by_client().items():
+        own = [
+            row
+            for row in rows
+            if row.refused_us is None and requests.wait_us(row) > requests.client_down_us(row)
+        ]
         waited = [
-            i >= window and (own[i - window].final_us or NEVER_US) > order.offered_us
+            i >= window and (own[i - window].final_us or NEVER_US) > order.due_us
             for i, order in enumerate(own)
-            if measured.since_us <= order.offered_us < measured.until_us
+            if measured.since_us <= order.due_us < measured.until_us
         ]
         shares[client] = PPM * sum(waited) // max(1, len(waited))
     client = max(shares, key=shares.__getitem__, default="")
@@ -183,7 +184,7 @@ def _setting(measured: Utilisation, settings: list[str], text: str, node: str = 
 
 def _round_trip_us(measured: Utilisation, percentile: int = 50) -> int:
     """A percentile of the time from sending a request to its result."""
-    orders = measured.simulation.measures.demand.sent()
+    orders = measured.simulation.measurement.log.rows.values()
     times_us = sorted(o.final_us - o.sent_us for o in orders if o.final_us and o.sent_us)
     return times_us[len(times_us) * percentile // 100] if times_us else NEVER_US
 

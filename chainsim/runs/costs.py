@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.demand import Demand
+from chainsim.results.requests import Requests
 from chainsim.runs.bottleneck import Bottleneck, identify
 from chainsim.runs.build import build
 from chainsim.runs.disk_use import NEVER_COMPACT, DiskUse, State, peak, stored_size
@@ -95,8 +95,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
 def measure(scenario: Scenario) -> Costs:
     """Runs the scenario and returns its resource use."""
     sample = _Sample(scenario, steady_load(scenario), 0)
-    sample.simulation.run()
-    return sample.costs()
+    return sample.costs(sample.simulation.run().measures.tables.requests)
 
 
 def measure_trades(trades: Trades) -> Costs:
@@ -115,8 +114,7 @@ def measure_trades(trades: Trades) -> Costs:
 def _until_stop(load: SteadyLoad, since_us: int) -> Costs:
     sample = _Sample(load.scenario, load, since_us)
     sample.simulation.world.run(load.stop_us)
-    sample.simulation.measures.demand.now_us = load.stop_us
-    return sample.costs()
+    return sample.costs(sample.simulation.measurement.requests(load.stop_us))
 
 
 class _Sample:
@@ -155,14 +153,13 @@ class _Sample:
         disk = self.simulation.world.network.hosts[record.node].disk
         self._log_bytes = max(self._log_bytes, disk.size("log"))
 
-    def costs(self) -> Costs:
+    def costs(self, requests: Requests) -> Costs:
         """Reads the results and discards the simulation."""
-        demand, blocks = self.simulation.measures.demand, self._blocks.values()
-        orders, since_us = demand.orders.values(), self._since_us
+        blocks, orders, since_us = self._blocks.values(), requests.rows, self._since_us
         ledger, replies = self._largest_state()
-        is_sustained = self._is_sustained(demand)
+        is_sustained = self._is_sustained(requests)
         costs = Costs(
-            virtual_time_us=demand.now_us - since_us,
+            virtual_time_us=requests.end_us - since_us,
             final=sum((order.final_us or -1) >= since_us for order in orders),
             blocks=len(blocks),
             lines=self._lines(),
@@ -170,7 +167,7 @@ class _Sample:
             chain_bytes=sum(len(encode(block)) for block in blocks),
             state_bytes=ledger.size + replies.size,
             grown_bytes=ledger.size - self._before.size,
-            offered=sum(order.offered_us >= since_us for order in orders),
+            offered=sum(order.due_us >= since_us for order in orders),
             failed=sum(receipt.code != "OK" for block in blocks for receipt in block.receipts),
             sustained=is_sustained,
             bottleneck=None if is_sustained else identify(self._utilisation),
@@ -193,10 +190,10 @@ class _Sample:
             state_entries_after_a_year=later.entries,
         )
 
-    def _is_sustained(self, demand: Demand) -> bool:
-        if self._load is not None and self._load.backlog(demand).growing:
+    def _is_sustained(self, requests: Requests) -> bool:
+        if self._load is not None and self._load.backlog(requests).growing:
             return False
-        return bool(self._since_us) or not any(order.open for order in demand.orders.values())
+        return bool(self._since_us) or not requests.open
 
     def _lines(self) -> dict[str, int]:
         cities = {name: host.city for name, host in self.simulation.world.network.hosts.items()}

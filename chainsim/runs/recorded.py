@@ -14,6 +14,7 @@ from chainsim import __version__, wall_clock
 from chainsim.exit_codes import Interrupted
 from chainsim.export.sqlite import write_chain, write_log
 from chainsim.results import run_folder, seats
+from chainsim.results.log_table import log_lines
 from chainsim.results.obligations import totals
 from chainsim.results.run_result import RunResult
 from chainsim.results.settlement import settlement
@@ -170,7 +171,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     }
     owed = totals.table(result.owed, scenario.calendar.day)
     write_chain(folder / run_folder.CHAIN, result.chain, simulation.context.opening, meta, owed)
-    write_log(folder / run_folder.CHAIN, simulation.log_lines(result))
+    write_log(folder / run_folder.CHAIN, log_lines(scenario, result.measures.tables, result.chain))
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
     final = run_folder.finish(folder, name)
     try:
@@ -195,7 +196,9 @@ def origin_of(simulation: Simulation) -> Origin:
 def _committees(simulation: Simulation) -> dict[int, Committee]:
     """The committee of each epoch that a running honest validator can prove (rule 29)."""
     if simulation.world.KIND == "processes":  # the nodes have exited: use their chain
-        return {committee.epoch: committee for committee in simulation.epochs.all()}
+        return {
+            committee.epoch: committee for committee in simulation.measurement.history.epochs.all()
+        }
     known = {0: simulation.genesis.committee}
     for host in simulation.world.validators:
         node = host.node
@@ -269,14 +272,16 @@ def summarise(
         beside=result.beside,
         settling_us=result.settling_us,
         load=measures.load,
-        clients=measures.demand.clients(),
-        finality_over=measures.demand.finality_over(),
+        clients=measures.clients(),
+        finality_over=measures.finality_over,
         world=result.world,
         resources=result.resources,
         notes=tuple(note for check in result.checks for note in check.notes),
         service=result.service,
-        view_changes_attempted=len(measures.attempted),
+        view_changes_attempted=measures.history.views_attempted,
         rules_version=rules_version(scenario),
+        figures=measures.values,
+        at_least=tuple(name for name, figure in measures.figures.items() if figure.at_least),
     )
 
 

@@ -37,6 +37,9 @@ MakeWorld = Callable[[WorldSettings, Recorder, Declaration], World]
 class Setup:
     """A world populated with a scenario's nodes, with nothing scheduled yet."""
 
+    FOLLOWS_PLAN = True
+    """Whether business days begin when the scenario plans them."""
+
     def __init__(
         self,
         scenario: Scenario,

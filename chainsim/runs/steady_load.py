@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.demand import Demand
+from chainsim.results.requests import Requests
 from nodes.client import QUEUE_FULL
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
@@ -125,25 +125,24 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         )
         return replace(self, scenario=scenario, workloads=longer, stop_us=stop_us)
 
-    def backlog(self, demand: Demand) -> Backlog:
+    def backlog(self, requests: Requests) -> Backlog:
         """Compares the lowest backlog in the load's last quarter with that in its second quarter.
 
         The lowest value ignores the sawtooth of blocks, and faults whose backlog has drained. One
         run can't tell growth from a change of level, as after a failover: that takes a longer one.
         """
         changes: Counter[int] = Counter()
-        for order in demand.orders.values():
-            if order.refused_us is None:  # time in which the client was down doesn't count
-                end_us = demand.now_us if order.final_us is None else order.final_us
-                changes[end_us - demand.waited_us(order)] += 1
-            if order.final_us is not None:
-                changes[order.final_us] -= 1
+        for row in requests.rows:
+            if row.refused_us is None:  # time in which the client was down doesn't count
+                changes[row.due_us + requests.client_down_us(row)] += 1
+            if row.final_us is not None:
+                changes[row.final_us] -= 1
         quarter_us = self.length_us // 4
         early = _lowest(changes, self.start_us + quarter_us, self.start_us + 2 * quarter_us)
         late = _lowest(changes, self.stop_us - quarter_us, self.stop_us)
         noise = NOISE_REQUESTS + early // NOISE_DIVISOR
         return Backlog(
-            growing=late - early > noise or demand.refusals[QUEUE_FULL] > 0,
+            growing=late - early > noise or any(it.reason == QUEUE_FULL for it in requests.rows),
             growth_per_hour=(late - early) * HOUR_US // max(1, 2 * quarter_us),
         )
 

@@ -75,7 +75,7 @@ class Utilisation:
     @property
     def length_us(self) -> int:
         """The part of the period that the run has covered."""
-        now_us = self.simulation.measures.demand.now_us
+        now_us = min(self.simulation.world.now_us, self.simulation.scenario.duration)
         return max(1, min(self.until_us, now_us) - self.since_us)
 
     def uses(self) -> Iterator[Use]:

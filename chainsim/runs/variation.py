@@ -18,9 +18,9 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.exit_codes import Refused
-from chainsim.results.bounds import keeps, rising
 from chainsim.results.complaints import complaints
 from chainsim.results.expectations import SAFETY_KINDS
+from chainsim.results.measured import Measured
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import FaultLine
 from chainsim.runs.bottleneck import Bottleneck, identify
@@ -28,7 +28,7 @@ from chainsim.runs.build import build
 from chainsim.runs.steady_load import Backlog, SteadyLoad, steady_load
 from chainsim.runs.usage import Meter
 from chainsim.runs.utilisation import Utilisation
-from scenarios.metrics import METRICS, NUMBER, comparable, shown
+from scenarios.metrics import METRICS, comparable, shown
 from scenarios.schema import Scenario
 
 Point = tuple[str, ...]
@@ -82,6 +82,14 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """One line for each unexpected violation and each unmet expectation."""
     undecided: bool = False
     """Whether requests are open at the end, and liveness has no verdict."""
+    at_most: dict[str, int] = {}
+    """Upper bounds of the ``rising`` metrics whose requests became final while the run settled."""
+
+    def figure(self, name: str) -> Measured | None:
+        """The figure with this name; None if it is unknown."""
+        if name not in self.metrics:
+            return None
+        return Measured(name, self.metrics[name], name in self.rising, self.at_most.get(name))
 
     @property
     def title(self) -> str:
@@ -112,15 +120,13 @@ class Limit(msgspec.Struct, frozen=True):
     @property
     def is_cumulative(self) -> bool:
         """Whether the bound is on a total, which a longer run would exceed by its length alone."""
-        is_count = METRICS[self.metric].value == NUMBER and not self.metric.endswith("_ppm")
+        is_count = METRICS[self.metric].unit == "count"
         return self.bound > 0 and (is_count or self.metric == "virtual_time")
 
     def holds(self, row: Row) -> bool:
         """Whether a run has no violation and meets the bound; False if it lacks the metric."""
-        value = row.metrics.get(self.metric)
-        if value is None or not row.works:
-            return False
-        return keeps(value, self.sign, self.bound, rising=self.metric in row.rising)
+        figure = row.figure(self.metric)
+        return figure is not None and row.works and figure.meets(self.sign, self.bound)
 
 
 def parse_limit(text: str) -> Limit:
@@ -159,7 +165,7 @@ def measure(scenario: Scenario, point: Point, steady: SteadyLoad | None = None) 
     period = (0, scenario.duration) if steady is None else steady.second_half
     utilisation = Utilisation(simulation, *period)
     result = simulation.run()
-    load = result.measures.load
+    figures = result.measures.figures
     inner = list(product(meter.work, meter.work))
     row = Row(
         point=point,
@@ -167,22 +173,23 @@ def measure(scenario: Scenario, point: Point, steady: SteadyLoad | None = None) 
         exit_code=int(result.exit_code),
         verdict=_verdict(result),
         metrics=result.metrics,
-        rising=rising(result.measures.demand, result.metrics),
+        rising=frozenset(name for name, figure in figures.items() if figure.at_least),
         idle=tuple(_idle(result.measures.faults)),
-        offered_per_hour=load.offered_per_hour,
-        sent_per_hour=load.sent_per_hour,
-        final_per_hour=load.final_per_hour,
+        offered_per_hour=result.metrics.get("offered_rate"),
+        sent_per_hour=result.metrics.get("sent_rate"),
+        final_per_hour=result.metrics.get("final_rate"),
         bytes_sent=meter.bytes.total(),
         agreement_messages=sum(meter.messages[link] for link in inner),
         agreement_bytes=sum(meter.bytes[link] for link in inner),
         signatures=sum(work.signatures for work in meter.work.values()),
         verifications=sum(work.verifications for work in meter.work.values()),
         load_us=None if steady is None else steady.length_us,
-        backlog=None if steady is None else steady.backlog(result.measures.demand),
+        backlog=None if steady is None else steady.backlog(result.measures.tables.requests),
         bottleneck=identify(utilisation),
         failures=tuple(complaints(result, scenario.expect)),
         undecided=result.measures.transactions.open > 0
         and not any(check.name == "liveness" and check.judged for check in result.checks),
+        at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
     )
     simulation.discard()
     return row

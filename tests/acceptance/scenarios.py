@@ -25,7 +25,7 @@ from rich.text import Text
 
 from chainsim import wall_clock
 from chainsim.explore.sweep.runner import executor_for
-from chainsim.results.measures import percentile
+from chainsim.results.figures import percentile
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios import loader

@@ -94,7 +94,7 @@ def quorum_loss(seed):
     scenario = with_predictable_faults(seed)
     simulation = build(scenario, memoise=True)
     simulation.world.run(scenario.duration, stop=simulation.settled)
-    service = simulation.service.read(simulation.world.now_us, scenario.duration)
+    service = simulation.measurement.service.read(simulation.world.now_us, scenario.duration)
     simulation.discard()
     lost = [(it.from_us, it.until_us) for it in service.periods if it.state == "no-quorum"]
     return _joined(lost), expected_quorum_loss(scenario, service.length_us)

@@ -36,9 +36,8 @@ def _network_key(scene: Scene) -> object:
 
 
 def _faults_key(scene: Scene) -> object:
-    acted = tuple(row.until_us for row in scene.model.faults)
-    idle = tuple(scene.model.idle.items())
-    return acted, idle, scene.info.faults, scene.now_us * 1_000 // scene.info.duration_us
+    acted = tuple(scene.model.history.faults)
+    return acted, scene.info.faults, scene.now_us * 1_000 // scene.info.duration_us
 
 
 PANELS: Final[dict[str, Panel]] = {

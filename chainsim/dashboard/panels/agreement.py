@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
-from chainsim.dashboard.facts import MILESTONES, BlockRow, Slot, ViewChange
+from chainsim.dashboard.facts import MILESTONES, BlockRow, Slot
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.view_causes import causes
 from chainsim.dashboard.wording import bar, clock
+from chainsim.results.history import ViewChange
 from consensus.types import Committee
 
 
@@ -21,7 +23,7 @@ def slots(scene: Scene, width: int, height: int) -> list[Row]:
     open_ = [s for s in sorted(model.slots) if s > model.height]
     if len(open_) > height - 1:
         shown = open_[: height - 1]
-    committees = [model.epochs.at(sequence) for sequence in shown]
+    committees = [model.history.epochs.at(sequence) for sequence in shown]
     n = max((committee.n for committee in committees), default=scene.committee.n)
     gauge = 5 if width < 100 else 10
     each = n if width >= 60 + 2 * n and n <= 20 else 0
@@ -83,7 +85,9 @@ def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     model = scene.model
     rows = [row(span(" height     at s view hash     txs refused executed", "head"))]
     for block in list(model.blocks)[-1:-height:-1]:
-        rows.append(_block(block, model.among(model.epochs.at(block.height), block.executed)))
+        rows.append(
+            _block(block, model.among(model.history.epochs.at(block.height), block.executed))
+        )
     if len(rows) == 1:
         rows.append(row(span("  no block yet", "dim")))
     return rows
@@ -111,11 +115,16 @@ def views(scene: Scene, width: int, height: int) -> list[Row]:
 
 def _view(scene: Scene, change: ViewChange, width: int) -> list[Row]:
     n = change.committee.n
-    entered = sum(scene.model.among(change.committee, change.entered))
-    callers = sum(scene.model.among(change.committee, change.callers))
+    entered = sum(id_ in change.entered for id_ in change.committee.ids)
+    callers = sum(id_ in change.callers for id_ in change.committee.ids)
     where = f"{entered}/{n} entered" if entered else f"{callers}/{n} want it"
     where = "elected" if change.is_election else where
     head = f" ⟳ {clock(change.started_us, 2):>7} s to view {change.view}"
     head += f" ({change.primary}), {where}"
     first = row(span(head, "" if entered else "warn"))
-    return [first, row(span(cells(f"     why: {change.causes(past=True)}", width), "dim"))]
+    return [
+        first,
+        row(
+            span(cells(f"     why: {causes(scene.model.history, change, past=True)}", width), "dim")
+        ),
+    ]

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import msgspec
 
-from chainsim.dashboard.facts import FaultRow, PlannedFault
+from chainsim.dashboard.facts import PlannedFault
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import clock, sparkline
 from chainsim.dashboard.wording import span as shown
+from chainsim.results.summary import FaultLine
 
 
 def finality(scene: Scene, width: int, height: int) -> list[Row]:
@@ -16,7 +17,7 @@ def finality(scene: Scene, width: int, height: int) -> list[Row]:
     pulse, now_us = scene.model.pulse, scene.now_us
     p50, p99, rate = pulse.recent(now_us)
     count = max(10, width - 30)
-    wanted = len(scene.model.demand.orders) - scene.model.demand.refusals.total()
+    wanted = sum(it.refused_us is None for it in scene.model.requests.rows.values())
     waiting = wanted - pulse.finals
     lines = [
         ("finality p50", shown(p50), sparkline(pulse.percentiles(now_us, count, 50))),
@@ -43,24 +44,24 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
     chart = max(10, width - label - 3)
     ends = f"{clock(scene.info.duration_us, 0)} s"
     rows = [row(span(f" {'':<{label}} 0 s{ends:>{chart - 3}}", "head"))]
-    acted: dict[int, list[FaultRow]] = {}
-    for each in scene.model.faults:
+    acted: dict[int, list[FaultLine]] = {}
+    for each in scene.model.history.faults:
         acted.setdefault(each.index, []).append(each)
     order = sorted(range(len(faults)), key=lambda i: not _active(acted.get(i, [])))
     first = order if len(faults) > height - 1 else range(len(faults))
     for index in list(first)[: height - 1]:
-        fault = faults[index]
-        if scene.model.idle.get(index):
+        fault, periods = faults[index], acted.get(index, [])
+        if any(it.nothing for it in periods) and not any(it.touched for it in periods):
             fault = msgspec.structs.replace(fault, what=f"did nothing: {fault.what}")
-        rows.append(_fault(scene, fault, acted.get(index, []), (label, chart)))
+        rows.append(_fault(scene, fault, [it for it in periods if it.began], (label, chart)))
     return rows
 
 
-def _active(windows: list[FaultRow]) -> bool:
+def _active(windows: list[FaultLine]) -> bool:
     return any(each.until_us is None for each in windows)
 
 
-def _fault(scene: Scene, fault: PlannedFault, acted: list[FaultRow], form: tuple[int, int]) -> Row:
+def _fault(scene: Scene, fault: PlannedFault, acted: list[FaultLine], form: tuple[int, int]) -> Row:
     label, chart = form
     duration_us = scene.info.duration_us
     marks = ["·"] * chart

@@ -7,12 +7,13 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 from chainsim.dashboard.blockers import LABEL, blocker_lines, fitted
-from chainsim.dashboard.facts import ViewChange
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.view_causes import causes, fault_words, why
 from chainsim.dashboard.wording import clock
 from chainsim.results.coalitions import Coalition
+from chainsim.results.history import History, ViewChange
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES
 from chainsim.results.service.periods import OUTAGE_STATES
@@ -110,18 +111,18 @@ def _since(scene: Scene) -> str:
     epoch = model.committee.epoch
     change = next((c for c in reversed(model.view_changes) if c.committee.epoch == epoch), None)
     if change is not None:
-        return _last_change(change)
-    return f"new committee since {clock(model.since_us, 1)} s" if epoch else ""
+        return _last_change(model.history, change)
+    return f"new committee since {clock(model.history.entered[epoch], 1)} s" if epoch else ""
 
 
-def _last_change(change: ViewChange) -> str:
+def _last_change(history: History, change: ViewChange) -> str:
     if change.entered_us is None:
         return f"a change to view {change.view} began at {clock(change.started_us, 1)} s"
     since = f"since {clock(change.entered_us, 1)} s"
-    why = change.why(past=True)
-    if not why:
+    found = why(history, change)
+    if found is None:
         return f"{since}: {change.cause}"
-    return f"{since}, {why}" if why.startswith(("during", "after")) else f"{since}, as {why}"
+    return f"{since}, {'as ' if found.verb else ''}{fault_words(change, found, past=True)}"
 
 
 def _view_change(scene: Scene) -> Row:
@@ -133,9 +134,9 @@ def _view_change(scene: Scene) -> Row:
     change = next((c for c in changes if (c.committee.epoch, c.view) == key), None)
     words = f"⟳ changing to view {wanted}: "
     count = f". {calling} want it, {committee.quorum} needed"
-    count += f"; {scene.model.leader(committee, wanted)} would lead"
-    why = "no cause given" if change is None else change.causes()
-    return _answer("VIEWS", "alarm", span(words, "warn"), why, count)
+    count += f"; {scene.model.history.leader(committee, wanted)} would lead"
+    reason = "no cause given" if change is None else causes(scene.model.history, change)
+    return _answer("VIEWS", "alarm", span(words, "warn"), reason, count)
 
 
 def _shortfall(scene: Scene) -> str:

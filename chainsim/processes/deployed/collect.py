@@ -24,8 +24,9 @@ from chainsim.processes.deployed.intents import INTENTS, Intents
 from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.processes.deployed.survey import Survey
 from chainsim.processes.journal import Traffic
+from chainsim.results.measurement import Reading
 from chainsim.results.summary import Ending
-from chainsim.runs.build import Reading, Simulation
+from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played
 from chainsim.simulation.world import World
 from chainsim.trace import records
@@ -115,7 +116,7 @@ class Collection:
     def play(self, scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         """Runs the checks on the nodes' merged trace and returns the run, timed from its start."""
         judge = _Judge(self, new_recorder())
-        judge.service.untraced.update(self.absent)
+        judge.measurement.service.untraced.update(self.absent)
         # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
         context = replace(
@@ -144,7 +145,7 @@ class Collection:
         for violation in () if self.cut else ordered.violations():
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
-        result = judge.judge(ended, last, last, instead=instead)
+        result = judge.measurement.judge(ended, last, last, instead=instead)
         return Played(scenario, judge, result)
 
     def _feed(self, judge: _Judge) -> Iterator[Record]:
@@ -155,7 +156,7 @@ class Collection:
             if not (is_last and self._is_up(record.node)):
                 history = self._incomplete.get(record.node)
                 if _is_down(record) and history is not None and history.snapshot is None:
-                    judge.service.untraced.add(record.node)
+                    judge.measurement.service.untraced.add(record.node)
                 judge.recorder.take(record)
             yield record
 
@@ -176,10 +177,12 @@ class Collection:
         end = RunEnd(
             at_us=at_us,
             nodes=nodes,
-            committee=judge.epochs.of(max(node.epoch for node in nodes.values())),
+            committee=judge.measurement.history.epochs.of(
+                max(node.epoch for node in nodes.values())
+            ),
             ledgers={id_: ledger for each in snapshots for id_, ledger in each.ledgers.items()},
             clients={id_: pending for each in snapshots for id_, pending in each.clients.items()},
-            untraced=frozenset(judge.service.untraced),
+            untraced=frozenset(judge.measurement.service.untraced),
         )
         return Reading(at_us, end, sum((each.traffic for each in histories), Traffic()).counts())
 

@@ -20,10 +20,10 @@ from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.commands import Read
 from chainsim.processes.local.supervisor import SILENT_US
 from chainsim.processes.local.world import RealWorld
-from chainsim.results.baseline import undisturbed
+from chainsim.results.measurement import Reading
 from chainsim.results.run_result import RunResult
-from chainsim.results.summary import Baseline, Ending
-from chainsim.runs.build import Reading, Simulation
+from chainsim.results.summary import Ending
+from chainsim.runs.build import Simulation, undisturbed
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
@@ -100,13 +100,13 @@ class RealRun:
         world.close()
         if not self._interrupted and (ended == "duration" or self._wants_more()):
             closing = yield from self._read(last=False)
-            simulation.seal(world.now_us)
+            simulation.seal()
             yield from self._until(self._is_decided)
         last = yield from self._read(last=True)
         world.processes.close()
         baseline = None if self._interrupted else (yield from self._baseline())
         ended = "interrupted" if self._interrupted else ended
-        self.result = simulation.judge(ended, closing or last, last, baseline)
+        self.result = simulation.measurement.judge(ended, closing or last, last, baseline)
 
     def _connect(self) -> Steps[None]:
         since_ns = wall_clock.now_ns()
@@ -173,7 +173,7 @@ class RealRun:
             self._record(now_us + 1)
         return Reading(now_us, end, world.messages())
 
-    def _baseline(self) -> Steps[Baseline | None]:
+    def _baseline(self) -> Steps[RunResult | None]:
         """Runs the scenario without faults if ``expect.beside`` asks for a baseline."""
         scenario = self.simulation.scenario
         if scenario.expect.beside is None:
@@ -182,7 +182,4 @@ class RealRun:
             while other.result is None and not self._interrupted:
                 yield
                 other.step()
-        if other.result is None:
-            return None
-        paces = self.simulation.pace(), other.simulation.pace()
-        return Baseline(disturbed=paces[0], undisturbed=paces[1], digest=other.result.digest)
+        return other.result

@@ -19,6 +19,7 @@ from chainsim.results.obligations import issuer, offers
 from chainsim.results.obligations.clock import BusinessClock, starts_of
 from chainsim.results.obligations.values import Batch
 from chainsim.trace.records import Executed
+from consensus.types import Digest
 from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.receipts import Receipt
@@ -37,6 +38,8 @@ class Register:
         self._opened: Final[dict[date, int]] = {}
         self._today: date | None = None
         self._now_us = 0
+        self._request: Digest = b""
+        """The request whose receipt is being handled; empty for a receipt of the ledger itself."""
         self._ended: Final[list[Batch]] = []
         self._proposed: Final[dict[str, Batch]] = {}
         self._trades: Final[dict[str, Batch]] = {}
@@ -45,8 +48,8 @@ class Register:
         """Queued payments by id, with ``due_us`` on the same clock."""
         self._allotments: Final[dict[str, dict[int, Batch]]] = {}
         """By auction and bid number, until they end."""
-        self.queued: Final[dict[tuple[str, int], Batch]] = {}
-        """Every payment that entered the queue, by sender and request number."""
+        self.queued: Final[dict[Digest, Batch]] = {}
+        """Every payment that entered the queue, by the digest of its request."""
         if books.genesis.predecessor:
             self._inherit()
 
@@ -71,6 +74,7 @@ class Register:
         for receipt in all_receipts(block):
             if receipt.code == "OK" and (handler := self._HANDLERS.get(receipt.type)):
                 is_request = 0 <= receipt.index < len(requests)
+                self._request = requests[receipt.index].digest if is_request else b""
                 handler(self, receipt, body_in(requests[receipt.index]) if is_request else None)
         for offer in self._books.offers.values():
             for batch in offers.of_shares(offer, offer.ended) if offer.ended else ():
@@ -157,7 +161,7 @@ class Register:
         id_ = dict(receipt.data)["payment"]
         due_us = None if body.deadline_us is None else self._books.clock_us(body.deadline_us)
         batch = _payment(id_, body, due_us, self._now_us)
-        self._payments[id_] = self.queued[receipt.client, receipt.number] = batch
+        self._payments[id_] = self.queued[self._request] = batch
 
     def _end_payment(self, receipt: Receipt, _body: tx.PaymentCancel | None) -> None:
         reasons = {"PAYMENT_EXPIRE": "expired", "PAYMENT_CANCEL": f"cancelled by {receipt.client}"}

@@ -11,12 +11,11 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from chainsim.results.demand import Order
 from chainsim.results.obligations.clock import BusinessClock
 from chainsim.results.obligations.values import Batch, ValueDate
+from chainsim.results.requests import Requests
 from consensus.types import Digest
-from nodes.block import Block
-from nodes.ledger.references import REPEAT, shown_code
+from nodes.ledger.references import REPEAT
 
 PAYMENTS: Final = frozenset(
     (
@@ -41,42 +40,21 @@ class Payment(NamedTuple):
 
 
 def payments(
-    orders: Mapping[tuple[str, int], Order],
-    planned: Mapping[tuple[str, int], str],
-    chain: Iterable[Block],
-    queued: Mapping[tuple[str, int], Batch],
-    end_us: int,
-    executed_us: Mapping[Digest, int],
+    requests: Requests, queued: Mapping[Digest, Batch], *, by_execution: bool
 ) -> Iterator[Payment]:
-    """Yield when each payment among the clients' ``orders`` was requested, and its outcome by
-    ``end_us``. ``planned`` gives transaction types, ``queued`` the outcomes of queued payments.
-    ``executed_us`` dates the outcome of requests for which the client has no result."""
-    entered: dict[Digest, Batch] = {}
-    succeeded: dict[Digest, bool] = {}
-    for block in chain:
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if shown_code(receipt.code, receipt.detail) == REPEAT:
-                continue
-            if receipt.type in PAYMENTS and not succeeded.get(request.digest):
-                succeeded[request.digest] = receipt.code == "OK"
-                if receipt.code == "OK" and (batch := queued.get((receipt.client, receipt.number))):
-                    entered[request.digest] = batch
-    for key, order in orders.items():
-        if batch := entered.get(order.digest):
-            left_us = batch.ended_us
-            if left_us is None or left_us > end_us:
-                yield Payment(order.offered_us)
-            else:
-                yield Payment(
-                    order.offered_us, None if batch.reason else left_us, bool(batch.reason)
-                )
-        elif order.digest in succeeded or planned.get(key) in PAYMENTS:
-            block_us = executed_us.get(order.digest)
-            if succeeded.get(order.digest):
-                settled_us = block_us if order.final_us is None else order.final_us
-                yield Payment(order.offered_us, settled_us)
-            else:
-                yield Payment(order.offered_us, refused=not order.open or block_us is not None)
+    """Yield when each payment was requested, and its outcome. ``queued`` has the outcomes of queued
+    payments. With ``by_execution``, a receipt counts even if the client has no result: a deployed
+    client may have exited before it, or have lost the record of it."""
+    for row in requests.rows:
+        if row.type not in PAYMENTS or row.code == REPEAT:
+            continue
+        known_us = row.executed_us if by_execution and row.final_us is None else row.final_us
+        if batch := queued.get(row.digest):
+            yield Payment(row.due_us, None if batch.reason else batch.ended_us, bool(batch.reason))
+        elif row.succeeded:
+            yield Payment(row.due_us, known_us)
+        else:
+            yield Payment(row.due_us, refused=not row.open or known_us is not None)
 
 
 def value_date(

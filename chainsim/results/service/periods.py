@@ -8,6 +8,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.results.spans import Spans
 from chainsim.text.quantities import long_duration, seconds
 from scenarios.rng import PPM
 
@@ -116,6 +117,10 @@ class Service(msgspec.Struct, frozen=True):
         for period in self.periods:
             totals[period.state] += period.length_us
         return {state: us for state, us in totals.items() if us}
+
+    def spans(self, *states: State) -> Spans:
+        """The times in any of these states."""
+        return Spans((it.from_us, it.until_us) for it in self.periods if it.state in states)
 
     def outages(self) -> list[Outage]:
         runs = groupby(self.periods, key=lambda period: period.state in OUTAGE_STATES)

@@ -14,7 +14,7 @@ from typing import Final
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import names
-from chainsim.results.demand import Demand
+from chainsim.results.request_log import RequestLog, RequestRow
 from chainsim.results.service.periods import (
     ClientDowntime,
     Period,
@@ -47,15 +47,16 @@ EMPTY: Final = "only empty blocks are decided"
 
 
 class ServiceTracker:
-    """Builds a run's availability timeline. Subscribe it after ``cluster`` and ``demand``."""
+    """Builds a run's service timeline. Subscribe it after ``cluster``, ``log`` and its history."""
 
     def __init__(
-        self, cluster: ClusterState, demand: Demand, fault: Callable[[int], Fault]
+        self, cluster: ClusterState, log: RequestLog, fault: Callable[[int], Fault]
     ) -> None:
         """``fault`` looks up a scenario's fault by its index."""
         self._cluster: Final = cluster
         self._context: Final = cluster.context
-        self._demand: Final = demand
+        self._log: Final = log
+        self._history: Final = log.history
         self._committee = cluster.context.committee
         self._fault: Final = fault
         bounds, parameters = cluster.bounds, cluster.context.parameters
@@ -64,8 +65,6 @@ class ServiceTracker:
         late_us = max(self._needed_us, parameters.block_interval_us + parameters.request_timeout_us)
         self._quorum: Final = QuorumLoss(self._committee, gossip=parameters.qbft.gossip)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
-        self._stopped: Final[dict[NodeId, str]] = {}
-        """For each node that has booted: "down", "paused" or "" if it runs."""
         self._halted: Final[set[NodeId]] = set()
         self._unable: Final[dict[int, tuple[str, tuple[NodeId, ...]]]] = {}
         """By fault: a description, and the running validators that it keeps from voting."""
@@ -75,9 +74,6 @@ class ServiceTracker:
         self._absent: Final[dict[NodeId, tuple[int, bool]]] = {}
         """For clients that are down or cut off: since when, and whether they are down."""
         self._downtime: Final[Counter[tuple[NodeId, bool]]] = Counter()
-        self._view, self._proposer = 0, ""
-        self._elected: Reached | None = None
-        """The election of the highest term, in protocols that report elections."""
         self._changing: Final[set[NodeId]] = set()
         self._gap_us: int | None = None
         self._gap_cause = ""
@@ -129,16 +125,18 @@ class ServiceTracker:
 
     def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
         sent = self._cluster.requests.sent.items()
-        oldest = (self._demand.order(node, next(iter(open_))) for node, open_ in sent)
+        oldest = (self._log.sent(node, next(iter(open_))) for node, open_ in sent)
         waits = (
-            self._demand.waited_us(it, now_us)
-            for it in oldest
-            if it is not None and it.client not in self._absent
+            self._waited_us(it, now_us) for it in oldest if it and it.client not in self._absent
         )
         for period in uncovered(self._saturation.late(now_us, max(waits, default=0)), outages):
             is_long = period.length_us >= self._context.parameters.request_timeout_us
             if is_long and (cause := self._saturation.cause(period)):
                 yield Period("saturated", period.from_us, period.until_us, cause)
+
+    def _waited_us(self, row: RequestRow, now_us: int) -> int:
+        """The time for which a request has waited while its client ran."""
+        return now_us - row.due_us - self._history.downtime(row.client).within(row.due_us, now_us)
 
     def _clients(self, now_us: int) -> tuple[ClientDowntime, ...]:
         times = self._downtime.copy()
@@ -231,17 +229,11 @@ class ServiceTracker:
         cause = UNANSWERED if self.untraced else UNKNOWN
         return Period("stalled", due_us, until_us, f"{full} is saturated" if full else cause)
 
-    def _note_leader(self) -> None:
+    def _note_leader(self, leader: NodeId | None = None) -> None:
         """Blame the current gap in service on the leader, if it can't work while a quorum can."""
-        if self._gap_us is None or self._gap_cause or not self._quorum.working:
+        leader = self._history.leads[-1].node if leader is None else leader
+        if self._gap_us is None or self._gap_cause or not self._quorum.working or not leader:
             return
-        protocol = self._context.protocol
-        if self._elected is not None:
-            leader = self._elected.node
-        elif protocol.elects:
-            return
-        else:
-            leader = protocol.leader(self._committee, self._view, self._proposer)
         if leader not in self._quorum.working:
             self._gap_cause = f"{leader} is {self._out.get(leader, 'cut off')}"
         elif self._is_changing():
@@ -255,23 +247,23 @@ class ServiceTracker:
             return
         self._end_gap(record.at_us)
         self._update_gap(record.at_us)
-        order = self._demand.order(record.node, record.number)
-        if order is not None and record.at_us - order.offered_us > self._saturation.late_us:
-            waited_us = self._demand.waited_us(order)
+        row = self._log.sent(record.node, record.number)
+        if row is not None and record.at_us - row.due_us > self._saturation.late_us:
+            waited_us = self._waited_us(row, record.at_us)
             if waited_us > self._saturation.late_us:
                 self._saturation.result(record.at_us, waited_us, record.latency_us)
 
     # Leaders
 
     def _on_election(self, record: Reached) -> None:
-        before = self._elected
-        if record.node not in self._context.honest or (before and record.view < before.view):
+        lead = self._history.leads[-1]
+        if (lead.at_us, lead.node) != (record.at_us, record.node):
             return
+        before = self._history.leader_before(record.at_us)
         self._end_term(record.at_us)
-        self._note_leader()
+        self._note_leader(before)
         if self._gap_us is not None and not self._gap_cause:
-            self._gap_cause = f"{before.node} lost its term" if before else "first election"
-        self._elected = record
+            self._gap_cause = f"{before} lost its term" if before else "first election"
         self._led_us = None if self._gap_us is None else record.at_us
 
     def _on_view_left(self, record: Reached) -> None:
@@ -281,11 +273,8 @@ class ServiceTracker:
             self._note_leader()
 
     def _on_view_entered(self, record: Reached) -> None:
-        self._note_leader()
+        self._note_leader(self._history.leader_before(record.at_us))
         self._changing.discard(record.node)
-        is_current = not self._context.protocol.rounds or record.sequence >= self._cluster.top
-        if record.node in self._context.honest and is_current:
-            self._view = max(self._view, record.view)
         self._update_gap(record.at_us)
 
     def _on_height(self, record: Executed | records.Installed) -> None:
@@ -298,10 +287,8 @@ class ServiceTracker:
         block = record.block if isinstance(record, Executed) else None
         limit = limit_reached(self._context.parameters, block.batch.requests if block else ())
         self._saturation.block(record.at_us, record.sequence, limit)
-        if rounds:
-            self._view, self._proposer = 0, block.batch.proposer if block else ""
-        if self._cluster.connectivity.committee is not self._committee:
-            self._committee, self._view = self._cluster.connectivity.committee, 0
+        if self._history.committee is not self._committee:
+            self._committee = self._history.committee
             self._changing.clear()
             self._members_changed(record.at_us)
 
@@ -309,7 +296,6 @@ class ServiceTracker:
 
     def _on_process(self, record: NodeChanged) -> None:
         node = record.node
-        self._stopped[node] = "" if record.state in ("up", "resumed") else record.state
         if node in self._context.clients:
             self._client_changed(record.at_us, node)
             self._update_gap(record.at_us)
@@ -342,7 +328,7 @@ class ServiceTracker:
         self._out = {
             node: why
             for node in self._committee.ids
-            if (why := unable.get(node) or self._stopped.get(node, "down"))
+            if (why := unable.get(node) or self._history.stopped(node))
             and node not in self.untraced
         }
         cut = frozenset(self._links.cut)
@@ -353,7 +339,7 @@ class ServiceTracker:
         if was_lost and working:
             rounds = Counter(self._cluster.validators[node].view for node in working)
             self._returned_in_one_round = max(rounds.values()) >= self._committee.quorum
-        if self._elected is not None and working and self._elected.node not in working:
+        if self._history.elected and working and self._history.elected not in working:
             self._end_term(at_us)
         before, self._cut_off = self._cut_off, self._find_cut_off(cut)
         for node in before ^ self._cut_off:
@@ -380,7 +366,7 @@ class ServiceTracker:
         if node in self._absent:
             since_us, was_down = self._absent.pop(node)
             self._downtime[node, was_down] += at_us - since_us
-        is_down = bool(self._stopped.get(node))
+        is_down = node in self._history.stops and bool(self._history.stopped(node))
         if is_down or node in self._cut_off:
             self._absent[node] = at_us, is_down
 

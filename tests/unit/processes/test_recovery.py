@@ -197,7 +197,7 @@ def inherited_findings(seed: int, every: int) -> list[str]:
             suite.audit.on_block(record, block)
         found = [str(it) for check in suite.checks for it in check.findings]
         found += differences(books, ledger.entries())
-        later = [it for it in simulation.obligations.read(1 << 60) if it.amounts]
+        later = [it for it in simulation.measurement.obligations.read(1 << 60) if it.amounts]
         if missing := _owed(register.read(1 << 60)) - _owed(later):
             found.append(f"invents the obligations {missing}")
         if missing := _owed(it for it in later if it.ended_us is None) - _owed(

@@ -1,0 +1,61 @@
+"""Explains a view change by the fault that affected the leader whom it replaces."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from chainsim.dashboard.wording import clock
+from chainsim.results.history import History, ViewChange
+
+RECENT_US: Final = 10_000_000
+"""Faults that ended longer ago than this are not cited as the cause of a view change."""
+PAST: Final = {"is": "was", "has": "had"}
+FAULT_PHRASES: Final = {
+    "byzantine": ("is", "Byzantine"),
+    "pause": ("is", "frozen"),
+    "slow": ("is", "slow"),
+    "slow-fsync": ("has", "a slow disk"),
+    "isolate": ("is", "isolated"),
+    "skew": ("has", "a wrong clock"),
+    "drift": ("has", "a clock that drifts"),
+    "jump": ("has", "a clock that jumped"),
+}
+"""Fault kind -> verb and complement that describe an affected validator."""
+
+
+class Why(NamedTuple):
+    """A clause about the old leader or, without a verb, a circumstance such as ``during clog``."""
+
+    verb: str
+    rest: str
+
+
+def why(history: History, change: ViewChange) -> Why | None:
+    """The fault that affected the old leader when the change began, or shortly before."""
+    at_us, node = change.started_us, change.before
+    downs = [it for it in history.stops.get(node, ()) if it.state == "down" and it.from_us <= at_us]
+    if downs and downs[-1].until_us > at_us:
+        return Why("is", "down")
+    hits = (it for it in reversed(history.faults) if node in it.nodes and it.from_us <= at_us)
+    faults = [it for it in hits if not it.nothing]
+    acting = [it.kind for it in faults if it.until_us is None or it.until_us > at_us]
+    if acting:
+        named = (Why(*FAULT_PHRASES[kind]) for kind in acting if kind in FAULT_PHRASES)
+        return next(named, Why("", f"during {acting[0]}"))
+    if downs and downs[-1].until_us > at_us - RECENT_US:
+        return Why("was", f"down until {clock(downs[-1].until_us)} s")
+    recent = (it for it in faults if (it.until_us or 0) > at_us - RECENT_US)
+    return next((Why("", f"after {it.kind}") for it in recent), None)
+
+
+def fault_words(change: ViewChange, found: Why, *, past: bool) -> str:
+    """The fault as a clause, such as ``mof was down``."""
+    verb = PAST.get(found.verb, found.verb) if past else found.verb
+    return f"{change.before} {verb} {found.rest}" if verb else found.rest
+
+
+def causes(history: History, change: ViewChange, *, past: bool = False) -> str:
+    """Describes why the view changed: the old leader's fault, and a validator's reason."""
+    found = why(history, change)
+    said = f"{change.node} says: {change.cause}"
+    return f"{fault_words(change, found, past=past)}; {said}" if found else said

@@ -1,0 +1,303 @@
+"""The history of a run: processes, faults, validator sets, views, leaders and proven misbehaviour.
+
+The figures, the service timeline, the report and the dashboard all read this one account. The
+checks keep a model of their own, so that a mistake here can't hide a violation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.checks.epochs import Epochs
+from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.summary import FaultLine
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import (
+    Accused,
+    Executed,
+    FaultChanged,
+    FaultTouched,
+    NodeChanged,
+    Reached,
+)
+from consensus.declaration import LEADER_ELECTED, Declaration
+from consensus.misbehaviour import Misbehaviour
+from consensus.types import Committee, NodeId, Sequence, View
+
+Place = tuple[int, Sequence, View]
+"""(epoch, height, view). The height is 0 unless views are rounds, which restart at each height."""
+
+
+class Stop(msgspec.Struct):
+    """A period in which a process was ``down`` or ``paused``."""
+
+    state: str
+    from_us: int
+    until_us: int = NEVER_US
+
+
+class Lead(msgspec.Struct, frozen=True):
+    """``node`` leads from ``at_us`` until the next change; it is empty if the leader is unknown."""
+
+    at_us: int
+    epoch: int
+    view: View
+    node: NodeId
+
+
+class ViewChange(msgspec.Struct, kw_only=True):
+    """The cause and progress of one view change or election."""
+
+    committee: Committee
+    view: View
+    started_us: int
+    node: NodeId
+    """The first node to request the change, and ``cause`` the reason that it gave."""
+    cause: str
+    before: NodeId
+    """The leader of the previous view, and ``primary`` that of the new one."""
+    primary: NodeId
+    callers: set[NodeId] = set()
+    entered: set[NodeId] = set()
+    entered_us: int | None = None
+    is_election: bool = False
+    """Whether only the winner of an election is known, and not who followed it."""
+
+
+class History:
+    """A trace subscriber. Subscribe it before those that read it."""
+
+    def __init__(
+        self, committee: Committee, protocol: Declaration, honest: Collection[NodeId] | None = None
+    ) -> None:
+        """Only ``honest`` nodes (None: all) establish blocks, leaders and accusations."""
+        self.protocol: Final = protocol
+        self._honest: Final = honest
+        self.epochs: Final = Epochs(committee)
+        self.committee = committee
+        """The validators that decide the next block."""
+        self.height: Sequence = 0
+        self.stops: Final[dict[NodeId, list[Stop]]] = {}
+        """For each node that has shown itself. A node is down until it first boots."""
+        self.halts: Final[dict[NodeId, Reached]] = {}
+        """The last time that each validator stopped voting for good."""
+        self.faults: Final[list[FaultLine]] = []
+        """The periods in which faults were active, in order of time."""
+        self.views: Final[dict[NodeId, list[tuple[int, View, bool]]]] = {}
+        """Each validator's changes of view: (time, view, whether it has entered that view)."""
+        self.view_changes: Final[dict[Place, ViewChange]] = {}
+        self.leads: Final = [
+            Lead(0, 0, 0, "" if protocol.elects else protocol.leader(committee, 0, ""))
+        ]
+        self.elected: NodeId = ""
+        """The winner of the highest term, in protocols that report elections."""
+        self.evidence: Final[dict[tuple[NodeId, str], Misbehaviour | None]] = {}
+        """The first proof by (culprit, kind), in order of time."""
+        self.entered: Final[dict[int, int]] = {committee.epoch: 0}
+        """When an honest validator first entered each epoch."""
+        self._first: Final = committee
+        self._follows: Final[dict[NodeId, Committee]] = {}
+        """The committee of each node that has left the first epoch."""
+        self._place: Place = (committee.epoch, 0, 0)
+        self._first_term: Place | None = None
+        self._proposer: NodeId | None = ""
+        """Who made the last block. None if records come from a file, which has no blocks."""
+        self._periods: Final[dict[int, list[int]]] = {}
+        """For each fault of the scenario, its places in ``faults``."""
+
+    def listen(self, recorder: Recorder) -> None:
+        subscribe = recorder.subscribe
+        subscribe(Executed, self._on_executed)
+        subscribe(NodeChanged, self._on_process)
+        subscribe(FaultChanged, self._on_fault)
+        subscribe(FaultTouched, self._on_effects)
+        subscribe(Accused, self._on_accused)
+        subscribe(Reached, self._on_halt, ("halted",))
+        subscribe(Reached, self._on_view, ("view-change-started", "new-view-entered"))
+        subscribe(Reached, self._on_epoch, ("epoch-entered",))
+        subscribe(Reached, self._on_election, (LEADER_ELECTED,))
+        if self.protocol.elects:  # followers report no election: their decisions show the term
+            subscribe(Reached, self._on_term, ("committed", LEADER_ELECTED))
+
+    # Queries
+
+    def is_honest(self, node: NodeId) -> bool:
+        return self._honest is None or node in self._honest
+
+    def stopped(self, node: NodeId) -> str:
+        """``down`` or ``paused``; empty while the node runs."""
+        stops = self.stops.get(node, [Stop("down", 0)])
+        return stops[-1].state if stops and stops[-1].until_us == NEVER_US else ""
+
+    def downtime(self, node: NodeId) -> Spans:
+        """The times at which a node was down or paused."""
+        return Spans((it.from_us, it.until_us) for it in self.stops.get(node, [Stop("down", 0)]))
+
+    def leader(self, committee: Committee, view: View) -> NodeId:
+        """The leader of a view at the next height."""
+        return self.elected or self.protocol.leader(committee, view, self._proposer or "")
+
+    def leader_before(self, at_us: int) -> NodeId:
+        """The leader that a change at ``at_us`` replaces."""
+        return next((it for it in reversed(self.leads) if it.at_us < at_us), self.leads[0]).node
+
+    def change_of(self, record: Reached) -> ViewChange | None:
+        """The view change to which a validator's call for a view, or its entry, belongs."""
+        return self.view_changes.get(self._place_of(record))
+
+    def view_spans(self, node: NodeId, end_us: int) -> Iterator[tuple[int, int, View, bool]]:
+        """Yields (start, end, view, whether it was entered) for each view of a validator."""
+        views = [(0, 0, True), *self.views.get(node, ())]
+        ends = [*(at_us for at_us, _, _ in views[1:]), end_us]
+        for (from_us, view, is_entered), until_us in zip(views, ends, strict=True):
+            yield from_us, until_us, view, is_entered
+
+    @property
+    def views_entered(self) -> int:
+        """The number of new views that at least one validator entered."""
+        return sum(bool(change.entered) for change in self.view_changes.values())
+
+    @property
+    def views_attempted(self) -> int:
+        """The number of new views that were entered, or that an honest validator asked for."""
+        changes = self.view_changes.values()
+        return sum(bool(it.entered) or any(map(self.is_honest, it.callers)) for it in changes)
+
+    # Blocks, views and leaders
+
+    def _on_executed(self, record: Executed) -> None:
+        block = record.block
+        if block is not None and block.system_receipts and self.is_honest(record.node):
+            self.epochs.learn(block)
+        if record.sequence > self.height and self.is_honest(record.node):
+            self.height, self.committee = record.sequence, self.epochs.at(record.sequence + 1)
+            self._proposer = block.batch.proposer if block else None
+            self._lead(record.at_us, self.committee, record.sequence + 1, 0)
+
+    def _lead(self, at_us: int, committee: Committee, height: Sequence, view: View) -> None:
+        """Record the leader of a view, unless a later view has been entered."""
+        place = committee.epoch, height if self.protocol.rounds else 0, view
+        if place > self._place and not self.elected:
+            self._place = place
+            is_known = self._proposer is not None or not self.protocol.rounds
+            node = self.leader(committee, view) if is_known else ""
+            if node != self.leads[-1].node or not self.protocol.rounds:
+                self.leads.append(Lead(at_us, committee.epoch, view, node))
+
+    def _place_of(self, record: Reached) -> Place:
+        epoch = self._follows.get(record.node, self._first).epoch
+        return epoch, record.sequence if self.protocol.rounds else 0, record.view
+
+    def _change(self, record: Reached) -> ViewChange:
+        committee, place = self._follows.get(record.node, self._first), self._place_of(record)
+        if place not in self.view_changes:
+            self.view_changes[place] = ViewChange(
+                committee=committee,
+                view=record.view,
+                started_us=record.at_us,
+                node=record.node,
+                cause=record.cause,
+                before=self.leader(committee, record.view - 1),
+                primary=self.leader(committee, record.view),
+            )
+        return self.view_changes[place]
+
+    def _on_view(self, record: Reached) -> None:
+        node, is_entered = record.node, record.event == "new-view-entered"
+        self.views.setdefault(node, []).append((record.at_us, record.view, is_entered))
+        if record.view <= 0:
+            return
+        change = self._change(record)
+        (change.entered if is_entered else change.callers).add(node)
+        if is_entered and change.entered_us is None:
+            change.entered_us = record.at_us
+        if is_entered and self.is_honest(node):
+            self._lead(record.at_us, change.committee, record.sequence, record.view)
+
+    def _on_election(self, record: Reached) -> None:
+        """Each term but the first is a view change. A restarted leader may repeat its term."""
+        term = self._place_of(record)
+        self._first_term = self._first_term or term
+        if term != self._first_term and not self.protocol.rounds:
+            change = self._change(record)
+            change.entered.add(record.node)
+            change.primary, change.cause, change.is_election = (
+                record.node,
+                "it won the election",
+                True,
+            )
+            change.entered_us = change.entered_us or record.at_us
+        if self.is_honest(record.node) and not (self.elected and record.view < self.leads[-1].view):
+            self.elected = record.node
+            self.leads.append(Lead(record.at_us, term[0], record.view, record.node))
+
+    def _on_term(self, record: Reached) -> None:
+        views = self.views.setdefault(record.node, [])
+        if record.view > (views[-1][1] if views else 0):
+            views.append((record.at_us, record.view, True))
+
+    def _on_epoch(self, record: Reached) -> None:
+        committee = self._follows[record.node] = self.epochs.at(record.sequence + 1)
+        if self.is_honest(record.node):
+            self.entered.setdefault(committee.epoch, record.at_us)
+        views = self.views.get(record.node)
+        if views and views[-1][1:] != (0, True):
+            views.append((record.at_us, 0, True))
+        if self._proposer is None and self.leads[-1].node:  # the new committee is unknown
+            self._place = NEVER_US, 0, 0
+            self.leads.append(Lead(record.at_us, self.leads[-1].epoch + 1, 0, ""))
+
+    # Processes and faults
+
+    def _on_process(self, record: NodeChanged) -> None:
+        stops = self.stops.setdefault(record.node, [Stop("down", 0)] if record.at_us else [])
+        if stops and stops[-1].until_us == NEVER_US:
+            stops[-1].until_us = record.at_us
+        if record.state in ("down", "paused"):
+            stops.append(Stop(record.state, record.at_us))
+
+    def _on_halt(self, record: Reached) -> None:
+        self.halts[record.node] = record
+
+    def _on_fault(self, record: FaultChanged) -> None:
+        places = self._periods.setdefault(record.index, [])
+        if record.active:
+            line = FaultLine(
+                kind=record.kind, nodes=record.nodes, from_us=record.at_us, index=record.index
+            )
+            self._add_period(line)
+        elif places and (last := self.faults[places[-1]]).until_us is None:
+            self.faults[places[-1]] = replace(last, until_us=record.at_us)
+
+    def _on_effects(self, record: FaultTouched) -> None:
+        from_us = record.at_us if record.since_us is None else record.since_us
+        if record.since_us is None:
+            never = FaultLine(kind=record.kind, nodes=(), from_us=from_us, index=record.index)
+            self._add_period(replace(never, until_us=from_us, began=False))
+        for place in reversed(self._periods.get(record.index, ())):
+            if (line := self.faults[place]).from_us == from_us:
+                self.faults[place] = replace(line, touched=record.touched, nothing=record.nothing)
+            elif line.from_us < from_us:
+                break
+
+    def _add_period(self, line: FaultLine) -> None:
+        """Add a fault's period, in place of a note that the fault had not begun."""
+        places = self._periods.setdefault(line.index, [])
+        if places and not self.faults[places[-1]].began:
+            self.faults[places[-1]] = line
+        else:
+            places.append(len(self.faults))
+            self.faults.append(line)
+
+    def _on_accused(self, record: Accused) -> None:
+        if self.is_honest(record.node):
+            self.evidence.setdefault((record.culprit, record.kind), record.evidence)
+
+    def fault_periods(self) -> tuple[FaultLine, ...]:
+        """The faults' periods by start time, then in the order in which the faults first began."""
+        lines = (self.faults[place] for places in self._periods.values() for place in places)
+        return tuple(sorted(lines, key=lambda line: line.from_us))

@@ -1,0 +1,58 @@
+"""The value of one figure of a run: its text, and its comparison with a bound."""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+from chainsim.text.quantities import per_second, ppm_percent, seconds
+from scenarios.metrics import METRICS, Metric, Unit
+
+OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
+    "==": operator.eq,
+    "!=": operator.ne,
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
+FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
+    "count": "{:,}".format,
+    "duration": seconds,
+    "rate": per_second,
+    "share": ppm_percent,
+}
+
+
+class Measured(NamedTuple):
+    """A figure's value in its metric's unit: microseconds, per hour, or millionths."""
+
+    name: str
+    value: int
+    at_least: bool = False
+    """Whether the value is only a lower bound, because a wait was not over at the end."""
+    at_most: int | None = None
+    """For a lower bound: an upper one, if the waits ended while the run settled."""
+
+    @property
+    def metric(self) -> Metric:
+        return METRICS[self.name]
+
+    def __str__(self) -> str:
+        return ("at least " if self.at_least else "") + FORMATS[self.metric.unit](self.value)
+
+    def meets(self, sign: str, bound: int) -> bool:
+        """Whether the figure certainly meets a bound, whatever its open waits come to."""
+        compare = OPERATORS[sign]
+        if not self.at_least:
+            return compare(self.value, bound)
+        if self.value >= bound and sign in (">", ">=", "!="):  # it can only grow
+            return True
+        high = self.at_most
+        return (
+            high is not None
+            and sign in ("<", "<=", "!=")
+            and compare(high, bound)
+            and high <= bound
+        )

@@ -1,0 +1,215 @@
+"""Measures a run: follows its trace, builds its tables, and judges it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.checks import CheckContext, CheckResult, CheckSuite
+from chainsim.checks.context import RunEnd
+from chainsim.results import final_state
+from chainsim.results.agreed_chain import AgreedChain
+from chainsim.results.equivocation import Equivocations
+from chainsim.results.expectations import Facts, evaluate, exit_code
+from chainsim.results.history import History
+from chainsim.results.log_table import log_delays, log_lines
+from chainsim.results.measures import Measures, pace
+from chainsim.results.obligations import totals
+from chainsim.results.obligations.clock import planned_openings
+from chainsim.results.obligations.register import Register
+from chainsim.results.obligations.value_date import payments, value_date
+from chainsim.results.observers import Watchers
+from chainsim.results.request_log import RequestLog
+from chainsim.results.requests import Requests, read_requests
+from chainsim.results.run_result import Receipts, RunResult
+from chainsim.results.service.periods import Service
+from chainsim.results.service.tracker import ServiceTracker
+from chainsim.results.summary import Baseline, Ending
+from chainsim.results.tables import Tables
+from chainsim.simulation.followers import Ticket
+from chainsim.simulation.status import MessageCounts
+from chainsim.simulation.world import World
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed
+from consensus.types import NodeId
+from scenarios.schema import Scenario
+from scenarios.workload import Submission
+
+
+class Reading(NamedTuple):
+    """A snapshot of node states and message counts."""
+
+    at_us: int
+    end: RunEnd
+    messages: MessageCounts
+
+
+class Measurement:
+    """Everything that observes one run."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        world: World,
+        suite: CheckSuite,
+        plan: Sequence[tuple[Submission, int]] | None,
+        client_of: Callable[[str], NodeId],
+    ) -> None:
+        """``plan`` has each submission with its planned ticket; a deployed network has none."""
+        context, audit = suite.cluster.context, suite.audit
+        assert audit is not None, "a run has a genesis and the money checks"
+        self._scenario: Final = scenario
+        self._world: Final = world
+        self._suite: Final = suite
+        self._context: Final[CheckContext] = context
+        self._plan: Final = plan
+        self._client_of: Final = client_of
+        self._window: Final = audit.books.genesis.policies.request_window
+        self.history: Final = History(context.committee, context.protocol, context.honest)
+        self.log: Final = RequestLog(self.history)
+        self.service: Final = ServiceTracker(suite.cluster, self.log, world.faults.fault)
+        days = None if plan is None else planned_openings(item for item, _ in plan)
+        self.obligations: Final = Register(audit.books, scenario.calendar.day, days)
+        audit.followers.append(self.obligations.on_block)
+        self._watchers: Final = Watchers(context.watchers)
+        self._chain: Final = AgreedChain()
+        self._sealed: Tables | None = None
+        """The tables at the end of the measured run; None unless the run continued."""
+
+    def listen(self, recorder: Recorder) -> None:
+        evidence = Equivocations(self.history, self._context)
+        for each in (self._suite, self.history, self.log, self.service, evidence, self._watchers):
+            each.listen(recorder)
+        recorder.subscribe(Executed, self._keep_block)
+
+    def _keep_block(self, record: Executed) -> None:
+        """Stores the first block that an honest validator executes at each height."""
+        if record.block is not None and record.node in self._context.honest:
+            self._chain.add(record.sequence, record.block)
+
+    def seal(self, ended: Ending, at_us: int) -> None:
+        """Freezes the run's digest and tables. Later events reach only the checks, and show when
+        the open requests became final."""
+        self._sealed = self._tables(ended, at_us)
+        recorder = self._world.recorder
+        recorder.seal()
+        self._suite.listen(recorder)
+        self.log.listen(recorder)
+
+    def requests(self, at_us: int, service: Service | None = None) -> Requests:
+        """The table of requests at the present time, ``at_us``."""
+        service = service or self.service.read(at_us)
+        return read_requests(self.log, at_us, service, self._issued(), self._window)
+
+    def _issued(self) -> Iterable[tuple[Submission, Ticket]]:
+        """Each planned submission with its client and the ticket that it got there."""
+        for submission, ticket in self._plan or ():
+            client = self._client_of(submission.party)
+            yield submission, (client, self._world.followers.ticket(client, ticket))
+
+    def _tables(self, ended: Ending, at_us: int) -> Tables:
+        """A simulation that ends early has no fault left to change it. So its service timeline
+        covers the workloads' whole period, a lost quorum stays lost, and what waits now will wait
+        all day."""
+        scenario = self._scenario
+        if ended == "interrupted" or self._world.KIND != "simulated":
+            service = self.service.read(at_us)
+        else:
+            stops = (getattr(workload, "stop", None) or 0 for workload in scenario.workload)
+            service = self.service.read(at_us, scenario.duration, max(stops, default=0))
+        requests = self.requests(at_us, service)
+        is_idle = ended == "settled" and self._plan is not None
+        owed = self.obligations.read(at_us, scenario.duration if is_idle else None)
+        clock = self.obligations.clock()
+        paid = payments(requests, self.obligations.queued, by_execution=self._plan is None)
+        timely = value_date(
+            list(paid), owed, clock, clock.end_of_day_at(at_us) if is_idle else at_us
+        )
+        return Tables(requests=requests, obligations=owed, value_date=timely)
+
+    def judge(
+        self,
+        ended: Ending,
+        closing: Reading,
+        last: Reading,
+        baseline: RunResult | None = None,
+        instead: Sequence[CheckResult] = (),
+    ) -> RunResult:
+        """Builds the result from the snapshots before (``closing``) and after (``last``) settling.
+        ``baseline`` is the same run without faults. ``instead`` overrides the checks' verdicts."""
+        scenario, world, chain = self._scenario, self._world, self._chain
+        at_us, end, messages = closing
+        checks = self._checks(
+            last.end, instead, is_concluded=world.closed and ended != "interrupted"
+        )
+        tables = self._sealed or self._tables(ended, at_us)
+        tables = replace(
+            tables,
+            requests=_resumed(tables.requests),
+            checks=checks,
+            height=len(chain),
+            dvp_settled=sum((it.type, it.code) == ("DVP_SETTLE", "OK") for it in Receipts(chain)),
+            nodes=end.nodes,
+            messages=messages,
+            watchers=self._watchers.lines(),
+            baseline=baseline.measures.tables if baseline else None,
+        )
+        measures, planned = Measures(tables), tables.requests.planned
+        obligations = totals.summarise(tables.obligations, scenario.calendar.day)
+        facts = Facts(
+            checks=checks,
+            figures=measures.figures,
+            culprits=[culprit for culprit, _ in measures.evidence],
+            receipts=Receipts(chain),
+            submissions=[(row.plan, row.number or -row.ticket) for row in planned if row.plan],
+            committees=self.history.epochs.all(),
+            balance=final_state.balance_of(end),
+            obligations=obligations,
+        )
+        rows = evaluate(scenario, facts)
+        return RunResult(
+            ended=ended,
+            digest=world.recorder.digest(),
+            end=end,
+            state_root=chain[-1].header.state_root if chain else b"",
+            measures=measures,
+            chain=chain,
+            expectations=rows,
+            log_delays=log_delays(log_lines(scenario, tables, chain), scenario.calendar.day),
+            epochs=self.history.epochs.begun(),
+            exit_code=exit_code(scenario, facts, rows, interrupted=ended == "interrupted"),
+            beside=_compared(tables, baseline) if baseline else None,
+            settling_us=last.at_us - at_us,
+            world=world.KIND,
+            obligations=obligations,
+            resources=world.resources() if world.KIND == "simulated" else (),
+            virtual_time_us=at_us,
+            height=len(chain),
+            messages=messages,
+            checks=checks,
+        )
+
+    def _checks(
+        self, end: RunEnd, instead: Sequence[CheckResult], *, is_concluded: bool
+    ) -> tuple[CheckResult, ...]:
+        given = {check.name: check for check in instead}
+        verdicts = self._suite.finish(replace(end, concluded=is_concluded))
+        for violation in self._suite.violations():
+            if violation.check not in given:
+                self._world.recorder.note(violation)
+        return tuple(given.get(check.name, check) for check in verdicts)
+
+
+def _resumed(requests: Requests) -> Requests:
+    """Adds to the service timeline the first result after its end, if the run went on to settle."""
+    service = requests.service
+    results_us = (row.final_us or 0 for row in requests.later.values())
+    resumed_us = min((at_us for at_us in results_us if at_us > service.length_us), default=None)
+    return replace(requests, service=replace(service, resumed_us=resumed_us))
+
+
+def _compared(tables: Tables, baseline: RunResult) -> Baseline:
+    other = pace(baseline.measures.tables)
+    return Baseline(disturbed=pace(tables), undisturbed=other, digest=baseline.digest)

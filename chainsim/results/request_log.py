@@ -1,0 +1,162 @@
+"""Follows each request through the trace: when it was due, sent, executed and final."""
+
+from __future__ import annotations
+
+from collections import Counter
+from sys import intern
+from typing import Final
+
+import msgspec
+
+from chainsim.checks.results import outcome_of
+from chainsim.results.history import History
+from chainsim.simulation.followers import Ticket
+from chainsim.trace import records
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Offered, Reached, Refused, Signed, Submitted
+from consensus.types import Digest, NodeId
+from nodes.ledger.codes import E_DUP, OK
+from nodes.ledger.receipts import Receipt
+from nodes.ledger.references import shown_code
+from scenarios.workload import Submission
+
+
+class Agreement(msgspec.Struct, gc=False):
+    """When any validator first proposed, prepared and executed a batch."""
+
+    proposed_us: int | None = None
+    prepared_us: int | None = None
+    executed_us: int | None = None
+
+
+class RequestRow(msgspec.Struct, gc=False):
+    """One request; each time is None until that step happens."""
+
+    client: NodeId
+    ticket: int
+    due_us: int
+    number: int = 0
+    """The request number; 0 until it is sent."""
+    digest: Digest = b""
+    sent_us: int | None = None
+    final_us: int | None = None
+    refused_us: int | None = None
+    """When it became certain that the request will never get a result, for this ``reason``."""
+    reason: str = ""
+    type: str = ""
+    code: str = ""
+    """The code of its result or, until it is final, of its receipt."""
+    succeeded: bool = False
+    """Whether the agreed chain has it with the code OK, whatever its client was told."""
+    batch: Agreement | None = None
+    """The batch in which it was first executed."""
+    plan: Submission | None = None
+
+    @property
+    def open(self) -> bool:
+        """Whether the request still awaits a result."""
+        return self.final_us is None and self.refused_us is None
+
+    @property
+    def executed_us(self) -> int | None:
+        return self.batch.executed_us if self.batch else None
+
+
+class RequestLog:
+    """A trace subscriber with a row for each request that has been due."""
+
+    def __init__(self, history: History) -> None:
+        self.history: Final = history
+        self.rows: Final[dict[Ticket, RequestRow]] = {}
+        """In order of their due times."""
+        self.batches: Final[dict[Digest, Agreement]] = {}
+        self._heights: Final[set[int]] = set()
+        self._tickets: Final[Counter[NodeId]] = Counter()
+        self._unsent: Final[dict[NodeId, dict[int, RequestRow]]] = {}
+        self._sent: Final[dict[tuple[NodeId, int], RequestRow]] = {}
+        """By client and request number."""
+        self._unanswered: Final[dict[Digest, RequestRow]] = {}
+        self._early: Final[dict[Digest, tuple[Agreement, Receipt, bool]]] = {}
+        """Executions without a known request: the clocks of real machines may put them first."""
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Offered, self._on_offered)
+        recorder.subscribe(Submitted, self._on_submitted)
+        recorder.subscribe(records.Final, self._on_final)
+        recorder.subscribe(Refused, self._on_refused)
+        recorder.subscribe(Signed, self._on_proposed, (self.history.protocol.proposal.TYPE,))
+        recorder.subscribe(Reached, self._on_prepared, ("prepared",))
+        recorder.subscribe(Executed, self._on_executed)
+
+    def sent(self, client: NodeId, number: int) -> RequestRow | None:
+        """The request that a client sent under this number."""
+        return self._sent.get((client, number))
+
+    def _on_offered(self, record: Offered) -> None:
+        client, ticket = record.node, record.ticket
+        row = self.rows[client, ticket] = RequestRow(client, ticket, record.at_us)
+        self._tickets[client] = ticket
+        self._unsent.setdefault(client, {})[ticket] = row
+
+    def _on_submitted(self, record: Submitted) -> None:
+        """A client sends its requests in the order in which they were due."""
+        client = record.node
+        self.history.stops.setdefault(client, [])  # it runs, even if no record has said so
+        if not self._unsent.get(client):  # a trace without Offered records
+            self._on_offered(Offered(record.at_us, client, self._tickets[client] + 1))
+        unsent = self._unsent[client]
+        row = unsent.pop(next(iter(unsent)))
+        row.number, row.digest, row.sent_us = record.number, record.digest, record.at_us
+        self._sent[client, record.number] = self._unanswered[record.digest] = row
+        if early := self._early.pop(record.digest, None):
+            _execute(row, *early)
+
+    def _on_final(self, record: records.Final) -> None:
+        if row := self._sent.get((record.node, record.number)):
+            outcome = outcome_of(record.result) if record.code == E_DUP else None
+            row.final_us = record.at_us
+            row.code = intern(shown_code(record.code, outcome.detail if outcome else ""))
+            if row.batch is not None:
+                self._unanswered.pop(row.digest, None)
+
+    def _on_refused(self, record: Refused) -> None:
+        row = self._unsent.get(record.node, {}).pop(record.ticket, None)
+        if row := row or self._sent.get((record.node, record.number)):
+            row.refused_us, row.reason = record.at_us, record.reason
+
+    def _batch(self, digest: Digest) -> Agreement:
+        return self.batches.get(digest) or self.batches.setdefault(digest, Agreement())
+
+    def _on_proposed(self, record: Signed) -> None:
+        if (batch := self._batch(record.digest)).proposed_us is None:
+            batch.proposed_us = record.at_us
+
+    def _on_prepared(self, record: Reached) -> None:
+        if (batch := self._batch(record.digest)).prepared_us is None:
+            batch.prepared_us = record.at_us
+
+    def _on_executed(self, record: Executed) -> None:
+        batch, block = self._batch(record.batch_digest), record.block
+        is_agreed = record.sequence not in self._heights and self.history.is_honest(record.node)
+        if batch.executed_us is None:
+            batch.executed_us = record.at_us
+        elif not is_agreed:
+            return
+        if block is None:
+            return
+        if is_agreed:
+            self._heights.add(record.sequence)
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if row := self._unanswered.get(request.digest):
+                _execute(row, batch, receipt, is_agreed)
+            else:
+                self._early.setdefault(request.digest, (batch, receipt, is_agreed))
+
+
+def _execute(row: RequestRow, batch: Agreement, receipt: Receipt, is_agreed: bool) -> None:
+    """Note the first execution of a request, or a later one that succeeds."""
+    succeeds = is_agreed and receipt.code == OK
+    if row.batch is None or succeeds:
+        row.batch, row.type, row.succeeded = row.batch or batch, receipt.type, succeeds
+        if row.final_us is None:
+            row.code = shown_code(receipt.code, receipt.detail)

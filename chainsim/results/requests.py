@@ -1,0 +1,191 @@
+"""The table of requests: a row for each planned transaction, with its waiting time by cause.
+
+A wait runs from the due time, so that a client that sends late can't hide its queue (coordinated
+omission), and to the end of the run if there is no result.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from copy import copy
+from typing import Final, Literal, NamedTuple
+
+import msgspec
+
+from chainsim.results.history import History
+from chainsim.results.request_log import RequestLog, RequestRow
+from chainsim.results.service.periods import OUTAGE_STATES, Service
+from chainsim.results.spans import NEVER_US, Spans
+from chainsim.simulation.followers import Ticket
+from consensus.lazy import lazy
+from consensus.types import NodeId
+from scenarios.workload import Submission
+
+Outcome = Literal["final", "open", "never-sent", "no-result", "held", "not-due"]
+"""``never-sent``: it was due while the network served, and its client has been down since.
+``held``: its planned time has passed, but it still waits for the result of an earlier step."""
+
+
+class Parts(NamedTuple):
+    """The parts of a request's wait, in their order. The first three precede its sending."""
+
+    client_down_us: int
+    window_us: int
+    """The client had as many open requests as ``genesis.policies.request_window`` allows."""
+    client_cpu_us: int
+    pool_us: int
+    """Until the proposal of the batch in which it was executed."""
+    consensus_us: int
+    reply_us: int
+
+
+class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The requests of a run as they stood at ``end_us``."""
+
+    rows: Sequence[RequestRow]
+    """The requests that were due, in that order."""
+    end_us: int
+    history: History
+    service: Service = Service()
+    planned: Sequence[RequestRow] = ()
+    """The planned requests in the order of the plan, including those that were never due."""
+    not_due: frozenset[Ticket] = frozenset()
+    later: Mapping[Ticket, RequestRow] = {}
+    """The open requests as the log goes on to see them, while the run settles."""
+    window: int = 64
+    """The number of requests that a client may have open at once."""
+
+    def wait_us(self, row: RequestRow) -> int:
+        """The time from when a request was due until its result, its refusal or the end."""
+        ended_us = row.refused_us if row.final_us is None else row.final_us
+        return (self.end_us if ended_us is None else ended_us) - row.due_us
+
+    def client_down_us(self, row: RequestRow) -> int:
+        """The part of a request's wait in which its client was down or paused."""
+        return self._during(self._downtime.get(row.client), row)
+
+    def uncounted_us(self, row: RequestRow) -> int:
+        """The part of a request's wait in which its client was down while the network served."""
+        return self._during(self._uncounted.get(row.client), row)
+
+    def outage_us(self, row: RequestRow) -> int:
+        """The part of a request's wait in which the network gave no service."""
+        return self._during(self._outages, row)
+
+    def finality_us(self, row: RequestRow) -> int | None:
+        """A request's time to finality, so far if it is open; None if it doesn't count."""
+        if row.final_us is None and self.outcome(row) != "open":
+            return None
+        return self.wait_us(row) - self.uncounted_us(row)
+
+    def outcome(self, row: RequestRow) -> Outcome:
+        if not row.open:
+            return "no-result" if row.final_us is None else "final"
+        if (row.client, row.ticket) in self.not_due:
+            return "held" if row.due_us < self.end_us else "not-due"
+        return "open"
+
+    @lazy
+    def open(self) -> list[RequestRow]:
+        """The requests that were due and still await a result."""
+        return [row for row in self.rows if row.open]
+
+    @lazy
+    def finalities_us(self) -> list[int]:
+        """The sorted times to finality of the final requests."""
+        uncounted = self._uncounted
+        return sorted(
+            row.final_us - row.due_us - (self.uncounted_us(row) if row.client in uncounted else 0)
+            for row in self.rows
+            if row.final_us is not None
+        )
+
+    def later_us(self, row: RequestRow) -> int:
+        """How long after the end an open request became final; ``NEVER_US`` if it never did."""
+        final_us = self.later.get((row.client, row.ticket), row).final_us
+        return NEVER_US if final_us is None else final_us - self.end_us
+
+    def by_client(self) -> dict[NodeId, list[RequestRow]]:
+        found = defaultdict(list)
+        for row in self.rows:
+            found[row.client].append(row)
+        return found
+
+    def parts(self, own: Sequence[RequestRow]) -> Iterator[tuple[RequestRow, Parts]]:
+        """Pairs each of one client's requests with the parts of its wait, which add up to it."""
+        queued = [row for row in own if row.sent_us is not None or row.open]
+        down = self._downtime.get(own[0].client) or _NONE
+        number, first, room_us = 0, 0, 0
+        for row in own:
+            if row.sent_us is not None or row.open:
+                number = row.number or number + 1
+            # A request fits the window once all requests a window before it are settled.
+            while first < len(queued) and 0 < queued[first].number <= number - self.window:
+                earlier = queued[first]
+                room_us = max(room_us, earlier.final_us or earlier.refused_us or NEVER_US)
+                first += 1
+            due_us = row.due_us
+            end_us = due_us + self.wait_us(row)
+            sent_us = proposed_us = executed_us = end_us
+            if row.sent_us is not None:
+                sent_us = row.sent_us
+            if row.batch is not None:
+                executed_us = min(max(sent_us, row.batch.executed_us or 0), end_us)
+                proposed_us = min(max(sent_us, row.batch.proposed_us or 0), executed_us)
+            full_us = max(due_us, min(sent_us, room_us))
+            down_us = down.within(due_us, sent_us)
+            window_us = full_us - due_us - down.within(due_us, full_us)
+            sending = down_us, window_us, sent_us - due_us - down_us - window_us
+            ordering = proposed_us - sent_us, executed_us - proposed_us, end_us - executed_us
+            yield row, Parts(*sending, *ordering)
+
+    def _during(self, spans: Spans | None, row: RequestRow) -> int:
+        return spans.within(row.due_us, row.due_us + self.wait_us(row)) if spans else 0
+
+    @lazy
+    def _downtime(self) -> dict[NodeId, Spans]:
+        """The downtime of the clients that had any."""
+        stops, clients = self.history.stops, {row.client for row in self.rows}
+        return {it: self.history.downtime(it) for it in clients if stops.get(it, True)}
+
+    @lazy
+    def _uncounted(self) -> dict[NodeId, Spans]:
+        return self._downtime
+
+    @lazy
+    def _outages(self) -> Spans:
+        return self.service.spans(*OUTAGE_STATES)
+
+
+_NONE: Final = Spans()
+
+
+def read_requests(
+    log: RequestLog,
+    end_us: int,
+    service: Service,
+    plan: Iterable[tuple[Submission, Ticket]] = (),
+    window: int = 64,
+) -> Requests:
+    """The table of a log's requests at ``end_us``, joined with the ``plan`` by ticket."""
+    later = {ticket: row for ticket, row in log.rows.items() if row.open}
+    rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
+    planned, not_due = [], set()
+    for submission, ticket in plan:
+        row = rows.get(ticket)
+        if row is None:
+            row = RequestRow(*ticket, submission.at_us)
+            not_due.add(ticket)
+        row.plan, row.type = submission, row.type or submission.type
+        planned.append(row)
+    return Requests(
+        rows=list(rows.values()),
+        end_us=end_us,
+        history=log.history,
+        service=service,
+        planned=planned,
+        not_due=frozenset(not_due),
+        later=later,
+        window=window,
+    )

@@ -1,0 +1,42 @@
+"""Sets of time intervals, in microseconds."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator
+from itertools import accumulate
+from typing import Final
+
+NEVER_US: Final = 1 << 62
+"""A time later than the end of any run."""
+
+
+class Spans:
+    """Sorted, disjoint intervals, each without its end. Queries take logarithmic time."""
+
+    def __init__(self, spans: Iterable[tuple[int, int]] = ()) -> None:
+        self._spans: Final = [span for span in spans if span[0] < span[1]]
+        self._starts: Final = [from_us for from_us, _ in self._spans]
+        self._totals: Final = [0, *accumulate(until - since for since, until in self._spans)]
+
+    def __bool__(self) -> bool:
+        return bool(self._spans)
+
+    def __contains__(self, at_us: int) -> bool:
+        return self.within(at_us, at_us + 1) > 0
+
+    def __and__(self, other: Spans) -> Spans:
+        return Spans(part for span in self._spans for part in other._clipped(*span))
+
+    def within(self, from_us: int, until_us: int) -> int:
+        """The length of the intervals between two times."""
+        return self._before(until_us) - self._before(from_us) if self._spans else 0
+
+    def _before(self, at_us: int) -> int:
+        begun = bisect_right(self._starts, at_us)
+        return self._totals[begun] - max(0, self._spans[begun - 1][1] - at_us) if begun else 0
+
+    def _clipped(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+        first, last = (bisect_right(self._starts, at_us) for at_us in (from_us, until_us))
+        for since, until in self._spans[max(0, first - 1) : last]:
+            yield max(since, from_us), min(until, until_us)

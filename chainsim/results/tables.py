@@ -1,0 +1,55 @@
+"""The tables of a run, from which every figure is computed: requests, service and obligations."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.checks import CheckResult
+from chainsim.checks.context import NodeStatus
+from chainsim.results.obligations.values import Batch, ValueDate
+from chainsim.results.requests import Requests
+from chainsim.results.service.periods import Service
+from chainsim.results.summary import WatcherLine
+from chainsim.simulation.status import MessageCounts
+from consensus.lazy import lazy
+from consensus.types import NodeId
+
+
+class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The three tables, and the totals of the run that need none."""
+
+    requests: Requests
+    obligations: Sequence[Batch] = ()
+    value_date: ValueDate = ValueDate()
+    checks: Sequence[CheckResult] = ()
+    height: int = 0
+    dvp_settled: int = 0
+    nodes: Mapping[NodeId, NodeStatus] = {}
+    messages: MessageCounts = MessageCounts({}, {}, {}, {}, 0, 0)
+    watchers: Sequence[WatcherLine] = ()
+    baseline: Tables | None = None
+    """The tables of the same run without faults, if the scenario asks for it."""
+
+    @property
+    def service(self) -> Service:
+        return self.requests.service
+
+    @lazy
+    def codes(self) -> Counter[str]:
+        """The number of final requests by their code."""
+        return Counter(row.code for row in self.requests.rows if row.final_us is not None)
+
+    @property
+    def of_workload(self) -> Tables:
+        """The same tables with only the workload's requests, and not those that faults send."""
+        rows = self.requests.rows
+        own = [row for row in rows if row.plan and not row.plan.path.startswith("faults[")]
+        return (
+            self
+            if len(own) == len(rows)
+            else replace(self, requests=replace(self.requests, rows=own))
+        )

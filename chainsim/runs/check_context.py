@@ -1,0 +1,82 @@
+"""Derives from a built scenario the configuration that its checks know before the run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from chainsim.checks import CheckContext
+from chainsim.results.spans import NEVER_US
+from chainsim.runs.setup import Setup
+from chainsim.text.moments import Clock, clock_of
+from consensus.messages import CoSignature, Request
+from consensus.protocol import declaration_of
+from consensus.types import NodeId
+from nodes.chain_spec import padding
+from nodes.client import max_retry_us
+from nodes.ledger.succession import first_state, opening_balances
+from nodes.mempool import block_room
+from scenarios.schema import ledger_nodes, light_observers
+from scenarios.timetable import CLOCK_DAY_US
+from scenarios.validation.fault_budget import total_clock_error_us
+
+REAL_FSYNC_US: Final = 100_000
+"""The fsync time that checks assume for real processes on a busy machine."""
+
+
+def _largest_request(setup: Setup) -> Request:
+    """A request that is at least as large as any of the plan."""
+    planned = [submission for submission, _ in setup.plan]
+    name = max(setup.clients.values(), key=len, default="")
+    key, signature = bytes(32), bytes(64)
+    cosigners = max((it.cosigners for it in planned), key=len, default=())
+    return Request(
+        chain=setup.genesis.hash,
+        epoch=0,
+        sender=name,
+        number=NEVER_US,
+        operation=max((it.operation for it in planned), key=len, default=b""),
+        public_key=key,
+        signature=signature,
+        cosignatures=tuple(CoSignature(party, key, signature) for party in cosigners),
+        padding=padding(setup.spec.clients.payload_bytes),
+    )
+
+
+def check_context(
+    setup: Setup, hostile: frozenset[str], clients: Mapping[NodeId, str]
+) -> CheckContext:
+    """``hostile`` names the Byzantine validators; ``clients`` maps honest clients to parties."""
+    scenario = setup.scenario
+    committee = setup.genesis.committee
+    is_simulated = setup.world.KIND == "simulated"
+    has_clock_times = setup.FOLLOWS_PLAN and scenario.calendar.day == CLOCK_DAY_US
+    machines = [host.machine for host in setup.world.validators]
+    return CheckContext(
+        committee=committee,
+        chain=setup.genesis.hash,
+        honest=frozenset(node.id for node in ledger_nodes(scenario)) - hostile,
+        verifier=setup.verifier,
+        parameters=setup.parameters,
+        protocol=declaration_of(scenario.consensus.protocol),
+        clients=clients,
+        opening=opening_balances(setup.genesis),
+        inherited=first_state(setup.genesis).values if setup.genesis.predecessor else {},
+        client_retry_us=max_retry_us(setup.parameters),
+        within_us=scenario.expect.within,
+        lossless=is_simulated,
+        delay_us=setup.world.network.longest_us(),
+        loss_ppm=0 if is_simulated and not setup.spec.declared.opaque else scenario.network.loss,
+        link_recovery_us=setup.world.network.recovery_us(),
+        fsync_us=max(it.disk.longest_us for it in machines) if is_simulated else REAL_FSYNC_US,
+        cpu_us=max(
+            it.cpu.sign_us + committee.n * it.cpu.verify_us + it.cpu.execute_us for it in machines
+        ),
+        client_settings=setup.spec.clients,
+        block_room=block_room(setup.parameters, _largest_request(setup)),
+        clock_error_us=total_clock_error_us(scenario),
+        sometimes=scenario.expect.sometimes,
+        genesis=setup.genesis,
+        watchers=frozenset(observer.id for observer in light_observers(scenario)),
+        clock=clock_of(scenario) if has_clock_times else Clock(),
+    )
