@@ -147,6 +147,8 @@ class CheckSuite:
         if audited and context.genesis is not None:
             self.audit = Audit(context, context.genesis, audited)
             followers.append(self.audit.on_block)
+            for check in self.checks:
+                check.shown = self.audit.books.shown
         self._chain: Final = Chain(context.honest, followers)
         forgetful = [
             check.forget for check in self.checks if type(check).forget is not Check.forget

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import ClassVar, Final, Literal
 
 import msgspec
 
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
+from chainsim.text.amounts import amount
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Proven, Reached, Record, Signed
 from consensus.types import NodeId, Sequence
@@ -76,6 +77,8 @@ class Check:
     def __init__(self, context: CheckContext) -> None:
         self.context = context
         self.findings: list[Finding] = []
+        self.shown: Callable[[int, str], str] = amount
+        """Formats minor units of an asset. The suite supplies one that knows the chain's series."""
         self._breaches = 0
 
     def listen(self, recorder: Recorder) -> None:

@@ -12,6 +12,7 @@ import rich_click as click
 from chainsim.cli import options, output, request_file
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.exit_codes import ExitCode, Refused
+from chainsim.text.amounts import unit_of
 from chainsim.text.quantities import seconds
 from chainsim.text.receipts import readable
 from scenarios.units import Amount, show_amount
@@ -259,7 +260,8 @@ def _final_text(folder: Folder, result: Result) -> str:
         text += " (sent by an earlier call)"
     elif result.latency_us is not None:
         text += f", after {seconds(result.latency_us)}"
-    return text + f": {readable(result.detail)}".rstrip(": ")
+    units = {it.id: unit_of(it) for it in folder.spec.genesis.series}
+    return text + f": {readable(result.detail, units)}".rstrip(": ")
 
 
 def _name(result: Result) -> str:

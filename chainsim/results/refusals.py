@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from chainsim.results.summary import IGNORED, ExpectationLine
-from chainsim.text.receipts import readable
+from chainsim.text.receipts import Refusals
 from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect
@@ -47,7 +47,7 @@ def refused_steps(
     begun = set(accepted.values())
     completed = {task for request, task in accepted.items() if request not in partial}
     found: dict[tuple[str, str, str], list[Receipt]] = {}
-    paths: dict[tuple[str, str, str], str] = {}
+    first: dict[tuple[str, str, str], Submission] = {}
     for submission, number in planned:
         receipt = refused.get((submission.party, number))
         if receipt is None or submission.expect_code:
@@ -58,14 +58,17 @@ def refused_steps(
             place = submission.path.partition(".")[0]
             key = (place, receipt.type, receipt.code)
             found.setdefault(key, []).append(receipt)
-            paths.setdefault(key, submission.path)
+            first.setdefault(key, submission)
     kinds = {f"workload[{n}]": w.__struct_config__.tag for n, w in enumerate(scenario.workload)}
+    details = Refusals(scenario, (s for s, _ in submissions if found))
     for (place, type_name, code), refusals in found.items():
         if kinds.get(place) == "market":  # its near misses are meant to be refused
             continue
         name = f"{place} {type_name} of {_senders(refusals)}"
         ok = expect.refusals == "report" and kinds.get(place) in ATTEMPTS
-        got = _reason(refusals, _reference(scenario, paths[place, type_name, code]))
+        submission = first[place, type_name, code]
+        detail = details.readable(refusals[0].detail, submission)
+        got = _reason(refusals, _reference(scenario, submission.path), detail)
         yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
 
 
@@ -86,10 +89,9 @@ def _senders(refusals: Sequence[Receipt]) -> str:
     return refusals[0].client + (f" and {others} more" if others else "")
 
 
-def _reason(refusals: Sequence[Receipt], reference: str) -> str:
+def _reason(refusals: Sequence[Receipt], reference: str, detail: str) -> str:
     """The refusal code, its count, and the first one's reference and detail."""
-    code, words = refusals[0].code, readable(refusals[0].detail)
-    words = ": ".join(filter(None, (reference, words)))
+    code, words = refusals[0].code, ": ".join(filter(None, (reference, detail)))
     if len(refusals) == 1:
         return f"{code} ({words})" if words else code
     return f"{code} {len(refusals):,} times" + (f" (first: {words})" if words else "")

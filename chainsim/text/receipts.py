@@ -3,25 +3,87 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Mapping
 from typing import Final
 
-from scenarios.units import CURRENCIES, Amount, show_amount
+from chainsim.text.amounts import OUNCES, amount, unit_of
+from nodes.ledger.currencies import CURRENCIES, USD
+from nodes.ledger.transactions import AuctionOpen, Body, DvpPropose, Money, SeriesDefine, decode
+from scenarios.genesis import home_currency, merged, series_currency
+from scenarios.schema import Scenario
+from scenarios.workload import Submission
 
-_MINOR: Final = re.compile(rf"(?<![\w./-])([0-9]+) ({'|'.join(CURRENCIES)})(?![\w/-])")
-_CENTS: Final = re.compile(r"^([0-9]+) of ([0-9]+) US cents")
-_WITHOUT_UNIT: Final = re.compile(
-    r"only \d+ is frozen .*|at most \d+|the target is \d+|.* (?:gets|is worth) \d+, not \d+"
-    r"|.* (?:approval to send|a supply of) \d+|.*(?:lacks|has|would hold|at most) \d+ \S+( .*)?"
+_DETAILS: Final = tuple(
+    re.compile(pattern.replace("#", "[0-9]+"))
+    for pattern in (
+        r"\S+ has (#)(?P<named> (?P<asset>\S+)) free",
+        r"\S+ (?:lacks|would hold) (#)(?P<named> (?P<asset>\S+))",
+        r"at most (#)(?P<named> (?P<asset>\S+)) may be outstanding",
+        r"\S+ may mint (?P<asset>\S+) up to a supply of (#)",
+        r"(#) of (#)(?P<named> (?P<asset>US cents)) would be outstanding",
+        r"(?:not a multiple of|at most|the target is|\S+ has no approval to send) (#)",
+        r"(?:bid \S+ of \S+ gets|\S+ is worth) (#), not (#)",
+        r"only (#) is frozen under that order",
+        r"(#)(?P<named> units) don't cover (#) outstanding",
+        r"(#)(?P<named> units) are attested",
+    )
 )
+"""The details that contain amounts, each in an unnamed group. They are of ``asset``, or else of
+the asset that the transaction is about. ``named`` is a unit that the shown amount replaces."""
 
 
-def readable(detail: str) -> str:
-    """A receipt's detail with money in major units; amounts of no known currency are marked."""
-    shown = _MINOR.sub(lambda found: show_amount(Amount(int(found[1]), found[2])), detail)
-    shown = _CENTS.sub(lambda found: f"{_dollars(found[1])} of {_dollars(found[2])}", shown)
-    is_bare = not _MINOR.search(detail) and _WITHOUT_UNIT.fullmatch(detail)
-    return f"{shown} (in minor units)" if is_bare else shown
+def readable(detail: str, units: Mapping[str, str] | None = None, subject: str = "") -> str:
+    """A receipt's detail with amounts in major units, or marked if their unit is unknown. ``units``
+    gives the unit of each series, and ``subject`` is the asset that the transaction is about."""
+    found = next(filter(None, (pattern.fullmatch(detail) for pattern in _DETAILS)), None)
+    if found is None:
+        return detail
+    asset = found.groupdict().get("asset", subject).replace("US cents", USD)
+    unit, groups = (units or {}).get(asset, ""), found.re.groupindex
+    if not unit and asset not in CURRENCIES:
+        return f"{detail} (in minor units)"
+    for group in range(found.re.groups, 0, -1):
+        if group != groups.get("asset"):
+            text = "" if group == groups.get("named") else amount(int(found[group]), asset, unit)
+            detail = detail[: found.start(group)] + text + detail[found.end(group) :]
+    return detail
 
 
-def _dollars(cents: str) -> str:
-    return show_amount(Amount(int(cents), "USD"))
+class Refusals:
+    """Shows the details of a run's refusals, in the units of its series."""
+
+    def __init__(self, scenario: Scenario, plan: Iterable[Submission]) -> None:
+        spec = merged(scenario)
+        home = home_currency(spec)
+        self._units: Final = {
+            it.id: OUNCES if it.metal else series_currency(it, home) for it in spec.series
+        }
+        self._auctioned: Final[dict[str, str]] = {}
+        self._traded: Final[dict[str, str]] = {}
+        for submission in plan:
+            if submission.type in ("SERIES_DEFINE", "AUCTION_OPEN", "DVP_PROPOSE"):
+                self._learn(_body(submission))
+
+    def _learn(self, body: Body | None) -> None:
+        if isinstance(body, SeriesDefine):
+            self._units.setdefault(body.id, unit_of(body))
+        elif isinstance(body, AuctionOpen):
+            self._auctioned.setdefault(body.id, body.series)
+        elif isinstance(body, DvpPropose):
+            self._traded.setdefault(body.id, body.delivery.amount.asset)
+
+    def readable(self, detail: str, submission: Submission) -> str:
+        """The ``detail`` with which the ledger refused ``submission``, in major units."""
+        body = _body(submission)
+        money = body.delivery.amount if isinstance(body, DvpPropose) else getattr(body, "amount", 0)
+        subject = (
+            (money.asset if isinstance(money, Money) else getattr(body, "series", ""))
+            or self._auctioned.get(getattr(body, "auction", ""))
+            or self._traded.get(getattr(body, "id", ""), "")
+        )
+        return readable(detail, self._units, subject)
+
+
+def _body(submission: Submission) -> Body | None:
+    transaction = decode(submission.operation)
+    return transaction.body if transaction else None

@@ -10,6 +10,7 @@ backing (docs/reference/ledger.md, "Auctions").
 from __future__ import annotations
 
 from collections import Counter
+from decimal import Decimal
 from fractions import Fraction
 from math import ceil
 from typing import Final
@@ -22,6 +23,7 @@ from chainsim.checks.money.books import Auction, Books, Entry
 from chainsim.checks.money.step import AUCTIONS, MoneyProperty, Objection, Objections, Rule, Step
 from nodes.ledger.transactions import AuctionAllot, AuctionClose, AuctionSettle
 from nodes.ledger.versions import RULES_V2
+from scenarios.units import Amount
 
 PRICE_TOLERANCE_E4: Final = 0.501
 """Half a unit for the ledger's rounding of a price, and a margin for floating point."""
@@ -66,7 +68,8 @@ def _close(step: Step, body: AuctionClose) -> Objections:
     better, marginal = _split(auction, body.cutoff_e4)
     yield from eligibility.whole_units(step.books, auction.security.terms.id, body.amount)
     if body.amount > auction.target:
-        yield Objection(AUCTIONS, f"accepts more than the target of {auction.target}")
+        target = step.books.shown(auction.target, auction.security.terms.id)
+        yield Objection(AUCTIONS, f"accepts more than the target of {target}")
     if body.amount and not _demand(better) <= body.amount <= _demand(better + marginal):
         yield Objection(AUCTIONS, "the amount doesn't fit the bids at this cut-off")
     if body.amount and by_yield(auction) and not is_valid_yield(auction, body.cutoff_e4):
@@ -134,15 +137,17 @@ def _allot(step: Step, body: AuctionAllot) -> Objections:
     auction.status = "allotted"
     for entry in entries.values():
         entry.allotted = shares.get(entry.number, 0)
-    step.results.update({f"bid.{number}": share for number, share in shares.items()})
-    step.results["unsold"] = auction.amount - competitive.total()
+    for number, share in shares.items():
+        step.results[f"bid.{number}"] = Amount(share, security.terms.id)
+    step.results["unsold"] = Amount(auction.amount - competitive.total(), security.terms.id)
     if sets_rental:
         security.terms = replace(security.terms, coupon_e4=auction.cutoff_e4)
     if others and terms.term(security.terms, "pricing") == "multiple":
         auction.average_e4 = int(dict(step.receipt.data).get("ncb_price_e4", 0))
         price = _average_price(auction, competitive)
         if abs(auction.average_e4 - price) > PRICE_TOLERANCE_E4:
-            what = f"non-competitive bids pay {auction.average_e4}, and {round(price)} is right"
+            given, exact = (Decimal(it).scaleb(-4) for it in (auction.average_e4, round(price)))
+            what = f"non-competitive bids pay {given} per 100, and {exact} is right"
             yield Objection(AUCTIONS, what)
 
 
@@ -185,12 +190,11 @@ def _settle(step: Step, body: AuctionSettle) -> Objections:
             continue
         step.pay(payer, series.issuer_account, series.currency, cost)
         step.post(buyer, series.id, face)
-        step.results[f"bid.{entry.number}"] = cost
+        step.results[f"bid.{entry.number}"] = Amount(cost, series.currency)
         yield from coupon_books.owe_since(step, security, auction.due, buyer, face)
         issued, paid = issued + face, paid + cost
-    step.results.update(
-        settled=issued, paid=paid, fx_e4=books.fixing(books.rate_name(series.currency))
-    )
+    step.results.update(settled=Amount(issued, series.id), paid=Amount(paid, series.currency))
+    step.results["fx_e4"] = books.fixing(books.rate_name(series.currency))
     yield from programme_cap.fits(step, issued, len(auction.entries))
 
 

@@ -49,6 +49,7 @@ from nodes.block import Block
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import CYCLE_TYPES, DVP_EXPIRE, SYSTEM_INDEX, Receipt
 from nodes.ledger.transactions import Evidence, RulesUpgrade, Transaction, decode, decode_under
+from scenarios.units import Amount
 
 RULES: Final = {
     body: (check, rule)
@@ -252,8 +253,8 @@ def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Ob
             continue
         account, asset, partition = key
         right = step.expected.get(key, 0)
-        what = f"posts {right + excess[key]} {asset} to the {partition} balance of {account}"
-        what += f", and {right} is right"
+        what = f"posts {step.books.shown(right + excess[key], asset)} to the {partition} balance"
+        what += f" of {account}, and {step.books.shown(right, asset)} is right"
         found.setdefault((check, category), what)
         if partition == "frozen" and check != RESTRAINTS:
             found.setdefault((RESTRAINTS, ""), what)
@@ -267,5 +268,11 @@ def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Ob
 def _wrong_results(step: Step, check: str) -> Objections:
     reported = dict(step.receipt.data)
     for name, right in step.results.items():
-        if reported.get(name) != str(right):
-            yield Objection(check, f"reports {name} as {reported.get(name)}, and {right} is right")
+        found = reported.get(name, "nothing")
+        if found != str(right.minor if isinstance(right, Amount) else right):
+            wanted = (
+                step.books.shown(right.minor, right.asset) if isinstance(right, Amount) else right
+            )
+            if isinstance(right, Amount) and found.isdecimal():
+                found = step.books.shown(int(found), right.asset)
+            yield Objection(check, f"reports {name} as {found}, and {wanted} is right")

@@ -18,6 +18,7 @@ from sortedcontainers import SortedDict, SortedSet
 from chainsim.checks.context import BalanceKey
 from chainsim.checks.money import terms
 from chainsim.checks.results import Numbers
+from chainsim.text import amounts
 from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
 from nodes.ledger.receipts import Receipt
@@ -297,6 +298,11 @@ class Books:
         if id_ not in self.securities:
             raise Unknown(f"there is no series {id_}")
         return self.securities[id_]
+
+    def shown(self, minor: int, asset: str) -> str:
+        """An amount of cash or of a series in major units, for findings."""
+        security = self.securities.get(asset)
+        return amounts.amount(minor, asset, amounts.unit_of(security.terms) if security else "")
 
     def day(self, offset: int = 0) -> date:
         """The business date, moved by ``offset`` business days."""

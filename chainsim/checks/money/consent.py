@@ -92,7 +92,8 @@ def _may_issue(step: Step, token: str, minted: int) -> Objections:
         if not limit or step.sender in books.barred:
             yield Objection(AUTHORITY, f"{step.sender} is no authorised issuer of {token}")
         elif minted and minted > limit - books.supply[token]:
-            yield Objection(AUTHORITY, f"mints {token} beyond the issuer's limit of {limit}")
+            what = f"mints beyond the issuer's limit of {books.shown(limit, token)}"
+            yield Objection(AUTHORITY, what)
 
 
 def _authorise(step: Step, body: MinterAuthorise) -> Objections:

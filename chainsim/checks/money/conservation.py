@@ -59,17 +59,20 @@ class Conservation(ChainProperty):
         for posting in receipt.postings if has_dipped else ():
             key = (posting.account, posting.asset, posting.partition)
             if self._balances.get(key, 0) < 0:
-                self._wrong(record, receipt, f"overdraws {'/'.join(key)} to {self._balances[key]}")
+                left = self.shown(self._balances[key], posting.asset)
+                self._wrong(record, receipt, f"overdraws {'/'.join(key)} to {left}")
         minted: dict[str, int] = {}
         for asset, amount in receipt.minted:
             minted[asset] = minted.get(asset, 0) + amount
         for asset in {**sums, **minted}:
             moved, made = sums.get(asset, 0), minted.get(asset, 0)
             if moved != made:
-                self._wrong(record, receipt, f"posts {moved} of {asset} but minted {made}")
+                what = f"posts {self.shown(moved, asset)} but minted {self.shown(made, asset)}"
+                self._wrong(record, receipt, what)
             self._supply[asset] = self._supply.get(asset, 0) + made
             if self._supply[asset] < 0:
-                self._wrong(record, receipt, f"leaves a supply of {self._supply[asset]} {asset}")
+                left = self.shown(self._supply[asset], asset)
+                self._wrong(record, receipt, f"leaves a supply of {left}")
 
     def _wrong(self, record: Executed, receipt: Receipt, what: str) -> None:
         self.fail_at(record, f"{label(receipt)} {what}")
@@ -94,8 +97,9 @@ class Conservation(ChainProperty):
         wrong = [key for key in chain(rebuilt, held) if held.get(key, 0) != rebuilt.get(key, 0)]
         if wrong:
             key = min(wrong)
-            what = f"holds {held.get(key, 0)} in {'/'.join(key)}, but its postings sum to "
-            self.fail(at_us, node, ledger.height, f"{what}{rebuilt.get(key, 0)}")
+            found, right = (self.shown(it.get(key, 0), key[1]) for it in (held, rebuilt))
+            what = f"holds {found} in {'/'.join(key)}, but its postings sum to {right}"
+            self.fail(at_us, node, ledger.height, what)
 
     def _balances_at(self, height: Sequence) -> dict[BalanceKey, int]:
         balances = self._balances if height == self._height else dict(self._balances)

@@ -27,17 +27,18 @@ class Coupons(MoneyProperty):
         body = step.body
         if not isinstance(body, CouponPay) or body.series not in self.books.securities:
             return
-        issuer = self.books.securities[body.series].terms.issuer_account
+        series = self.books.securities[body.series].terms
         credited, debit = Counter[str](), 0
         for posting in step.receipt.postings:
             if posting.delta > 0:
                 credited[posting.account] += posting.delta
-            elif (posting.account, posting.partition) == (issuer, "free"):
+            elif (posting.account, posting.partition) == (series.issuer_account, "free"):
                 debit -= posting.delta
             else:
-                yield f"took {-posting.delta} from {posting.account}"
+                yield f"took {self.shown(-posting.delta, posting.asset)} from {posting.account}"
         if debit != credited.total():
-            yield f"debits the issuer by {debit} and pays {credited.total()}"
+            taken, given = (self.shown(it, series.currency) for it in (debit, credited.total()))
+            yield f"debits the issuer by {taken} and pays {given}"
         paid = self._paid.setdefault((body.series, body.number), set())
         for account in sorted(paid.intersection(credited)):
             yield f"coupon {body.number} of {body.series} pays {account} again"

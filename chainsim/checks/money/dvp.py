@@ -56,8 +56,9 @@ class DeliveryVersusPayment(MoneyProperty):
             held = {key[:2]: it for key, it in ledger.balances.items() if key[2] == "reserved"}
             for key in sorted({*held, *expected}):
                 if held.get(key, 0) != expected[key]:
-                    what = f"ends with {held.get(key, 0)} of {key[1]} reserved in {key[0]}, but "
-                    what += f"live instructions hold {expected[key]}: stranded"
+                    found, right = (self.shown(it.get(key, 0), key[1]) for it in (held, expected))
+                    what = f"ends with {found} reserved in {key[0]}, but "
+                    what += f"live instructions hold {right}: stranded"
                     self.fail(end.at_us, node, ledger.height, what, STRANDED)
 
     def empty(self) -> str:
@@ -138,8 +139,8 @@ def _accept(step: Step, body: DvpAccept) -> Objections:
     for leg in trade.legs:
         source, asset, amount = books.account(leg.source), leg.amount.asset, leg.amount.amount
         if step.sender != trade.counterparty and source.owner != trade.proposer:
-            what = f"reserves {amount} {asset} in {source.id} without the consent of {source.owner}"
-            yield Objection(CONSENT, what)
+            what = f"reserves {books.shown(amount, asset)} in {source.id}"
+            yield Objection(CONSENT, f"{what} without the consent of {source.owner}")
     yield from reserve(step, trade)
 
 
@@ -187,7 +188,7 @@ def deliver(step: Step, trade: Trade) -> Objections:
         asset, amount = leg.amount.asset, leg.amount.amount
         if books.is_frozen(leg.source):
             source = f"{leg.source}, which is {books.describe_freeze(leg.source)}"
-            yield Objection(RESTRAINTS, f"settles {amount} {asset} out of {source}")
+            yield Objection(RESTRAINTS, f"settles {books.shown(amount, asset)} out of {source}")
         owners = books.account(leg.source).owner, books.account(leg.target).owner
         yield from eligibility.may_transfer(step, asset, amount, *owners)
         step.post(leg.source, asset, -amount, "reserved")

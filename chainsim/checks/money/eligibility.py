@@ -73,14 +73,13 @@ def may_spend(step: Step, check: str, account: str, asset: str, amount: int) -> 
     if step.books.is_frozen(account):
         frozen = step.books.describe_freeze(account)
         if amount:
-            yield Objection(
-                RESTRAINTS, f"takes {amount} {asset} out of {account}, which is {frozen}"
-            )
+            what = f"takes {step.books.shown(amount, asset)} out of {account}"
+            yield Objection(RESTRAINTS, f"{what}, which is {frozen}")
         else:
             what = f"must be refused while the paying account {account} is {frozen}"
             yield Objection(RESTRAINTS, f"{what}, even though 0 {asset} is due")
     if step.balance(account, asset) < amount:
-        yield Objection(check, f"{account} doesn't have {amount} {asset} free")
+        yield Objection(check, f"{account} doesn't have {step.books.shown(amount, asset)} free")
 
 
 def whole_units(books: Books, asset: str, amount: int) -> Objections:
@@ -88,7 +87,8 @@ def whole_units(books: Books, asset: str, amount: int) -> Objections:
     if asset in books.securities:
         unit = books.securities[asset].terms.denomination
         if amount % unit:
-            yield Objection(SECURITIES, f"{amount} {asset} is no multiple of {unit}")
+            what = f"{books.shown(amount, asset)} is no multiple of {books.shown(unit, asset)}"
+            yield Objection(SECURITIES, what)
 
 
 def may_hold(step: Step, series: Series, owner: str, amount: int) -> Objections:
@@ -102,7 +102,8 @@ def may_hold(step: Step, series: Series, owner: str, amount: int) -> Objections:
     if rules.max_balance:
         total = amount + sum(step.held(id_, series.id) for id_ in books.accounts_of[owner])
         if total > rules.max_balance:
-            yield Objection(ELIGIBILITY, f"{owner} holds {total} {series.id}, above the limit")
+            what = f"{owner} holds {books.shown(total, series.id)}, above the limit"
+            yield Objection(ELIGIBILITY, what)
 
 
 def may_transfer(
@@ -128,7 +129,8 @@ def may_transfer(
         approvals = _valid_claims(books, seller, "approval", asset)
         fitting = [it for it in approvals if it.amount >= amount and (it.buyer or buyer) == buyer]
         if not fitting:
-            yield Objection(ELIGIBILITY, f"{seller} has no approval to send {amount} to {buyer}")
+            what = f"{seller} has no approval to send {books.shown(amount, asset)} to {buyer}"
+            yield Objection(ELIGIBILITY, what)
         elif final and step.succeeded:
             narrowest = min(fitting, key=lambda it: (not it.buyer, it.amount))
             books.claims[seller, "approval", asset].remove(narrowest)

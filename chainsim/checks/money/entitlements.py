@@ -27,6 +27,7 @@ from chainsim.checks.money.step import (
 )
 from nodes.ledger.terms import Fixing
 from nodes.ledger.transactions import CouponDeclare, CouponPay, RateFixing
+from scenarios.units import Amount
 
 EARLY: Final = "early"
 AMOUNT: Final = "amount"
@@ -85,7 +86,8 @@ def _declare(step: Step, body: CouponDeclare) -> Objections:
         if coupon.declared:
             yield Objection(COUPONS, "the coupon is declared already")
         amounts = [amount for _, amount in coupon_books.unpaid(step.books, security, coupon)]
-        step.results.update(total=sum(amounts), holders=len(amounts), record_date=coupon.recorded)
+        total = Amount(sum(amounts), security.terms.currency)
+        step.results.update(total=total, holders=len(amounts), record_date=coupon.recorded)
         coupon.declared |= step.succeeded
 
 
@@ -109,7 +111,7 @@ def _pay(step: Step, body: CouponPay) -> Objections:
         if orders := coupon.orders.get(account):
             coupon_books.credit_frozen(step, account, currency, frozen, orders)
         step.post(account, currency, amount - frozen)
-    step.results["paid"] = total
+    step.results["paid"] = Amount(total, currency)
     if step.succeeded:
         coupon.is_over = next(unpaid, None) is None
         coupon.last = page[-1][0] if page else coupon.last

@@ -29,6 +29,7 @@ from chainsim.checks.money.step import (
 )
 from nodes.ledger.records import MAX_SUPPLY
 from nodes.ledger.transactions import OfferClose, OfferOpen, OfferSettle, Subscribe, Tender
+from scenarios.units import Amount
 
 
 class Offers(MoneyProperty):
@@ -128,7 +129,7 @@ def _close(step: Step, body: OfferClose) -> Objections:
     offer = _offer(step.books, body.offer)
     if offer.status != "OPEN" and not (body.cancel and offer.status == "CLOSED"):
         yield Objection(OFFERS, f"the offer is {offer.status}")
-    step.results["demand"] = offer.demand
+    step.results["demand"] = Amount(offer.demand, offer.security.terms.id)
     if step.succeeded:
         offer.status = "CANCELLED" if body.cancel else "CLOSED"
         offer.was_closed |= not body.cancel
@@ -214,7 +215,8 @@ def _settle(step: Step, body: OfferSettle) -> Objections:
     if step.succeeded:
         offer.served += sum(offer.orders.pop(source).face for source in page)
         offer.status = offer.status if offer.orders else "SETTLED"
-    step.results.update(orders=len(page), settled=settled, paid=paid, status=offer.status)
+    step.results.update(orders=len(page), status=offer.status)
+    step.results.update(settled=Amount(settled, series.id), paid=Amount(paid, series.currency))
 
 
 def withdraw(step: Step, account: str, asset: str, wanted: int) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from fractions import Fraction
 
 from chainsim.checks.context import CheckContext
+from chainsim.checks.money.books import Books
 from chainsim.checks.money.step import (
     PROGRAMME_CAP,
     UNDECIDED,
@@ -20,6 +21,7 @@ from chainsim.checks.money.step import (
     Objections,
     Step,
 )
+from chainsim.text.amounts import amount
 
 
 class ProgrammeCap(MoneyProperty):
@@ -35,9 +37,9 @@ class ProgrammeCap(MoneyProperty):
         return "" if self._highest or self.books.cents else "nothing counts towards a programme"
 
     def held(self) -> str:
-        dollars = int(max(self._highest, self.books.programme_cents)) // 100
-        cap = self.books.policies.programme_cap_cents // 100
-        return f"at most USD {dollars:,} outstanding, the cap is {cap:,}"
+        highest = _dollars(max(self._highest, self.books.programme_cents))
+        cap = _dollars(self.books.policies.programme_cap_cents)
+        return f"at most {highest} outstanding, the cap is {cap}"
 
     def on_postings(self, step: Step) -> Iterator[str]:
         books = self.books
@@ -52,8 +54,8 @@ class ProgrammeCap(MoneyProperty):
         for asset, moved in changes.items():
             self._move(step, asset, moved)
         counted = dict(step.receipt.data).get("programme_cents")
-        if counted is not None and abs(int(counted) - books.programme_cents) > books.roundings:
-            yield f"counts {counted} US cents, but {int(books.programme_cents)} are outstanding"
+        if counted is not None:
+            yield from miscounted(books, int(counted))
 
     def _move(self, step: Step, asset: str, moved: Counter[str]) -> None:
         """Track the US-cent issue value of each account's securities through an issue or move."""
@@ -74,6 +76,16 @@ class ProgrammeCap(MoneyProperty):
             books.programme_cents += value
 
 
+def _dollars(cents: Fraction | int) -> str:
+    return amount(int(cents), "USD")
+
+
+def miscounted(books: Books, cents: int) -> Iterator[str]:
+    """Describe the ledger's count of the programme if rounding can't explain its error."""
+    if abs(cents - books.programme_cents) > books.roundings:
+        yield f"counts {_dollars(cents)}, but {_dollars(books.programme_cents)} are outstanding"
+
+
 def fits(step: Step, quantity: int, issues: int) -> Objections:
     """Report a violation if issuing ``quantity`` more would raise the US dollar value of the
     issuance programme's outstanding securities above its cap."""
@@ -83,7 +95,7 @@ def fits(step: Step, quantity: int, issues: int) -> Objections:
         books.policies.programme_cap_cents,
     )
     if quantity and cents > cap:
-        what = f"leaves {int(cents)} US cents outstanding, the programme's cap is {cap}"
+        what = f"leaves {_dollars(cents)} outstanding, the programme's cap is {_dollars(cap)}"
         yield Objection(PROGRAMME_CAP, what)
     elif cents + books.roundings + issues > cap:
         yield UNDECIDED

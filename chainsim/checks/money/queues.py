@@ -35,6 +35,7 @@ from nodes.ledger.receipts import (
     Receipt,
 )
 from nodes.ledger.transactions import DvpMatch, PaymentCancel, PaymentQueue
+from scenarios.units import Amount
 
 MAX_WAITING: Final = 10_000
 MAX_WAITING_PER_PARTY: Final = 1_000
@@ -68,7 +69,7 @@ def _restraints(books: Books, order: PaymentQueue) -> Objections:
     yield from eligibility.may_receive(books, target)
     yield from _licensed(books, source.owner)
     if books.is_frozen(source.id):
-        what = f"pays {order.amount.amount} {order.amount.asset} out of {source.id}"
+        what = f"pays {books.shown(order.amount.amount, order.amount.asset)} out of {source.id}"
         yield Objection(RESTRAINTS, f"{what}, which is {books.describe_freeze(source.id)}")
 
 
@@ -112,7 +113,8 @@ def _remove(step: Step, id_: str) -> QueuedPayment:
     payment = books.payments[id_]
     order, queued_us = payment.order, books.now_us - payment.since_us
     step.results.update(payment=id_, source=order.source, target=order.target)
-    step.results.update(asset=order.amount.asset, amount=order.amount.amount, queued_us=queued_us)
+    amount = Amount(order.amount.amount, order.amount.asset)
+    step.results.update(asset=amount.asset, amount=amount, queued_us=queued_us)
     if step.succeeded:
         del books.payments[id_]
         books.waiting[payment.payer] -= 1

@@ -58,23 +58,23 @@ class Restraints(MoneyProperty):
             if posting.partition == "frozen" and posting.delta < 0:
                 books.counts["unfrozen"] += 1
                 if type_name not in UNFREEZES or redeemed not in (None, asset):
-                    yield f"takes {-posting.delta} {asset} that is frozen in {account}"
+                    yield f"takes {books.shown(-posting.delta, asset)} that is frozen in {account}"
         for (account, asset), change in changes.items():
             ordered = type_name in TAKES_OUT and redeemed in (None, asset)
             if change < 0 and not ordered and books.is_frozen(account):
                 frozen = books.describe_freeze(account)
-                yield f"takes {-change} {asset} out of {account}, which is {frozen}"
+                yield f"takes {books.shown(-change, asset)} out of {account}, which is {frozen}"
             known = books.accounts.get(account)
             if known is None or not change:
                 continue
             if known.owner in books.barred and type_name not in OUTSIDE_THE_MARKET:
-                yield f"moves {change} {asset} in {account}, whose owner is barred"
+                yield f"moves {books.shown(change, asset)} in {account}, whose owner is barred"
             firm = books.parties.get(known.custodian)
             if change > 0 and firm is not None and firm.role == "vasp":
                 books.counts["inflows"] += 1
                 if not self._may_take_in(firm.licence, type_name):
                     where = f"{account} at {firm.id}, which is {firm.licence}"
-                    yield f"brings {change} {asset} to {where}"
+                    yield f"brings {books.shown(change, asset)} to {where}"
 
     def _may_take_in(self, licence: str, type_name: str) -> bool:
         policies = self.books.policies
@@ -106,7 +106,7 @@ def _reach(step: Step, account: str, asset: str, amount: int, frozen: int = 0) -
             dvp.release(step, trade)
     offers.withdraw(step, account, asset, amount - frozen)
     if step.balance(account, asset) + frozen < amount:
-        yield Objection(RESTRAINTS, f"{account} doesn't have {amount} {asset}")
+        yield Objection(RESTRAINTS, f"{account} doesn't have {step.books.shown(amount, asset)}")
     yield from eligibility.whole_units(step.books, asset, amount)
 
 
@@ -134,7 +134,8 @@ def _unfreeze(step: Step, body: UnfreezeOrder) -> Objections:
         asset, amount = body.amount.asset, body.amount.amount
         frozen = books.orders.get((body.account, asset), {}).get(order, 0)
         if amount > frozen:
-            yield Objection(RESTRAINTS, f"frees {amount} {asset}, but its order froze {frozen}")
+            freed, ordered = books.shown(amount, asset), books.shown(frozen, asset)
+            yield Objection(RESTRAINTS, f"frees {freed}, but its order froze {ordered}")
         yield from eligibility.whole_units(books, asset, amount)
         step.shift(body.account, asset, amount, "frozen", "free")
         if step.succeeded:

@@ -39,6 +39,7 @@ from nodes.ledger.transactions import (
     VaultAttest,
 )
 from nodes.ledger.versions import RULES_V1
+from scenarios.units import Amount
 
 
 class Securities(MoneyProperty):
@@ -57,7 +58,7 @@ class Securities(MoneyProperty):
             if security := books.securities.get(asset):
                 supply = books.supply[asset]
                 if security.redeemed and supply:
-                    yield f"leaves {supply} of {asset}, which is redeemed"
+                    yield f"leaves {books.shown(supply, asset)}, which is redeemed"
                 yield from (it.what for it in backed(books, security, supply))
 
     def empty(self) -> str:
@@ -73,7 +74,8 @@ def backed(books: Books, security: Security, supply: int) -> Objections:
     series = security.terms
     backing = security.metal if series.metal else books.asset_values.get(series.underlying, 0)
     if (series.metal or series.underlying) and supply > backing:
-        yield Objection(SECURITIES, f"leaves {supply} of {series.id}, backed by {backing}")
+        left, cover = books.shown(supply, series.id), books.shown(backing, series.id)
+        yield Objection(SECURITIES, f"leaves {left}, but there is backing for {cover}")
 
 
 def may_issue(step: Step, security: Security, id_: str, amount: int, issued: int) -> Objections:
@@ -85,7 +87,8 @@ def may_issue(step: Step, security: Security, id_: str, amount: int, issued: int
     yield from eligibility.may_hold(step, series, account.owner, amount)
     yield from backed(books, security, supply)
     if 0 < series.rules.supply_limit < supply:
-        yield Objection(SECURITIES, f"leaves {supply} of {series.id}, above its supply limit")
+        what = f"leaves {books.shown(supply, series.id)}, above its supply limit"
+        yield Objection(SECURITIES, what)
 
 
 def _register_asset(step: Step, body: AssetRegister) -> Objections:
@@ -145,7 +148,7 @@ def _redeem(step: Step, body: Redeem) -> Objections:
     if not step.succeeded:
         return
     step.post(issuer, series.currency, -total)
-    step.results["paid"] = total
+    step.results["paid"] = Amount(total, series.currency)
     for account in page:
         _convert(step, security, account)
     for trade in [trade for trade in books.trades.values() if trade.series == series.id]:
@@ -227,7 +230,7 @@ def _withdraw_metal(step: Step, body: CommodityRedeem) -> Objections:
     step.post(body.account, body.series, -body.amount)
     if step.succeeded:
         security.metal -= body.amount
-        step.results["fine_units"] = security.metal
+        step.results["fine_units"] = Amount(security.metal, body.series)
 
 
 def in_its_units(step: Step, units: tuple[str, ...]) -> Objections:

@@ -75,7 +75,7 @@ class Step:
         self.judged_by = ""
         """The property that wrong postings violate, if it isn't that of the rule."""
         self.results: Final[dict[str, object]] = {}
-        """Entries that the receipt's data must have."""
+        """Entries that the receipt's data must have; money is an ``Amount``."""
         self.unit_cents: Fraction | int = 0
         """The value in US cents of one minor unit that the transaction issues."""
 

@@ -14,6 +14,7 @@ from typing import Any, Final, TypeAlias
 from msgspec.structs import astuple
 
 from chainsim.checks.money.books import FOREIGN, Books
+from chainsim.checks.money.programme_cap import miscounted
 from nodes.ledger.records import Stopped
 
 Key: TypeAlias = tuple[str, ...]
@@ -77,10 +78,10 @@ def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
                 wrong[key] = fact
     for key in sorted(key for key, fact in wrong.items() if stored.get(key) != fact):
         found, right = stored.get(key, "nothing"), "nothing" if wrong[key] is None else wrong[key]
-        yield f"stores {found} as {' '.join(key)}, but the chain gives {right}"
+        raw = "" if key[0] in _PRESENCE else " (raw records: amounts are in minor units)"
+        yield f"stores {found} as {' '.join(key)}, but the chain gives {right}{raw}"
     counted = entries[("programme",)].locked_cents if ("programme",) in entries else 0
-    if abs(counted - books.programme_cents) > books.roundings:
-        yield f"counts {counted} US cents, but {int(books.programme_cents)} are outstanding"
+    yield from miscounted(books, counted)
 
 
 def _of_parties(books: Books) -> Iterator[tuple[Key, object]]:

@@ -64,9 +64,14 @@ class LightObservers(Check):
         )
         if held == record.amounts:
             return ""
-        believed = ", ".join(str(amount) for amount in record.amounts)
-        true = ", ".join(str(amount) for amount in held)
-        return f"accepted that {record.account} holds {believed} {record.asset}; it is {true}"
+        believed, true = (
+            ", ".join(
+                f"{self.shown(amount, record.asset)} {partition}"
+                for amount, partition in zip(amounts, PARTITIONS, strict=False)
+            )
+            for amounts in (record.amounts, held)
+        )
+        return f"accepted that {record.account} holds {believed}; it is {true}"
 
     def _block_problem(self, record: Proven) -> str:
         header = self._headers.get(record.sequence)

@@ -88,9 +88,9 @@ def out_of_the_freeze(postings: list[Posting]) -> list[Posting]:
 @pytest.mark.parametrize(
     ("check", "change", "message"),
     [
-        ("entitlements", one_paisa_more, "245000001 PKR to the free balance of exchange-a/main"),
-        ("entitlements", one_left_out, "of exchange-b/main, and 105000000 is right"),
-        ("entitlements", out_of_the_freeze, "frozen balance of exchange-a/main, and 0 is right"),
+        ("entitlements", one_paisa_more, "2,450,000.01 PKR to the free balance of exchange-a/main"),
+        ("entitlements", one_left_out, "of exchange-b/main, and 1,050,000.00 PKR is right"),
+        ("entitlements", out_of_the_freeze, "frozen balance of exchange-a/main, and 0.00 PKR is"),
         ("coupons", one_again, "pays dealer-1/main again"),
         ("coupons", wrong_payer, "took"),
     ],

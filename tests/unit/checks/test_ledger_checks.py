@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import base
+from chainsim.checks import CheckSuite, base
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import may_spend
 from chainsim.checks.money.step import Step
@@ -20,6 +20,7 @@ from nodes.ledger.receipts import Posting, Receipt
 from nodes.ledger.records import Licence
 from nodes.ledger.transactions import body_of
 from tests.unit.checks.ledger_story import TracedDesk, changed, with_postings
+from tests.unit.checks.story import hear
 from tests.unit.ledger.samples import (
     ALL,
     Sample,
@@ -244,7 +245,9 @@ class TestProgrammeCap:
         assert desk.violations() == {}
         wrong = (("programme_cents", str(counted + 10)),)
         desk.falsify("REDEEM", lambda receipt: changed(receipt, data=wrong))
-        assert f"counts {counted + 10} US cents" in desk.verdict("programme-cap").detail
+        assert (
+            "counts 1,343,750.10 USD, but 1,343,750.00 USD" in desk.verdict("programme-cap").detail
+        )
 
 
 class TestRestraints:
@@ -272,7 +275,7 @@ class TestRestraints:
         with swapped((compliance, "check_not_frozen", lambda act, account: None)):
             desk.ok("ali", "TRANSFER", **pay)
         detail = desk.verdict("restraints").detail
-        assert 'takes 5 PKR out of ali/main, which is frozen by order "court 8" of pvara' in detail
+        assert '0.05 PKR out of ali/main, which is frozen by order "court 8" of pvara' in detail
         assert ("against its owner ali" in detail) == ("party" in what)
         assert "court 7" not in detail
 
@@ -426,7 +429,7 @@ class TestRedeemedTrades:
         desk = self._redeemed()
         free = lambda ps: [replace(p, partition="free") if p.delta > 0 else p for p in ps]  # noqa: E731
         desk.falsify("REDEEM", with_postings(free))
-        assert "posts 0 PKR to the reserved balance" in desk.verdict(self.CHECK).detail
+        assert "posts 0.00 PKR to the reserved balance" in desk.verdict(self.CHECK).detail
 
 
 class TestSecurities:
@@ -434,25 +437,37 @@ class TestSecurities:
         desk = traced(settle_auction)
         half = lambda p: [*p[:-1], replace(p[-1], delta=p[-1].delta - 1)]  # noqa: E731
         desk.falsify("AUCTION_SETTLE", with_postings(half))
-        assert any("no multiple of 10000000" in f.what for f in desk.verdict("securities").findings)
+        findings = desk.verdict("securities").findings
+        assert any("no multiple of 100,000.00 PKR of " in f.what for f in findings)
 
     def test_supply_left_after_redemption_is_detected(self) -> None:
         desk = traced(dict(ALL)["REDEEM"])
         desk.falsify("REDEEM", lambda r: changed(r, minted=(("mtb-364", 500_000),)))
         assert any("which is redeemed" in f.what for f in desk.verdict("securities").findings)
+        suite = CheckSuite(desk.context(None), ["conservation", "securities"])
+        hear(suite, desk.trace)
+        assert "minted 5,000.00 PKR of mtb-364" in suite.so_far()[0].detail
+
+    def test_a_wrongly_reported_payment_is_shown_in_major_units(self) -> None:
+        desk = traced(dict(ALL)["REDEEM"])
+        desk.falsify(
+            "REDEEM", lambda r: changed(r, data=tuple((dict(r.data) | {"paid": "150"}).items()))
+        )
+        assert "reports paid as 1.50 PKR, and " in desk.verdict("securities").detail
 
     def test_minting_more_metal_than_attested_is_detected(self) -> None:
         desk = traced(dict(ALL)["COMMODITY_MINT"])
         desk.falsify("COMMODITY_MINT", lambda r: changed(r, minted=(("gold", 800_001),)))
         assert any(
-            "leaves 800001 of gold, backed by 800000" in f.what
+            "leaves 800.001 fine ounces of gold, but there is backing for 800.000 " in f.what
             for f in desk.verdict("securities").findings
         )
 
     def test_withdrawn_metal_no_longer_counts_as_backing(self) -> None:
         desk = traced(dict(ALL)["COMMODITY_REDEEM"])
         desk.falsify("COMMODITY_REDEEM", lambda r: changed(r, minted=(("gold", 200_001),)))
-        assert any("backed by 700000" in f.what for f in desk.verdict("securities").findings)
+        findings = desk.verdict("securities").findings
+        assert any("backing for 700.000 fine ounces of " in f.what for f in findings)
 
 
 class TestReplay:

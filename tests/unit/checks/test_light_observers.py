@@ -75,10 +75,10 @@ WRONG: list[tuple[str, int, dict[str, Any]]] = [
     ("which no honest validator made", 1, {"digest": b"e" * 32}),
     ("which no honest validator made", 1, {"sequence": 2}),
     ("is of bob/cash", 1, {"account": "bob/cash"}),
-    ("holds 91, 0, 0 PKR; it is 90, 0, 0", 3, {"amounts": (91, 0, 0)}),
-    ("holds 90, 0, 0 PKR; it is 70, 0, 0", 3, {"sequence": 2}),
-    ("holds 70, 0, 0 USD; it is 0, 0, 0", 4, {"asset": "USD"}),
-    ("holds 0, 0, 70 PKR", 4, {"amounts": (0, 0, 70)}),
+    ("holds 0.91 PKR free, 0.00 PKR reserved, 0.00 PKR frozen;", 3, {"amounts": (91, 0, 0)}),
+    ("; it is 0.70 PKR free", 3, {"sequence": 2}),
+    ("holds 0.70 USD free", 4, {"asset": "USD"}),
+    ("0.70 PKR frozen; it is 0.70 PKR free", 4, {"amounts": (0, 0, 70)}),
 ]
 
 

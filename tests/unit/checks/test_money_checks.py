@@ -123,13 +123,13 @@ def test_a_mint_and_a_settled_dvp_pass() -> None:
     ("act", "message"),
     [
         (MINT, ""),
-        (Act("alice", 1, MINT.body, postings=MINT.postings), "posts 50 of PKR but minted 0"),
-        (Act("alice", 1, MINT.body, minted=MINT.minted), "posts 0 of PKR but minted 50"),
+        (Act("alice", 1, MINT.body, postings=MINT.postings), "0.50 PKR but minted 0.00 PKR"),
+        (Act("alice", 1, MINT.body, minted=MINT.minted), "0.00 PKR but minted 0.50 PKR"),
         (
             Act(
                 "alice", 1, None, postings=moves(("a", "PKR", "free", 7), ("b", "PKR", "free", -7))
             ),
-            "overdraws b/PKR/free to -7",
+            "overdraws b/PKR/free to -0.07 PKR",
         ),
         (
             Act(
@@ -138,7 +138,7 @@ def test_a_mint_and_a_settled_dvp_pass() -> None:
                 None,
                 postings=moves(("bob/cash", "PKR", "free", -5), ("bob/cash", "PKR", "frozen", 4)),
             ),
-            "posts -1 of PKR",
+            "posts -0.01 PKR",
         ),
         (
             Act(
@@ -173,7 +173,7 @@ def test_a_final_balance_that_differs_from_the_postings_violates_conservation() 
     wrong = {**at_end, ("alice/cash", "PKR", "free"): 951}
     end = msgspec.structs.replace(end, ledgers={**end.ledgers, "v2": ledgers(3, wrong)["v2"]})
     result = judge("conservation", context_of(story), story.records, end)
-    assert "holds 951 in alice/cash/PKR/free" in result.detail
+    assert "holds 9.51 PKR in alice/cash/PKR/free" in result.detail
     assert (result.findings[0].node, result.findings[0].height) == ("v2", 3)
     context = context_of(story, honest=frozenset(NAMES) - {"v2"})
     assert judge("conservation", context, story.records, end).ok
@@ -204,7 +204,7 @@ def test_an_acceptance_that_reserves_one_leg_violates_dvp() -> None:
     story = trace([PROPOSE], [dvp(3, DvpAccept(id="d1"), RESERVE[:2])])
     result = verdict("delivery-versus-payment", story)
     assert "is right" in result.detail
-    assert any("posts 0 PKR to the reserved" in finding.what for finding in result.findings)
+    assert any("posts 0.00 PKR to the reserved" in finding.what for finding in result.findings)
 
 
 def test_settling_twice_or_unaccepted_is_caught() -> None:
@@ -259,7 +259,7 @@ def test_an_expiry_that_credits_the_wrong_account_violates_dvp() -> None:
     release = Act("", 0, None, postings=stolen)
     story = trace([PROPOSE], [ACCEPT], [], [MINT], system={4: [release]})
     result = verdict("delivery-versus-payment", story)
-    assert "posts 900 PKR to the free balance of alice/cash, and 0 is right" in result.detail
+    assert "posts 9.00 PKR to the free balance of alice/cash, and 0.00 PKR is" in result.detail
     assert result.findings[0].height == 4
 
 
@@ -276,4 +276,4 @@ def test_a_final_reservation_without_an_open_instruction_violates_dvp() -> None:
     stranded = {**reserved, ("x", "PKR", "reserved"): 1}
     end = msgspec.structs.replace(story.end(9000), ledgers=ledgers(2, stranded))
     result = judge("delivery-versus-payment", context_of(story), story.records, end)
-    assert "ends with 1 of PKR reserved in x" in result.detail
+    assert "ends with 0.01 PKR reserved in x" in result.detail

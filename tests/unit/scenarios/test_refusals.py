@@ -68,7 +68,32 @@ def test_unexpected_refusal_is_reported_with_its_reason() -> None:
     assert result.exit_code == ExitCode.EXPECTATION
     [(name, got)] = failing(result).items()
     assert name == "workload[0] TRANSFER of dealer-a"
-    assert got == "E_FREE_BAL (dealer-a/cash has 100000000.00 PKR free)"
+    assert got == "E_FREE_BAL (dealer-a/cash has 100,000,000.00 PKR free)"
+
+
+@pytest.mark.parametrize(
+    ("step", "reason"),
+    [
+        (
+            (
+                'from = "sbp", tx = "AUCTION_OPEN", '
+                'body = { id = "a", series = "PIB-3Y-20AUG2023", target = "1.00 PKR" }'
+            ),
+            "E_DENOM (not a multiple of 100,000.00 PKR of PIB-3Y-20AUG2023)",
+        ),
+        (
+            (
+                'from = "sbp", tx = "AUCTION_CLOSE", '
+                'body = { auction = "ours", cutoff = 99.0, amount = "50000000000.00 PKR" }'
+            ),
+            "E_CAP (the target is 40,000,000,000.00 PKR of PIB-3Y-20AUG2023)",
+        ),
+    ],
+)
+def test_refusal_gives_a_face_value_in_the_currency_of_its_series(step: str, reason: str) -> None:
+    script = f'[[workload]]\nkind = "script"\nsteps = [{{ at = "3s", {step} }}]\n'
+    result = build(load_text(AUCTION.replace("RATE", "") + script)).run()
+    assert reason in [row.got for row in result.expectations]
 
 
 def test_refused_step_without_expect_code_is_listed_but_passes() -> None:
