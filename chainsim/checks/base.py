@@ -9,6 +9,8 @@ import msgspec
 
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.text.amounts import amount
+from chainsim.text.moments import Clock
+from chainsim.text.names import shown_node
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Proven, Reached, Record, Signed
 from consensus.types import NodeId, Sequence
@@ -34,11 +36,13 @@ class Finding(msgspec.Struct, frozen=True):
     what: str
     category: str = ""
     """A fixed name for the class of failure, such as "livelock"; empty if the check has one."""
+    when: str = ""
+    """``at_us`` on the run's clock; empty for plain seconds."""
 
     def __str__(self) -> str:
-        place = f"at {seconds(self.at_us)}"
-        if self.node:
-            place += f", node {self.node}"
+        place = f"at {self.when or seconds(self.at_us)}"
+        if name := shown_node(self.node):
+            place += f", node {name}" if name == self.node else f", {name}"
         if self.height:
             place += f", height {self.height}"
         return f"{place}: {self.what}"
@@ -135,8 +139,8 @@ class Check:
         """Add a violation of the checked property to ``findings``."""
         self._breaches += 1
         if len(self.findings) < FINDINGS_KEPT:
-            words = self.context.protocol.say(what)
-            self.findings.append(Finding(at_us, node, height, words, str(category)))
+            words, when = self.context.protocol.say(what), moment(self.context.clock, at_us)
+            self.findings.append(Finding(at_us, node, height, words, str(category), when))
 
     def fail_at(self, record: AtHeight, what: str, category: str = "") -> None:
         """Records a breach at the time, node and height of ``record``."""
@@ -177,6 +181,11 @@ def seconds(at_us: int) -> str:
     whole, part = divmod(abs(at_us), 1_000_000)
     digits = f".{part:06d}".rstrip("0") if part else ""
     return f"{sign}{whole}{digits} s"
+
+
+def moment(clock: Clock, at_us: int) -> str:
+    """Format an exact point in time: ``2027-03-29 10:15:00.25`` if days are real, else seconds."""
+    return clock.at(at_us, exact=True).rstrip("0").rstrip(".") if clock.is_real else seconds(at_us)
 
 
 def short(digest: bytes) -> str:

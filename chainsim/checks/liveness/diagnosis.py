@@ -6,9 +6,10 @@ from collections.abc import Iterable
 from enum import StrEnum
 from typing import Final
 
-from chainsim.checks.base import seconds
+from chainsim.checks.base import moment
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.text.names import shown_node
 from chainsim.text.quantities import long_duration
 from chainsim.trace.records import Executed
 from consensus.types import NodeId, View
@@ -102,7 +103,7 @@ class Diagnosis:
         drained_us = max(cluster.bounds.timeout_us, cluster.bounds.needed_timeout_us(conditions))
         if cluster.requests.ordered_us > since_us + drained_us:
             return Failure.STARVATION, "others are served meanwhile"
-        since = f"no block since {seconds(cluster.block_us[cluster.top])}"
+        since = f"no block since {moment(self._context.clock, cluster.block_us[cluster.top])}"
         if len(self._views) >= 2:
             if self._context.parameters.qbft.max_round_timeout_us is not None:
                 since += "; under max_round_timeout, views can stay too short or never meet"
@@ -118,18 +119,19 @@ class Diagnosis:
     def unserved(self, client: NodeId, number: int, now_us: int) -> tuple[Failure, str]:
         """The failure category and explanation for an open request; its client may be offline."""
         connectivity, requests = self._connectivity, self._cluster.requests
+        name = shown_node(client)
         if client not in connectivity.running:
-            return Failure.CLIENT_DOWN, f"{client} is down"
+            return Failure.CLIENT_DOWN, f"{name} is down"
         since_us = next((at_us for it, _, at_us in requests.oldest() if it == client), 0)
         category, why = self.overdue(client, number, since_us, now_us)
         if category not in (Failure.DEADLOCK, Failure.EMPTY_BLOCKS, Failure.STARVATION):
             return category, why
         if not connectivity.is_reachable(client):
-            return Failure.CLIENT_CUT_OFF, f"{client} reaches no quorum"
+            return Failure.CLIENT_CUT_OFF, f"{name} reaches no quorum"
         if not connectivity.quorums():
             return category, f"{why}, while faults impair machines or links of every quorum"
         if all(connectivity.connected_since(client, it) is None for it in connectivity.quorums()):
-            return Failure.CLIENT_CUT_OFF, f"faults impair {client} or its links to the validators"
+            return Failure.CLIENT_CUT_OFF, f"faults impair {name} or its links to the validators"
         return category, why
 
     def request(self, end: RunEnd, client: NodeId, number: int) -> str:
@@ -150,7 +152,7 @@ class Diagnosis:
             know = "knows" if len(having) == 1 else "know"
             return f"only {names(having)} {know} of request {number}; {waits}"
         wanted = end.clients.get(client, "")
-        of_client = f", and {client} waits for {wanted}" if wanted else ""
+        of_client = f", and {shown_node(client)} waits for {wanted}" if wanted else ""
         return f"no validator has request {number} waiting{of_client}; {waits}"
 
     def waits(self, end: RunEnd) -> str:
@@ -183,6 +185,6 @@ class Diagnosis:
 
 def names(nodes: Iterable[NodeId]) -> str:
     """List nodes as in ``v0, v1 and 5 more``."""
-    known = list(nodes)
+    known = list(map(shown_node, nodes))
     more = len(known) - NODES_NAMED
     return ", ".join(known[:NODES_NAMED]) + (f" and {more} more" if more > 0 else "")

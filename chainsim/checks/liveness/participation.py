@@ -12,11 +12,12 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from chainsim.checks.base import seconds
+from chainsim.checks.base import moment, seconds
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.text.moments import Clock
 from chainsim.trace.records import Executed, Reached, Record, Signed
 from consensus.types import NodeId, Sequence, View
 
@@ -29,10 +30,10 @@ class _Absence(NamedTuple):
     since_us: int
     due_us: int
 
-    def __str__(self) -> str:
+    def describe(self, clock: Clock) -> str:
         return (
-            f"no fault has affected it since {seconds(self.since_us)}, longer than the bound of "
-            f"{seconds(self.due_us - self.since_us)}"
+            f"no fault has affected it since {moment(clock, self.since_us)}, longer than the "
+            f"bound of {seconds(self.due_us - self.since_us)}"
         )
 
 
@@ -175,19 +176,20 @@ class Participation(ClusterCheck):
         return any(absence.due_us >= now_us for _, absence in self._behind(nodes))
 
     def at_end(self, end: RunEnd) -> None:
+        clock = self.context.clock
         for node, absence in self._absent.items():
-            first, top = self._first_missed[node], self.cluster.top
+            first, top, why = self._first_missed[node], self.cluster.top, absence.describe(clock)
             if node in self._missed:
                 what = f"votes for nothing since block {first}, and others decide up to {top}"
-                what = _explained(node, f"{what}: {absence}", end.nodes)
+                what = _explained(node, f"{what}: {why}", end.nodes)
             else:
-                what = f"voted for nothing from block {first} on: {absence}; it is back by now"
+                what = f"voted for nothing from block {first} on: {why}; it is back by now"
             self._fail(node, absence.due_us, what)
         for node, absence in self._behind(end.nodes):
             if absence.due_us < end.at_us and node not in self._absent:
                 fetching = end.nodes[node].fetching
                 what = "still fetches a state" if fetching else "isn't in the view of the others"
-                what = _explained(node, f"{what}: {absence}", end.nodes)
+                what = _explained(node, f"{what}: {absence.describe(clock)}", end.nodes)
                 self._fail(
                     node, absence.due_us, what, Failure.MUTE if fetching else Failure.OLD_VIEW
                 )
@@ -222,7 +224,8 @@ class Participation(ClusterCheck):
         silent = [node for node in voters if self._voted.get(node, (0, -1))[1] < voters[node]]
         if silent:
             more = f", nor had {len(silent) - 1} others" if silent[1:] else ""
-            return f"{silent[0]} had nothing to vote for since {seconds(voters[silent[0]])}{more}"
+            since = moment(self.context.clock, voters[silent[0]])
+            return f"{silent[0]} had nothing to vote for since {since}{more}"
         return "" if voters else "faults affect every quorum, or its primary"
 
     def held(self) -> str:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult, Finding, seconds
+from chainsim.checks.base import CheckResult, Finding, moment, seconds
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
@@ -19,6 +19,7 @@ from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Diagnosis, Failure, names
 from chainsim.checks.liveness.round_rules import RoundRules
 from chainsim.checks.liveness.timer_rules import TimerRules
+from chainsim.text.moments import Clock
 from chainsim.text.quantities import plural
 from chainsim.text.quantities import seconds as rounded
 from chainsim.trace.recorder import Recorder
@@ -34,11 +35,12 @@ class Deadline(NamedTuple):
     due_us: int
     quorum: Quorum
 
-    def __str__(self) -> str:
+    def describe(self, clock: Clock) -> str:
+        since = moment(clock, self.since_us)
         return (
-            f"it has waited since {seconds(self.since_us)}, longer than the bound of "
+            f"it has waited since {since}, longer than the bound of "
             f"{seconds(self.due_us - self.since_us)}, and no fault touched "
-            f"{names(sorted(self.quorum.members))} since {seconds(self.since_us)}"
+            f"{names(sorted(self.quorum.members))} since {since}"
         )
 
 
@@ -105,12 +107,16 @@ class Liveness(ClusterCheck):
                 )
         for node, height, since_us in cluster.laggards():
             if missed := self._missed_deadline(now_us, node, height, since_us):
-                what = f"lags behind height {cluster.top} and makes no step: {missed}"
+                what = f"lags behind height {cluster.top} and makes no step: "
+                what += missed.describe(self.context.clock)
                 self.fail(missed.due_us, node, height, what, Failure.LAGGARD)
 
     def _describe(self, client: NodeId, number: int, missed: Deadline) -> tuple[str, Failure]:
         category, why = self._diagnosis.overdue(client, number, missed.since_us, missed.due_us)
-        return f"request {number} is overdue: {why}; {missed}", category
+        return (
+            f"request {number} is overdue: {why}; {missed.describe(self.context.clock)}",
+            category,
+        )
 
     def _missed_deadline(
         self, now_us: int, node: NodeId, number: int, since_us: int
@@ -227,9 +233,8 @@ class Liveness(ClusterCheck):
         for node, start_us, done_us, what in waits:
             since_us = max(start_us, last_fault_us)
             if self._exceeds_within(done_us - since_us):
-                text = (
-                    f"{what} after {seconds(done_us - since_us)}, counted from {seconds(since_us)}"
-                )
+                text = f"{what} after {seconds(done_us - since_us)}"
+                text += f", counted from {moment(self.context.clock, since_us)}"
                 text += f"; expect.within allows {seconds(self.context.within_us or 0)}"
                 self.fail(done_us, node, 0, text, Failure.LATE)
 
@@ -277,10 +282,11 @@ class Liveness(ClusterCheck):
 
     def held(self) -> str:
         detail = f"{self.cluster.requests.finals} requests final"
+        at = self.context.clock.at if self.context.clock.is_real else rounded
         if self._flap_us:
-            detail += f"; links flap to the end, last at {rounded(self._flap_us)}"
+            detail += f"; links flap to the end, last at {at(self._flap_us)}"
         elif self.cluster.last_fault_us:
-            detail += f"; the last fault began or ended at {rounded(self.cluster.last_fault_us)}"
+            detail += f"; the last fault began or ended at {at(self.cluster.last_fault_us)}"
         factor = self._timeout_us // self.context.parameters.request_timeout_us
         if factor > 1:
             detail += (

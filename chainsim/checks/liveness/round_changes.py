@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import seconds
+from chainsim.checks.base import moment, seconds
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.pending_work import PendingWork
 from chainsim.trace.records import Executed, Reached, Record, TimerExpired
@@ -117,6 +117,6 @@ class RoundChanges:
             ):
                 return (
                     f"its primary {leader} is honest and had time to serve it, with no fault or "
-                    f"loss since {seconds(since_us)}"
+                    f"loss since {moment(self._context.clock, since_us)}"
                 )
         return ""

@@ -20,6 +20,7 @@ from chainsim.checks.liveness.bounds import STEPS, Conditions
 from chainsim.checks.liveness.cluster import CLOCK_FAULTS, ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import names
+from chainsim.text.names import shown_node
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged
 from consensus.types import NodeId
 from scenarios.rng import PPM
@@ -74,7 +75,7 @@ class Stability:
             return f"the clock of {names(sorted(drifting))} drifts"
         is_linked = all(connectivity.is_clear(node, member) for member in members)
         if not is_linked or not connectivity.is_healthy(node):
-            return f"faults impair {node} or its links to the validators"
+            return f"faults impair {shown_node(node)} or its links to the validators"
         return ""
 
     def slowness(self, conditions: Conditions) -> str:

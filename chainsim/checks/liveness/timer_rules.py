@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.checks.base import Finding, seconds
+from chainsim.checks.base import Finding, moment, seconds
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -66,9 +66,9 @@ class TimerRules:
             return
         if excess_us > 2 * cluster.bounds.processing_us(client, sent_us):
             what = (
-                f"sent request {number} at {seconds(sent_us)} and not again for "
-                f"{seconds(silent_us)}; without a result it must resend to all validators after "
-                f"{seconds(retry_us)} (rule 21)"
+                f"sent request {number} at {moment(self._context.clock, sent_us)} and not again "
+                f"for {seconds(silent_us)}; without a result it must resend to all validators "
+                f"after {seconds(retry_us)} (rule 21)"
             )
             finding = Finding(now_us, client, 0, what, Failure.SILENT_CLIENT)
             self._silent_clients.setdefault(client, finding)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import deque
 from typing import Final
 
-from chainsim.checks.base import seconds
+from chainsim.checks.base import moment, seconds
 from chainsim.checks.context import CheckContext
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -171,7 +171,7 @@ class NeedlessViewChanges(ClusterCheck):
         if stable_us is not None and state.entered_us < stable_us and self.context.lossless:
             return (
                 f"its primary {leader} is honest and had time to serve it, with no fault or loss "
-                f"since {seconds(stable_us)} (rule 20)"
+                f"since {moment(self.context.clock, stable_us)} (rule 20)"
             )
         return ""
 

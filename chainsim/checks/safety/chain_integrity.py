@@ -10,7 +10,7 @@ clocks.
 
 from __future__ import annotations
 
-from chainsim.checks.base import Check, short
+from chainsim.checks.base import Check, moment, short
 from chainsim.checks.context import CheckContext
 from chainsim.checks.epochs import Epochs
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record
@@ -90,7 +90,9 @@ class ChainIntegrity(Check):
             return f"names parent {short(header.parent)}, the block before is {short(parent_hash)}"
         proposed_us = block.batch.time_us if block.batch.requests else time_us
         if header.time_us != max(time_us, proposed_us):
-            return f"block time {header.time_us}, not the later of {time_us} and {proposed_us}"
+            times = header.time_us, time_us, proposed_us
+            found, last, proposed = (moment(self.context.clock, it) for it in times)
+            return f"block time {found}, not the later of {last} and {proposed}"
         return ""
 
     def _date_problem(self, record: Executed, header: Header) -> str:
@@ -98,7 +100,8 @@ class ChainIntegrity(Check):
         latest_us = record.at_us + 2 * self.context.parameters.clock_drift_us
         if header.time_us <= latest_us or self.context.protocol.fault_model == "crash":
             return ""
-        return f"block time {header.time_us} at time {record.at_us} exceeds the drift bound"
+        found, now = (moment(self.context.clock, it) for it in (header.time_us, record.at_us))
+        return f"block time {found} at time {now} exceeds the drift bound"
 
     def _content_problem(self, block: Block) -> str:
         header, requests, receipts = block.header, block.batch.requests, block.receipts

@@ -7,7 +7,7 @@ forgets its term or its vote in a restart.
 
 from __future__ import annotations
 
-from chainsim.checks.base import Check, seconds
+from chainsim.checks.base import Check, moment
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Reached, Record
 from consensus.declaration import LEADER_ELECTED
@@ -34,7 +34,7 @@ class OneLeader(Check):
         first = self._first.setdefault((height, record.view), record)
         if first.node != record.node:
             what = f"was elected in term {record.view}, which {first.node} had won at "
-            self.fail_at(record, what + seconds(first.at_us))
+            self.fail_at(record, what + moment(self.context.clock, first.at_us))
 
     def empty(self) -> str:
         return "" if self._first else "no election was reported"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from copy import copy
+from datetime import date
 from typing import Any
 
 import pytest
@@ -11,6 +12,7 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, NodeStatus
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Diagnosis
+from chainsim.text.moments import Clock
 from chainsim.trace.records import (
     Delayed,
     FaultChanged,
@@ -247,6 +249,34 @@ def test_an_open_request_is_blamed_on_its_client_if_that_is_down_or_cut_off() ->
     assert verdict(story, 60 * SECOND).findings[0].category == "client-cut-off"
     story.records[-1] = impaired(2, *((name, "alice") for name in NAMES), cut=())
     assert verdict(story, 60 * SECOND).findings[0].category == "client-cut-off"
+
+
+def test_client_of_a_validator_is_named_by_its_party_but_keeps_its_id_in_the_node_field() -> None:
+    story = Story()
+    story.submit(SECOND, Act("bob", 1), "v1.desk")
+    story.add(NodeChanged(2 * SECOND, "v1.desk", "down"))
+    result = verdict(story, 60 * SECOND)
+    assert result.findings[0].node == "v1.desk"
+    assert result.detail.startswith("at 60 s, v1's client: request 1 isn't final at the end: v1's")
+    assert ".desk" not in result.detail
+
+
+@pytest.mark.parametrize(
+    ("day_s", "fault", "sent", "due"),
+    [
+        (86_400, "2027-03-29 00:01:10", "2027-03-29 00:00:01.25", "2027-03-29 00:00:21.25"),
+        (20, "70 s", "1.25 s", "21.25 s"),
+    ],
+)
+def test_points_in_time_are_clock_times_only_if_days_are_real_and_durations_never(
+    day_s: int, fault: str, sent: str, due: str
+) -> None:
+    clock = Clock(first=date(2027, 3, 29), day_us=day_s * SECOND)
+    served = with_records(told(2 * SECOND), NodeChanged(70 * SECOND, "v3", "down"))
+    assert verdict(served, 71 * SECOND, clock=clock).detail.endswith(f"began or ended at {fault}")
+    detail = verdict(told(30 * SECOND, 1_250_000), 60 * SECOND, clock=clock).detail
+    assert detail.startswith(f"at {due}, node alice")
+    assert f"it has waited since {sent}, longer than the bound of 20 s" in detail
 
 
 def test_a_stall_with_more_than_f_byzantine_validators_is_beyond_the_model() -> None:
