@@ -75,7 +75,8 @@ class RequestLog:
         self._unsent: Final[dict[NodeId, dict[int, RequestRow]]] = {}
         self._sent: Final[dict[tuple[NodeId, int], RequestRow]] = {}
         """By client and request number."""
-        self._unanswered: Final[dict[Digest, RequestRow]] = {}
+        self._by_digest: Final[dict[Digest, RequestRow]] = {}
+        """The sent requests, until they have both succeeded and become final."""
         self._early: Final[dict[Digest, tuple[Agreement, Receipt, bool]]] = {}
         """Executions without a known request: the clocks of real machines may put them first."""
 
@@ -107,7 +108,7 @@ class RequestLog:
         unsent = self._unsent[client]
         row = unsent.pop(next(iter(unsent)))
         row.number, row.digest, row.sent_us = record.number, record.digest, record.at_us
-        self._sent[client, record.number] = self._unanswered[record.digest] = row
+        self._sent[client, record.number] = self._by_digest[record.digest] = row
         if early := self._early.pop(record.digest, None):
             _execute(row, *early)
 
@@ -116,8 +117,8 @@ class RequestLog:
             outcome = outcome_of(record.result) if record.code == E_DUP else None
             row.final_us = record.at_us
             row.code = intern(shown_code(record.code, outcome.detail if outcome else ""))
-            if row.batch is not None:
-                self._unanswered.pop(row.digest, None)
+            if row.succeeded:
+                self._by_digest.pop(row.digest, None)
 
     def _on_refused(self, record: Refused) -> None:
         row = self._unsent.get(record.node, {}).pop(record.ticket, None)
@@ -147,7 +148,7 @@ class RequestLog:
         if is_agreed:
             self._heights.add(record.sequence)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if row := self._unanswered.get(request.digest):
+            if row := self._by_digest.get(request.digest):
                 _execute(row, batch, receipt, is_agreed)
             else:
                 self._early.setdefault(request.digest, (batch, receipt, is_agreed))
