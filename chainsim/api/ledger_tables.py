@@ -7,7 +7,7 @@ Each amount appears as ``_minor``, an integer as in the exports, and as ``_major
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from functools import cached_property
 from pathlib import Path
@@ -70,12 +70,13 @@ class Ledger:
 
     def obligations(self) -> Table:
         """One row per amount that one account owed another."""
-        if not self._select("SELECT 1 FROM sqlite_master WHERE name = 'obligations'"):
-            raise not_recorded("obligations")
         head = ("kind", "series", "reference", "debtor", "creditor")
-        tail = ("due_us", "outcome", "ended_us", "late_us", "late_hours", "reason")
-        columns = ", ".join((*head, "amount", "currency", "quantity", "due_date", *tail))
-        rows = self._select(f"SELECT {columns} FROM obligations ORDER BY rowid")
+        tail: tuple[str, ...] = ("due_us", "outcome", "ended_us", "late_us", "late_hours", "reason")
+        tail += ("planned_us", "delay_us", "planned_at", "ended_at")
+        stored = self.table(
+            "obligations", (*head, "amount", "currency", "quantity", "due_date", *tail)
+        )
+        rows = zip(*stored.values(), strict=True)
 
         def converted() -> Iterator[tuple[object, ...]]:
             for row in rows:
@@ -86,6 +87,20 @@ class Ledger:
 
         middle = (*_AMOUNT, "currency", "quantity_minor", "due_date")
         return Table.of((*head, *middle, *tail), converted())
+
+    def table(self, name: str, columns: Sequence[str] = ()) -> Table:
+        """A table as it is stored, or these of its columns, which are empty where an earlier
+        release lacks them. Dates and local times are objects of ``datetime``."""
+        stored = [row[1] for row in self._select(f"PRAGMA table_info({name})")]
+        if not stored:
+            raise not_recorded(name)
+        wanted = ", ".join(it if it in stored else "NULL" for it in columns or stored)
+        table = Table.of(
+            columns or stored, self._select(f"SELECT {wanted} FROM {name} ORDER BY rowid")
+        )
+        for column in [it for it in table if it.endswith("_at")]:
+            table[column] = [it and _local(it) for it in table[column]]
+        return table
 
     def log(self) -> Table:
         """One row per row of a replayed log; empty for other runs."""
@@ -150,6 +165,10 @@ class Ledger:
         units = {code: code for code in genesis.currencies}
         units |= {name: code for name, instrument, code in series if instrument != "commodity"}
         return {asset: CURRENCIES.get(code, 0) for asset, code in units.items()}
+
+
+def _local(stamp: str) -> datetime.date:
+    return (datetime.datetime if " " in stamp else datetime.date).fromisoformat(stamp)
 
 
 def not_recorded(what: str) -> Refused:

@@ -14,13 +14,15 @@ from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
+from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, verdict
 from chainsim.runs.variation import Row
+from chainsim.terminal.layout import UNICODE
 from chainsim.text.foreign import harmless
 from scenarios.files.summary import FileSummary
-from scenarios.metrics import DURATION, METRICS
+from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 
 
@@ -53,11 +55,14 @@ class Outcome:
     def __repr__(self) -> str:
         return harmless("\n  ".join((self._heading(), *self.failures)))
 
+    def _mark(self) -> str:
+        return "✓" if self.ok else "✗"
+
     def _repr_html_(self) -> str:
         items = "".join(f"<li>{as_html(line)}</li>" for line in self.failures)
         details = self._details()
         return without_math(
-            f"<p><b>{'✓' if self.ok else '✗'}</b> {as_html(self._heading())}</p>"
+            f"<p><b>{self._mark()}</b> {as_html(self._heading())}</p>"
             + (f"<ul>{items}</ul>" if items else "")
             + (details._repr_html_() if details else "")
         )
@@ -110,6 +115,27 @@ class Run(Outcome):
         return self._ledger.obligations()
 
     @cached_property
+    def requests(self) -> Table:
+        """Every planned transaction, sent or not, with its times and its wait by cause."""
+        return self._ledger.table("requests")
+
+    @cached_property
+    def service(self) -> Table:
+        """The periods of the service timeline, each with its state and cause."""
+        return self._ledger.table("service")
+
+    @cached_property
+    def figures(self) -> Table:
+        """Every known figure, in microseconds, per hour or millionths, and as outputs show it."""
+        return Table.of(
+            ("name", "value", "unit", "at_least", "text", "definition"),
+            (
+                (it.name, it.value, it.metric.unit, it.at_least, str(it), it.metric.meaning)
+                for it in self.summary.measured.values()
+            ),
+        )
+
+    @cached_property
     def log(self) -> Table:
         """Each row of a replayed log, with its reference and outcome; empty for other runs."""
         return self._ledger.log()
@@ -143,25 +169,17 @@ class Run(Outcome):
             rows.append((check.name, check.kind, found, check.detail))
         return Table.of(("name", "kind", "verdict", "detail"), rows)
 
+    def _mark(self) -> str:
+        return UNICODE.of(outcome_of(self.summary).tone)
+
     def _heading(self) -> str:
         summary = self.summary
         title = f" ({summary.title})" if summary.title else ""
         return f"{summary.scenario}{title}, seed {summary.seed}: {self.verdict}"
 
     def _details(self) -> Table:
-        summary = self.summary
-        counts = summary.transactions
-        figures = {
-            "blocks": summary.height,
-            "final transactions": counts.final,
-            "refused": counts.failed,
-            "open": counts.open,
-            "median finality": summary.finality("p50"),
-            "p99 finality": summary.finality("p99"),
-            "view changes": summary.view_changes,
-            "digest": summary.digest[:16],
-        }
-        return Table.of(tuple(figures), [tuple(figures.values())])
+        rows = [(it.metric.label, str(it)) for it in self.summary.shown("label")]
+        return Table.of(("figure", "value"), [*rows, ("digest", self.digest[:16])])
 
 
 class Variation(Outcome):
@@ -185,7 +203,7 @@ class Variation(Outcome):
 
 
 def _with_unit(column: str) -> str:
-    return f"{column}_us" if column in METRICS and METRICS[column].value == DURATION else column
+    return f"{column}_us" if column in METRICS and METRICS[column].unit == "duration" else column
 
 
 class Sweep(Outcome):

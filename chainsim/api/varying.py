@@ -10,6 +10,7 @@ import msgspec
 
 from chainsim.exit_codes import Refused
 from chainsim.runs.variation import Point, Row, measure, require_small_grid
+from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 
 MAX_SEED: Final = 2**63 - 1
@@ -20,7 +21,7 @@ FIGURES: Final = (
     *("bytes_sent", "exit_code", "finality_max", "height"),
     *("agreement_messages", "agreement_bytes", "signatures", "verifications", "verdict"),
 )
-"""Columns of ``--csv``: fields of ``Row``, or its metrics."""
+"""The first columns of ``--csv``: fields of ``Row``, or its metrics. Other figures come last."""
 
 
 def seeded(first: Scenario, count: int) -> list[Scenario]:
@@ -64,3 +65,6 @@ def cells(row: Row) -> Iterator[tuple[str, object]]:
     yield "bottleneck_work", row.bottleneck.work
     yield "bottleneck_settings", " ".join(row.bottleneck.settings)
     yield "bottleneck", row.bottleneck.description
+    for name, metric in METRICS.items():
+        if metric.label and name not in FIGURES:
+            yield name, row.metrics.get(name)

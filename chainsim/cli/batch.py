@@ -13,11 +13,12 @@ from chainsim.cli import entry, options, output, own_protocol
 from chainsim.cli.run import next_steps, show
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.results.complaints import complaints
+from chainsim.results.outcome import outcome_of
 from chainsim.results.run_folder import as_argument
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import fails_unasked, is_undecided, judges, verdict
+from chainsim.results.verdict import verdict
 from chainsim.runs.recorded import RunFailed
-from chainsim.terminal.summary import ASCII, UNICODE
+from chainsim.terminal.layout import ASCII, COLOURS, UNICODE
 from chainsim.text.quantities import plural
 from scenarios.loader import shipped
 from scenarios.schema import Scenario
@@ -116,12 +117,8 @@ def _print(name: str, summary: RunSummary, scenario: Scenario) -> None:
         return
     console = output.console()
     marks = ASCII if console.options.ascii_only else UNICODE
-    if not summary.ok:
-        mark = Text(marks.bad, "red")
-    elif judges(summary) and not is_undecided(summary) and not fails_unasked(summary):
-        mark = Text(marks.good, "green")
-    else:
-        mark = Text(marks.open, "yellow")
+    tone = outcome_of(summary).tone
+    mark = Text(marks.of(tone), COLOURS[tone])
     console.print(Text.assemble(mark, f" {name}: {verdict(summary)}"), soft_wrap=True)
     if not summary.ok and summary.ended != "interrupted":
         steps = (f"{purpose}: {line}" for purpose, line in next_steps(summary)[:1])

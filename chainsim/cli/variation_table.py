@@ -8,30 +8,21 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate
 from statistics import median_low
-from typing import Final, NamedTuple, get_args
+from typing import Final, get_args
 
 from rich.table import Table
+from rich.text import Text
 
 from chainsim.runs.setting_labels import headings, labels
 from chainsim.runs.variation import Point, Row, Verdict
-from chainsim.text.quantities import seconds
+from scenarios.metrics import METRICS
 
 VERDICTS: Final = get_args(Verdict)
 """All verdicts, from best to worst."""
 
 
-class Column(NamedTuple):
-    """A table column: ``figure`` extracts a run's value or None; ``show`` formats the median."""
-
-    heading: str
-    figure: Callable[[Row], int | None]
-    show: Callable[[int], str]
-    metric: str = ""
-    """Key in ``Row.metrics``, for a figure that may be only a lower bound (``Row.rising``)."""
-
-
-def _metric(name: str) -> Callable[[Row], int | None]:
-    return lambda row: row.metrics.get(name)
+MAX_LABEL_SHARE: Final = 2
+"""The settings' labels are shortened to take at most one part in so many of the width."""
 
 
 def _per_block(total: Callable[[Row], int]) -> Callable[[Row], int | None]:
@@ -44,34 +35,18 @@ def _per_block(total: Callable[[Row], int]) -> Callable[[Row], int | None]:
     return figure
 
 
-def _per_second(per_hour: int) -> str:
-    return f"{per_hour / 3600:.{0 if per_hour >= 360_000 else 1}f}"
-
-
-def _share(ppm: int) -> str:
-    return f"{ppm // 10_000}.{ppm % 10_000 // 1000}"
-
-
 def _tenths(count: int) -> str:
     return f"{count // 10}.{count % 10}" if count < 1000 else f"{(count + 5) // 10:,}"
 
 
-COLUMNS: Final = (
-    Column("p50", _metric("finality_p50"), seconds, "finality_p50"),
-    Column("p99", _metric("finality_p99"), seconds, "finality_p99"),
-    Column("longest", _metric("finality_max"), seconds, "finality_max"),
-    Column("up %", _metric("availability_ppm"), _share),
-    Column("views", _metric("view_changes"), str),
-    Column("final/s", lambda row: row.final_per_hour, _per_second),
-    Column("sent/s", lambda row: row.sent_per_hour, _per_second),
-    Column("offered/s", lambda row: row.offered_per_hour, _per_second),
-    Column("MB", lambda row: row.bytes_sent // 100_000, _tenths),
-    Column("msgs", _per_block(lambda row: row.agreement_messages), _tenths),
-    Column("kB", _per_block(lambda row: row.agreement_bytes // 1000), _tenths),
-    Column("signed", _per_block(lambda row: row.signatures), _tenths),
-    Column("checked", _per_block(lambda row: row.verifications), _tenths),
-)
-"""The figure columns, in display order; docs/reference/commands.md describes them."""
+COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
+    "MB": lambda row: row.bytes_sent // 100_000,
+    "msgs": _per_block(lambda row: row.agreement_messages),
+    "kB": _per_block(lambda row: row.agreement_bytes // 1000),
+    "signed": _per_block(lambda row: row.signatures),
+    "checked": _per_block(lambda row: row.verifications),
+}
+"""The columns after the figures, in tenths; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
 
 
@@ -83,10 +58,15 @@ def tables(
     by_point: dict[Point, list[Row]] = {}
     for row in rows:
         by_point.setdefault(row.point, []).append(row)
+    groups = by_point.values()
     settings = list(zip(headings(rows[0].point), *labels(list(by_point)), strict=True))
-    figures = [("verdict", *(_verdict(runs) for runs in by_point.values())), *further]
-    for column in COLUMNS:
-        figures.append((column.heading, *(_median(column, runs) for runs in by_point.values())))
+    figures = [("verdict", *map(_verdict, groups)), *further]
+    for name, metric in METRICS.items():
+        if metric.column:
+            figures.append((metric.column, *(_figure(name, runs) for runs in groups)))
+    figures += [(name, *(_cost(cost, runs) for runs in groups)) for name, cost in COSTS.items()]
+    widest = max(len(cell) for column in figures for cell in column)
+    settings = _shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1))
     while figures:
         fitting = _fitting([*settings, *figures], width) - len(settings)
         here, figures = figures[: max(1, fitting)], figures[max(1, fitting) :]
@@ -104,20 +84,44 @@ def _table(columns: Sequence[Sequence[str]]) -> Table:
     for heading, *_ in columns:
         table.add_column(heading, justify="right", no_wrap=True)
     for line in zip(*(cells for _, *cells in columns), strict=True):
-        table.add_row(*line)
+        table.add_row(*map(Text, line))
     return table
 
 
-def _median(column: Column, runs: Iterable[Row]) -> str:
-    known = [
-        (figure, column.metric in run.rising)
-        for run in runs
-        if (figure := column.figure(run)) is not None
-    ]
+def _figure(name: str, runs: Iterable[Row]) -> str:
+    known = [figure for run in runs if (figure := run.figure(name))]
+    known.sort(key=lambda figure: (figure.value, figure.at_least))
     if not known:
         return "-"
-    figure, rises = median_low(known)
-    return f"over {column.show(figure)}" if rises else column.show(figure)
+    middle = (len(known) - 1) // 2
+    # A lower bound below the median may turn out to lie above it.
+    return str(known[middle]._replace(at_least=any(it.at_least for it in known[: middle + 1])))
+
+
+def _cost(cost: Callable[[Row], int | None], runs: Iterable[Row]) -> str:
+    known = [tenths for run in runs if (tenths := cost(run)) is not None]
+    return _tenths(median_low(known)) if known else "-"
+
+
+def _shortened(settings: list[tuple[str, ...]], width: int) -> list[tuple[str, ...]]:
+    """The setting columns within ``width``. Labels lose their middle, and are numbered if that
+    makes different ones look alike."""
+    widths = [max(map(len, column)) for column in settings]
+    while sum(widths) + len(widths) - 1 > width and max(widths) > 1:
+        widths[widths.index(max(widths))] -= 1
+    found = []
+    for column, room in zip(settings, widths, strict=True):
+        cut = {cell: _cut(cell, room) for cell in column}
+        if len(set(cut.values())) < len(cut):
+            cut = {it: _cut(f"{n}: {it}" if n else it, room) for n, it in enumerate(cut)}
+        found.append(tuple(cut[cell] for cell in column))
+    return found
+
+
+def _cut(text: str, width: int) -> str:
+    if len(text) <= width:
+        return text
+    return f"{text[: width // 2]}~{text[len(text) - (width - 1) // 2 :]}"
 
 
 def _verdict(runs: Sequence[Row]) -> str:

@@ -6,7 +6,7 @@ Digests are lower-case hex, amounts integer minor units, times microseconds of v
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import Any, Final
@@ -50,20 +50,31 @@ CREATE TABLE obligations (
     kind TEXT NOT NULL, series TEXT NOT NULL, reference TEXT NOT NULL, debtor TEXT NOT NULL,
     creditor TEXT NOT NULL, amount, currency TEXT NOT NULL, quantity INTEGER NOT NULL,
     due_date TEXT, due_us, outcome TEXT NOT NULL, ended_us INTEGER, late_us INTEGER NOT NULL,
-    late_hours REAL NOT NULL, reason TEXT NOT NULL);
+    late_hours REAL NOT NULL, reason TEXT NOT NULL, planned_us INTEGER, delay_us INTEGER,
+    planned_at TEXT, ended_at TEXT);
 CREATE INDEX receipts_by_code ON receipts (code);
 CREATE INDEX postings_by_account ON postings (account, asset);
 """
 
-LOG_SCHEMA: Final = """
-CREATE TABLE log (
+RUN_TABLES: Final = {
+    "requests": """
+    client TEXT NOT NULL, party TEXT, ticket INTEGER, number, type TEXT NOT NULL, source TEXT,
+    outcome TEXT NOT NULL, code TEXT NOT NULL, digest TEXT NOT NULL, planned_us INTEGER,
+    due_us INTEGER, sent_us INTEGER, executed_us INTEGER, final_us INTEGER, wait_us INTEGER,
+    client_down_us INTEGER, window_us INTEGER, client_cpu_us INTEGER, pool_us INTEGER,
+    consensus_us INTEGER, reply_us INTEGER, outage_us INTEGER, uncounted_us INTEGER,
+    finality_us INTEGER, due_at TEXT, final_at TEXT""",
+    "service": """
+    state TEXT NOT NULL, from_us INTEGER NOT NULL, until_us INTEGER NOT NULL,
+    length_us INTEGER NOT NULL, cause TEXT NOT NULL, from_at TEXT, until_at TEXT""",
+    "log": """
     workload INTEGER NOT NULL, reference TEXT NOT NULL, date TEXT NOT NULL, time TEXT NOT NULL,
     source TEXT NOT NULL, target TEXT NOT NULL, amount, currency TEXT NOT NULL, quantity,
     series TEXT NOT NULL, outcome TEXT NOT NULL, reason TEXT NOT NULL, due_us INTEGER,
     settled_us INTEGER, ledger_id TEXT NOT NULL, height INTEGER, position INTEGER,
-    delay_us INTEGER, delay_minutes REAL);
-"""
-"""Only a run that replays a log has this table."""
+    delay_us INTEGER, delay_minutes REAL""",
+}
+"""The columns of the tables that describe a run, and not its chain."""
 
 _MAX_INTEGER: Final = 2**63 - 1
 
@@ -91,25 +102,27 @@ def write_chain(
             emptied = {key for key in opening if key[0] not in funded}
             rows = [(*key, it) for key, it in sorted(balances.items()) if it or key in emptied]
             _insert(connection, "balances", rows)
-            connection.executemany(
-                f"INSERT INTO obligations VALUES ({','.join('?' * 15)})",
-                ([_integer(it) if type(it) is int else it for it in row] for row in obligations),
-            )
+            _insert_all(connection, "obligations", obligations)
 
 
-def write_log(path: Path, lines: Iterable[tuple[Any, ...]]) -> None:
-    """Add the ``log`` table to a chain's file, unless there are no ``lines``."""
-    rows = ([_integer(it) if type(it) is int else it for it in line] for line in lines)
-    if (first := next(rows, None)) is None:
-        return
+def write_table(path: Path, name: str, rows: Iterable[tuple[Any, ...]]) -> None:
+    """Add one of the ``RUN_TABLES`` to a chain's file."""
     with closing(sqlite3.connect(path)) as connection:
-        connection.executescript(
-            "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;" + LOG_SCHEMA
-        )
+        connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
         with connection:
-            insert = f"INSERT INTO log VALUES ({','.join('?' * len(first))})"
-            connection.execute(insert, first)
-            connection.executemany(insert, rows)
+            connection.execute(f"CREATE TABLE {name} ({RUN_TABLES[name]})")
+            _insert_all(connection, name, rows)
+
+
+def _insert_all(connection: sqlite3.Connection, table: str, rows: Iterable[Sequence[Any]]) -> None:
+    """Insert any number of rows, whose integers may be of any size."""
+    marks = ",".join("?" for _ in connection.execute(f"PRAGMA table_info({table})"))
+    insert, cursor = f"INSERT INTO {table} VALUES ({marks})", connection.cursor()
+    for row in rows:
+        try:
+            cursor.execute(insert, row)
+        except OverflowError:
+            cursor.execute(insert, [_integer(it) if type(it) is int else it for it in row])
 
 
 def _write_block(connection: sqlite3.Connection, block: Block) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.export.chain import opened
+from chainsim.export.sqlite import RUN_TABLES
 from chainsim.text.foreign import as_cell
 
 TABLES: Final = (
@@ -20,6 +21,8 @@ TABLES: Final = (
     "votes",
     "obligations",
     "log",
+    "requests",
+    "service",
 )
 
 
@@ -27,7 +30,7 @@ def tables(connection: sqlite3.Connection) -> Iterator[tuple[str, tuple[str, ...
     """The name, header and rows of each table that a chain is exported as."""
     stored = {name for (name,) in connection.execute("SELECT name FROM sqlite_master")}
     for name in TABLES:
-        if name in ("obligations", "log") and name not in stored:  # not every run has them
+        if name in ("obligations", *RUN_TABLES) and name not in stored:  # not every run has them
             continue
         rows = connection.execute(f"SELECT * FROM {name}")
         yield name, tuple(column[0] for column in rows.description), rows

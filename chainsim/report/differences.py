@@ -18,9 +18,11 @@ import msgspec
 from chainsim.report.comparison_words import in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
+from chainsim.results.measured import FORMATS
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.text.quantities import seconds
+from scenarios.metrics import METRICS
 
 ABSENT: Final = "(none)"
 """Placeholder for a value that a run lacks."""
@@ -131,20 +133,17 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[Row]:
     def times(name: str, values: Sequence[int | None]) -> Row:
         return _row("figures", name, values, seconds)
 
-    yield counts("height", [s.height for s in summaries])
-    yield counts("view changes", [s.view_changes for s in summaries])
-    is_real = any(s.world == "processes" for s in summaries)
-    yield times("lasted" if is_real else "simulated", [s.virtual_time_us for s in summaries])
-    for name in ("p50", "p99", "max"):
-        yield times(f"finality {name}", [getattr(s.finality_us, name) for s in summaries])
+    measured = [summary.measured for summary in summaries]
+    for name, metric in METRICS.items():
+        figures = [found.get(name) for found in measured]
+        if metric.label and any(figures):
+            texts = tuple(ABSENT if it is None else str(it) for it in figures)
+            exact = [None if it is None or it.at_least else it.value for it in figures]
+            yield Row("figures", metric.label, texts, _change(exact, FORMATS[metric.unit]))
     for name in _keys(s.finality_stages_us for s in summaries):
         yield times(f"of which {name}", [s.finality_stages_us.get(name) for s in summaries])
-    for name in ("submitted", "final", "failed"):
-        yield counts(f"transactions {name}", [getattr(s.transactions, name) for s in summaries])
     for name in _keys(s.transactions.by_code for s in summaries):
         yield counts(f"code {name}", [s.transactions.by_code.get(name) for s in summaries])
-    for name in ("sent", "delivered", "dropped"):
-        yield counts(f"messages {name}", [getattr(s.messages, name) for s in summaries])
     for name in _keys(s.messages.by_type for s in summaries):
         yield counts(f"sent {name}", [s.messages.by_type.get(name) for s in summaries])
 
@@ -173,7 +172,7 @@ def _validators(summary: RunSummary) -> dict[str, str]:
         + ("unknown" if node.untraced else "" if node.up else "down")
         + ("" if node.active or not node.up else ", changing view")
         + (f", {node.came_and_went}" if node.came_and_went else "")
-        for node in summary.nodes
+        for node in (*summary.nodes, *summary.observers)
     }
 
 

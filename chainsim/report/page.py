@@ -30,10 +30,11 @@ from chainsim.report.observed import Observed
 from chainsim.report.style import DASHES, Strokes
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES
+from chainsim.results.outcome import outcome_of
 from chainsim.results.run_folder import SCENARIO
 from chainsim.results.service.periods import LABELS, Service, State
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import STEP, counted, fails_unasked, judges, verdict
+from chainsim.results.verdict import counted, verdict
 from chainsim.text.foreign import harmless
 from chainsim.text.quantities import seconds
 from scenarios import loader
@@ -92,8 +93,8 @@ def page(observed: Observed) -> str:
         summary=summary,
         party_names={it.id: it.name for it in observed.scenario.genesis.parties if it.name},
         good=summary.exit_code == 0,
-        unasked=fails_unasked(summary),
-        judged=judges(summary),
+        unasked=outcome_of(summary).tone == "warning",
+        judged=outcome_of(summary).judged,
         verdict=verdict(summary),
         story=narrative(summary),
         story_kind=_story_class(summary),
@@ -103,7 +104,7 @@ def page(observed: Observed) -> str:
         stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
         checks=counted(summary),
         # Script steps that went as they should are counted, not listed.
-        expectations=[e for e in summary.expectations if not (e.ok and STEP.match(e.name))],
+        expectations=[e for e in summary.expectations if not (e.ok and e.subject == "step")],
         faults=tables.faults(summary),
         strip=_strip(summary.service),
         states=LABELS,

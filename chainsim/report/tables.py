@@ -141,8 +141,8 @@ def faults(summary: RunSummary) -> list[dict[str, Any]]:
         {
             "what": fault.label,
             "from_us": fault.from_us,
-            "from": fault.period[0],
-            "until": fault.period[1],
+            "from": fault.period(summary.clock)[0],
+            "until": fault.period(summary.clock)[1],
             "did": f"nothing: {fault.nothing}" if fault.nothing else _touched(fault),
         }
         for fault in summary.faults

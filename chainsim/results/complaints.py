@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from chainsim.checks import CheckResult
-from chainsim.results.expectations import SAFETY_KINDS, tolerated
+from chainsim.results.expectations import tolerated
+from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import CheckLine, RunSummary
 from scenarios.expect_spec import Expect
@@ -23,11 +24,12 @@ def complaints(
     lines += [
         f"expected {row.name}: wanted {row.wanted}, got {row.got}"
         for row in result.expectations
-        if not row.ok and row.name not in ("safety", "liveness", "sometimes")
+        if not row.ok and row.subject not in ("safety", "liveness", "sometimes")
     ]
-    if expect.safety == "violated" and all(c.ok for c in checks if c.kind in SAFETY_KINDS):
+    violated = outcome_of(result).violated
+    if expect.safety == "violated" and "safety" not in violated:
         lines.append("expected a violation of safety, and nothing was violated")
-    if expect.liveness == "stalls" and all(c.ok for c in checks if c.kind == "liveness"):
+    if expect.liveness == "stalls" and "liveness" not in violated:
         lines.append("expected a stall, and the network lives")
     return lines
 

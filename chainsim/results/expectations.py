@@ -14,6 +14,7 @@ from chainsim.results.coalitions import closest, roles_of
 from chainsim.results.measured import FORMATS, Measured
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import Obligations
+from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.refusals import refused_steps
 from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Subject
 from consensus.types import Committee
@@ -24,8 +25,6 @@ from scenarios.metrics import METRICS, NUMBER, comparable, shown
 from scenarios.schema import Scenario, declared
 from scenarios.units import parse_amount, show_amount, show_duration
 from scenarios.workload import Submission
-
-SAFETY_KINDS: Final = ("safety", "money")
 
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):

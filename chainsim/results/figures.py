@@ -6,15 +6,18 @@ A formula is a pure function of a run's ``Tables``. It returns None if the figur
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
+from itertools import chain
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.measured import Measured
 from chainsim.results.obligations.totals import late_coupon_days
-from chainsim.results.service.periods import Service
+from chainsim.results.request_log import RequestRow
+from chainsim.results.service.periods import OUTAGE_STATES, Service
+from chainsim.results.spans import NEVER_US
 from chainsim.results.tables import Tables
 from scenarios.units import PPM
 
@@ -55,20 +58,40 @@ def percentile(ordered: Sequence[int], percent: int) -> int:
 # Waits
 
 
+def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int, int]]) -> Value:
+    """A percentile of waits. ``ended`` are those that are over. ``waiting`` has, for each of the
+    others, its length so far and how much longer it turned out to take."""
+    if not ended and not waiting:
+        return None
+
+    def including(waits_us: Iterable[int]) -> int:
+        return percentile(sorted(chain(ended, waits_us)), percent)
+
+    value = including(so_far for so_far, _ in waiting)
+    if not waiting or value == including(NEVER_US for _ in waiting):
+        return value
+    at_most = including(map(sum, waiting))
+    return AtLeast(value, at_most if at_most < NEVER_US else None)
+
+
 def _finality(percent: int, tables: Tables) -> Value:
     requests = tables.requests
-    took = requests.finalities_us
-    waited = sorted(us for row in requests.open if (us := requests.finality_us(row)) is not None)
-    if not took:
-        return None
-    longest = max([took[-1], *waited[-1:]])
-    if percent == 100:
-        return AtLeast(longest) if longest > took[-1] else longest
-    for place in range(max(0, -(-len(took) * percent // 100) - 1), len(took)):
-        known = len(took) + len(waited) - bisect_left(waited, took[place])
-        if (place + 1) * 100 >= percent * known:
-            return took[place]
-    return AtLeast(longest)
+    so_far = ((requests.finality_us(row), requests.later_us(row)) for row in requests.open)
+    waiting = [(wait_us, later_us) for wait_us, later_us in so_far if wait_us is not None]
+    return _percentile(percent, requests.finalities_us, waiting)
+
+
+def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
+    requests = tables.requests
+    waiting = [(requests.wait_us(row), requests.later_us(row)) for row in requests.open]
+    return _percentile(percent, [*requests.waits_us, *also_us], waiting)
+
+
+def _longest_wait(tables: Tables) -> Value:
+    """Unlike the percentiles, this includes the requests that will never get a result."""
+    requests = tables.requests
+    refused = (row for row in requests.rows if row.refused_us is not None)
+    return _wait(100, tables, map(requests.wait_us, refused))
 
 
 def _mean_finality(tables: Tables) -> Value:
@@ -78,44 +101,20 @@ def _mean_finality(tables: Tables) -> Value:
     return sum(took) // len(took) if is_known else None
 
 
-def _due_to_final(percent: int, tables: Tables) -> Value:
-    rows = tables.requests.rows
-    took = sorted(row.final_us - row.due_us for row in rows if row.final_us is not None)
-    return percentile(took, percent) if took else None
-
-
 # Rates
 
 
-def _rate(times_us: Sequence[int], until_us: int = 0) -> int | None:
-    if len(times_us) < 2:
+def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
+    """The hourly rate at which requests took a step. It runs from the first due time to the latest
+    of the last due time, the last such step and, if a request has yet to take it, the end."""
+    requests, rows = tables.requests, tables.requests.rows
+    if len(rows) < 2:
         return None
-    span_us = max(*times_us, until_us) - min(times_us)
-    return (len(times_us) - 1) * HOUR_US // span_us if span_us else None
-
-
-def _offered_rate(tables: Tables) -> Value:
-    return _rate([row.due_us for row in tables.requests.rows])
-
-
-def _sent_rate(tables: Tables) -> Value:
-    requests = tables.requests
-    sent_us = [row.sent_us for row in requests.rows if row.sent_us is not None]
-    return _rate(sent_us, requests.end_us * any(row.sent_us is None for row in requests.open))
-
-
-def _final_rate(tables: Tables) -> Value:
-    requests = tables.requests
-    final_us = [row.final_us for row in requests.rows if row.final_us is not None]
-    return _rate(final_us, requests.end_us * bool(requests.open))
-
-
-def _throughput(tables: Tables) -> Value:
-    rows = tables.of_workload.requests.rows
-    final_us = [row.final_us for row in rows if row.final_us is not None]
-    if not final_us:
-        return 0
-    return len(final_us) * HOUR_US // max(1, max(final_us) - min(row.due_us for row in rows))
+    times_us = [at_us for at_us in map(step, rows) if at_us is not None]
+    is_behind = any(step(row) is None for row in requests.open)
+    last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
+    span_us = last_us - rows[0].due_us
+    return max(0, len(times_us) - 1) * HOUR_US // span_us if span_us > 0 else None
 
 
 def _against_baseline(name: str, tables: Tables) -> Value:
@@ -123,7 +122,12 @@ def _against_baseline(name: str, tables: Tables) -> Value:
     if tables.baseline is None:
         return None
     one, other = (measure(name, it.of_workload) for it in (tables, tables.baseline))
-    return one.value * PPM // other.value if one and other and other.value else None
+    if one is None or other is None or not other.value:
+        return None
+    share = one.value * PPM // other.value
+    if one.at_least:
+        return AtLeast(share, one.at_most and one.at_most * PPM // other.value)
+    return share
 
 
 # Service
@@ -165,16 +169,27 @@ FORMULAS: Final[dict[str, Formula]] = {
     "transactions_final": lambda t: len(t.requests.finalities_us),
     "transactions_failed": lambda t: t.codes.total() - t.codes["OK"] - t.codes["REPEAT"],
     "transactions_open": lambda t: len(t.requests.open),
-    "offered_rate": _offered_rate,
-    "sent_rate": _sent_rate,
-    "final_rate": _final_rate,
-    "throughput": _throughput,
+    "transactions_never_sent": lambda t: sum(
+        t.requests.outcome(it) == "never-sent" for it in t.requests.open
+    ),
+    "transactions_held": lambda t: sum(
+        t.requests.outcome(it) == "held" for it in t.requests.planned if it.open
+    ),
+    "offered_rate": partial(_rate, attrgetter("due_us")),
+    "sent_rate": partial(_rate, attrgetter("sent_us")),
+    "final_rate": partial(_rate, attrgetter("final_us")),
+    "throughput": lambda t: _rate(attrgetter("final_us"), t.of_workload),
     "finality_p50": partial(_finality, 50),
     "finality_p99": partial(_finality, 99),
     "finality_max": partial(_finality, 100),
     "finality_mean": _mean_finality,
-    "submit_to_final_p50": partial(_due_to_final, 50),
-    "submit_to_final_p99": partial(_due_to_final, 99),
+    "submit_to_final_p50": partial(_wait, 50),
+    "submit_to_final_p99": partial(_wait, 99),
+    "longest_wait": _longest_wait,
+    "uptime_ppm": _of_service(lambda it: it.share_ppm("serving", "saturated")),
+    "time_down": _of_service(lambda it: it.time_us(*OUTAGE_STATES)),
+    "time_slow": _of_service(lambda it: it.time_us("saturated")),
+    "time_no_quorum": _of_service(lambda it: it.time_us("no-quorum")),
     "availability_ppm": _of_service(lambda it: it.availability_ppm),
     "longest_recovery": _of_service(_longest_outage),
     "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,
@@ -183,6 +198,10 @@ FORMULAS: Final[dict[str, Formula]] = {
     "obligations_unpaid": partial(_obligations, "unpaid"),
     "obligations_failed": partial(_obligations, "failed"),
     "obligations_late": partial(_obligations, "late"),
+    "obligations_delayed": lambda t: sum(len(it.amounts) for it in t.obligations if it.is_delayed),
+    "obligation_delay_max": lambda t: max(
+        (it.delay_us for it in t.obligations if it.delay_us is not None), default=None
+    ),
     "dvp_settled": lambda t: t.dvp_settled,
     "reverted_blocks": partial(_findings, "agreement", ""),
     "half_settled_dvps": partial(_findings, "delivery-versus-payment", HALF),

@@ -10,10 +10,9 @@ from chainsim.results.obligations.values import Batch
 from chainsim.results.request_log import RequestRow
 from chainsim.results.summary import LogDelay, LogDelays
 from chainsim.results.tables import Tables
-from chainsim.text.receipts import readable
+from chainsim.text.receipts import Refusals
 from nodes.block import Block
 from nodes.ledger.codes import OK
-from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount
@@ -65,11 +64,12 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
     for request_row in tables.requests.planned:
         if request_row.plan:
             sent.setdefault(request_row.plan.path, []).append(request_row)
+    refusals = Refusals(scenario, ())
     receipts: dict[bytes, tuple[int, int, str, str]] = {}
     for block in chain:
         executed = zip(block.batch.requests, block.receipts, strict=False)
         for position, (request, receipt) in enumerate(executed):
-            found = (block.header.height, position, receipt.code, _reason(receipt))
+            found = (block.header.height, position, receipt.code, receipt.detail)
             receipts.setdefault(request.digest, found)
     batches: dict[tuple[str, str], Batch] = {
         (it.kind, it.reference): it for it in tables.obligations
@@ -81,7 +81,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
             line = _as_written(number, row, row.date or scenario.calendar.start)
             if steps and steps[0].plan:
                 line, start_us = _as_sent(line, steps[0].plan, day_us)
-                line = _judged(line, steps, receipts, batches)
+                line = _judged(line, steps, receipts, batches, refusals)
                 if line.settled_us is not None:
                     delay_us = max(0, line.settled_us - start_us)
                     minutes = round(delay_us * CLOCK_DAY_US / (day_us * MINUTE_US), 3)
@@ -120,11 +120,6 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
     return LogDelays(
         rows=rows, settled=settled, delayed=delayed, longest=worst, unsettled=tuple(unsettled)
     )
-
-
-def _reason(receipt: Receipt) -> str:
-    reason = f"{receipt.code}: {readable(receipt.detail)}".removesuffix(": ")
-    return "" if receipt.code == OK else reason
 
 
 def _as_written(workload: int, row: LogRow, day: object) -> LogLine:
@@ -166,6 +161,7 @@ def _judged(
     steps: list[RequestRow],
     receipts: dict[bytes, tuple[int, int, str, str]],
     batches: dict[tuple[str, str], Batch],
+    refusals: Refusals,
 ) -> LogLine:
     height = position = settled_us = None
     for order in steps:
@@ -173,8 +169,9 @@ def _judged(
             if order.refused_us is not None:
                 return line._replace(outcome="refused", reason="the client gave it up")
             return line._replace(outcome="waiting", reason="not in a block")
-        height, position, code, reason = receipts[order.digest]
-        if code != OK:
+        height, position, code, detail = receipts[order.digest]
+        if code != OK and order.plan:
+            reason = f"{code}: {refusals.readable(detail, order.plan)}".removesuffix(": ")
             return line._replace(outcome="refused", reason=reason, height=height, position=position)
         settled_us = order.final_us
     outcome, reason = "settled", ""

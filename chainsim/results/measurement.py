@@ -18,6 +18,7 @@ from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
 from chainsim.results.obligations import totals
 from chainsim.results.obligations.clock import planned_openings
+from chainsim.results.obligations.planned import add_plan
 from chainsim.results.obligations.register import Register
 from chainsim.results.obligations.value_date import payments, value_date
 from chainsim.results.observers import Watchers
@@ -123,6 +124,7 @@ class Measurement:
         is_idle = ended == "settled" and self._plan is not None
         owed = self.obligations.read(at_us, scenario.duration if is_idle else None)
         clock = self.obligations.clock()
+        add_plan(owed, requests.planned, clock, self.service.late_us)
         paid = payments(requests, self.obligations.queued, by_execution=self._plan is None)
         timely = value_date(
             list(paid), owed, clock, clock.end_of_day_at(at_us) if is_idle else at_us
@@ -171,6 +173,7 @@ class Measurement:
         rows = evaluate(scenario, facts)
         return RunResult(
             ended=ended,
+            scenario=None if self._plan is None else scenario,
             digest=world.recorder.digest(),
             end=end,
             state_root=chain[-1].header.state_root if chain else b"",

@@ -101,7 +101,7 @@ class Measures:
                 id=client,
                 offered=len(own),
                 open=sum(row.open for row in own),
-                longest_us=max(requests.finality_us(row) or 0 for row in own),
+                longest_us=max(map(requests.wait_us, own)),
             )
             for client, own in requests.by_client().items()
         )

@@ -71,7 +71,8 @@ class RequestLog:
         """In order of their due times."""
         self.batches: Final[dict[Digest, Agreement]] = {}
         self._heights: Final[set[int]] = set()
-        self._tickets: Final[Counter[NodeId]] = Counter()
+        self.tickets: Final[Counter[NodeId]] = Counter()
+        """The last ticket of each client."""
         self._unsent: Final[dict[NodeId, dict[int, RequestRow]]] = {}
         self._sent: Final[dict[tuple[NodeId, int], RequestRow]] = {}
         """By client and request number."""
@@ -96,7 +97,7 @@ class RequestLog:
     def _on_offered(self, record: Offered) -> None:
         client, ticket = record.node, record.ticket
         row = self.rows[client, ticket] = RequestRow(client, ticket, record.at_us)
-        self._tickets[client] = ticket
+        self.tickets[client] = ticket
         self._unsent.setdefault(client, {})[ticket] = row
 
     def _on_submitted(self, record: Submitted) -> None:
@@ -104,7 +105,7 @@ class RequestLog:
         client = record.node
         self.history.stops.setdefault(client, [])  # it runs, even if no record has said so
         if not self._unsent.get(client):  # a trace without Offered records
-            self._on_offered(Offered(record.at_us, client, self._tickets[client] + 1))
+            self._on_offered(Offered(record.at_us, client, self.tickets[client] + 1))
         unsent = self._unsent[client]
         row = unsent.pop(next(iter(unsent)))
         row.number, row.digest, row.sent_us = record.number, record.digest, record.at_us

@@ -47,6 +47,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The requests that were due, in that order."""
     end_us: int
     history: History
+    downtime: Mapping[NodeId, Spans] = {}
+    """Of the clients that had any."""
     service: Service = Service()
     planned: Sequence[RequestRow] = ()
     """The planned requests in the order of the plan, including those that were never due."""
@@ -63,7 +65,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def client_down_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which its client was down or paused."""
-        return self._during(self._downtime.get(row.client), row)
+        return self._during(self.downtime.get(row.client), row)
 
     def uncounted_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which its client was down while the network served."""
@@ -84,7 +86,12 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return "no-result" if row.final_us is None else "final"
         if (row.client, row.ticket) in self.not_due:
             return "held" if row.due_us < self.end_us else "not-due"
-        return "open"
+        is_unsent = row.sent_us is None and self.client_down_us(row) == self.wait_us(row)
+        return (
+            "never-sent"
+            if is_unsent and row.due_us in self._uncounted.get(row.client, _NONE)
+            else "open"
+        )
 
     @lazy
     def open(self) -> list[RequestRow]:
@@ -94,12 +101,15 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def finalities_us(self) -> list[int]:
         """The sorted times to finality of the final requests."""
-        uncounted = self._uncounted
-        return sorted(
-            row.final_us - row.due_us - (self.uncounted_us(row) if row.client in uncounted else 0)
-            for row in self.rows
-            if row.final_us is not None
-        )
+        if not any(self._uncounted.values()):
+            return self.waits_us
+        final = (row for row in self.rows if row.final_us is not None)
+        return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
+
+    @lazy
+    def waits_us(self) -> list[int]:
+        """The sorted waits of the requests that are final."""
+        return sorted(row.final_us - row.due_us for row in self.rows if row.final_us is not None)
 
     def later_us(self, row: RequestRow) -> int:
         """How long after the end an open request became final; ``NEVER_US`` if it never did."""
@@ -115,7 +125,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def parts(self, own: Sequence[RequestRow]) -> Iterator[tuple[RequestRow, Parts]]:
         """Pairs each of one client's requests with the parts of its wait, which add up to it."""
         queued = [row for row in own if row.sent_us is not None or row.open]
-        down = self._downtime.get(own[0].client) or _NONE
+        down = self.downtime.get(own[0].client) or _NONE
         number, first, room_us = 0, 0, 0
         for row in own:
             if row.sent_us is not None or row.open:
@@ -144,14 +154,9 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return spans.within(row.due_us, row.due_us + self.wait_us(row)) if spans else 0
 
     @lazy
-    def _downtime(self) -> dict[NodeId, Spans]:
-        """The downtime of the clients that had any."""
-        stops, clients = self.history.stops, {row.client for row in self.rows}
-        return {it: self.history.downtime(it) for it in clients if stops.get(it, True)}
-
-    @lazy
     def _uncounted(self) -> dict[NodeId, Spans]:
-        return self._downtime
+        serving = self.service.spans("serving")
+        return {client: downtime & serving for client, downtime in self.downtime.items()}
 
     @lazy
     def _outages(self) -> Spans:
@@ -179,10 +184,12 @@ def read_requests(
             not_due.add(ticket)
         row.plan, row.type = submission, row.type or submission.type
         planned.append(row)
+    downtime = {client: log.history.downtime(client) for client in log.tickets}
     return Requests(
         rows=list(rows.values()),
         end_us=end_us,
         history=log.history,
+        downtime={client: spans for client, spans in downtime.items() if spans},
         service=service,
         planned=planned,
         not_due=frozenset(not_due),

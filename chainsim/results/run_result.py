@@ -14,19 +14,31 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.measures import Measures
 from chainsim.results.obligations.values import Batch, Obligations, ValueDate
 from chainsim.results.service.periods import Service
-from chainsim.results.summary import Baseline, Ending, ExpectationLine, LogDelays, WatcherLine
+from chainsim.results.summary import (
+    Baseline,
+    Ending,
+    ExpectationLine,
+    LogDelays,
+    Transactions,
+    WatcherLine,
+)
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
+from chainsim.text.moments import Clock, clock_of
+from consensus.lazy import lazy
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
+from scenarios.schema import Scenario
 
 
-class RunResult(msgspec.Struct, frozen=True, kw_only=True):
+class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The outcome of a run; times in microseconds of virtual time."""
 
     ended: Ending
+    scenario: Scenario | None = None
+    """The scenario whose business days the run followed; None for a deployed network."""
     digest: str
     """The hash of the milestone stream, in hexadecimal."""
     virtual_time_us: int
@@ -57,10 +69,18 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True):
         """Whether all checks and expectations pass, or fail as the scenario expects."""
         return self.exit_code == ExitCode.OK
 
+    @lazy
+    def clock(self) -> Clock:
+        return Clock() if self.scenario is None else clock_of(self.scenario)
+
     @property
     def metrics(self) -> dict[str, int]:
         """The values of the known figures, by their names in ``scenarios.metrics``."""
         return self.measures.values | self.measures.unrecovered
+
+    @property
+    def transactions(self) -> Transactions:
+        return self.measures.transactions
 
     @property
     def market(self) -> dict[str, int]:

@@ -14,30 +14,30 @@ from scenarios.schema import Scenario, Validator, ledger_nodes
 
 def lines(
     scenario: Scenario, epochs: Iterable[tuple[Sequence, Committee]], end: RunEnd
-) -> tuple[NodeLine, ...]:
-    """A summary row with the final state of each past or present validator, in joining order."""
-    known = {node.id: node for node in ledger_nodes(scenario)}
-    # A script can add a validator that runs no node.
-    absent = NodeStatus(up=False, view=0, active=False, executed=0)
-    found = []
-    for id_, held in terms(epochs).items():
+) -> tuple[tuple[NodeLine, ...], tuple[NodeLine, ...]]:
+    """Summary rows with the final state of each past or present validator, in joining order, and
+    of each other node that keeps a ledger."""
+    known, members = {node.id: node for node in ledger_nodes(scenario)}, terms(epochs)
+
+    def line(id_: NodeId) -> NodeLine:
+        # A script can add a validator that runs no node.
         node = known.get(id_) or Validator(id=id_, city="")
-        status = end.nodes.get(id_, absent)
-        found.append(
-            NodeLine(
-                id=id_,
-                role=node.role,
-                city=node.city,
-                up=status.up,
-                height=status.executed,
-                view=status.view,
-                active=status.active,
-                waits_for=status.waits_for,
-                terms=held,
-                untraced=id_ in end.untraced or msgspec.UNSET,
-            )
+        status = end.nodes.get(id_) or NodeStatus(up=False, view=0, active=False, executed=0)
+        return NodeLine(
+            id=id_,
+            role=node.role,
+            city=node.city,
+            up=status.up,
+            height=status.executed,
+            view=status.view,
+            active=status.active,
+            waits_for=status.waits_for,
+            terms=members.get(id_, ()),
+            untraced=id_ in end.untraced or msgspec.UNSET,
+            name=node.name,
         )
-    return tuple(found)
+
+    return tuple(map(line, members)), tuple(line(id_) for id_ in known if id_ not in members)
 
 
 def terms(epochs: Iterable[tuple[Sequence, Committee]]) -> dict[NodeId, tuple[Term, ...]]:

@@ -12,11 +12,14 @@ import msgspec
 
 from chainsim.results.measured import Measured
 from chainsim.results.obligations.values import Obligations, ValueDate
+from chainsim.results.outcome import Outcome
 from chainsim.results.run_folder import FORMAT
 from chainsim.results.service.periods import Service
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import WorldKind
 from chainsim.text.json_input import decode_json
+from chainsim.text.moments import Clock
+from chainsim.text.names import shown_node
 from chainsim.text.quantities import seconds
 from consensus.protocol import DEFAULT
 from scenarios.metrics import METRICS
@@ -41,6 +44,7 @@ Subject = Literal[
     "refusals",
 ]
 """The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``."""
+OF_WORKLOAD: Final[tuple[Subject, ...]] = ("step", "refusals")
 
 MAX_CLIENTS: Final = 10
 
@@ -78,8 +82,7 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Finality(msgspec.Struct, frozen=True, kw_only=True):
-    """Latency from a request's planned time to f+1 equal replies, less client downtime. Open
-    requests count with their age so far. All None if nothing became final."""
+    """The figures ``finality_*``; all None if no request counts."""
 
     p50: int | None = None
     p99: int | None = None
@@ -97,8 +100,7 @@ class Wait(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Load(msgspec.Struct, frozen=True, kw_only=True):
-    """Offered, sent and final request rates, from the first event to the last (or to the end of the
-    run if more are pending); None with fewer than two events."""
+    """The figures ``*_rate``; None with fewer than two requests."""
 
     offered_per_hour: int | None = None
     sent_per_hour: int | None = None
@@ -275,7 +277,7 @@ class Term(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
-    """The final state of a node that was a validator at any time."""
+    """The final state of a validator, past or present, or of a full observer."""
 
     id: str
     role: str
@@ -288,6 +290,8 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
     terms: tuple[Term, ...] = ()
     untraced: bool | msgspec.UnsetType = msgspec.UNSET
     """True if no trace shows the node's final state; ``up`` is then false, and means nothing."""
+    name: str = ""
+    """The full name, if the scenario gives one."""
 
     @property
     def removed(self) -> bool:
@@ -336,11 +340,27 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """False if the fault never started; both times are then the run's end."""
     hostile: bool = False
     """Whether the fault makes its nodes count as Byzantine."""
+    targets: tuple[str, ...] = ()
+    """The nodes as the scenario selects them, such as ``city:Manila``."""
+    note: str = ""
+    """Why the fault lasts longer than the scenario says."""
+
+    @property
+    def places(self) -> tuple[str, ...]:
+        """The cities that the fault hits, if the scenario selects its nodes by city alone."""
+        selected = [target.partition(":") for target in self.targets]
+        by_city = all(kind == "city" and city for kind, _, city in selected)
+        return tuple(city for _, _, city in selected) if by_city and not self.groups else ()
+
+    @property
+    def sides(self) -> list[list[str]]:
+        """The names of the affected nodes or cities; of each side, for a partition."""
+        return [[*map(shown_node, side)] for side in self.groups or (self.places or self.nodes,)]
 
     @property
     def who(self) -> str:
         """The affected nodes: ``a, b``, or ``a, b | c`` for a partition."""
-        return " | ".join(", ".join(group) for group in self.groups or (self.nodes,))
+        return " | ".join(map(", ".join, self.sides))
 
     @property
     def label(self) -> str:
@@ -348,11 +368,10 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         kind = f"{self.kind} ({self.behaviour})" if self.behaviour else self.kind
         return f"{kind}: {self.who}" if self.who else kind
 
-    @property
-    def period(self) -> tuple[str, str]:
+    def period(self, clock: Clock) -> tuple[str, str]:
         """The start and end, formatted for display."""
-        until = "the end" if self.until_us is None else seconds(self.until_us)
-        return (seconds(self.from_us), until) if self.began else ("never", "")
+        until = "the end" if self.until_us is None else clock.at(self.until_us)
+        return (clock.at(self.from_us), until) if self.began else ("never", "")
 
 
 class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -378,7 +397,7 @@ class ClientLine(msgspec.Struct, frozen=True, kw_only=True):
     offered: int
     open: int
     longest_us: int
-    """The longest wait, finished or not, measured as in ``Finality``."""
+    """The longest wait, finished or not, with nothing left out."""
 
 
 class Pace(msgspec.Struct, frozen=True, kw_only=True):
@@ -461,6 +480,12 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """Every known figure, by its name in ``scenarios.metrics``; empty up to release 0.3.0."""
     at_least: tuple[str, ...] = ()
     """The figures that are only lower bounds."""
+    observers: tuple[NodeLine, ...] = ()
+    """The full observers that were never validators."""
+    clock: Clock = Clock()
+    """The business days, from which outputs take dates and clock times."""
+    outcome: Outcome | None = None
+    """For programs. Outputs call ``outcome_of``, which also judges the runs of earlier releases."""
 
     @property
     def obligations(self) -> Obligations:
@@ -480,6 +505,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
                 found[name] = Measured(name, value, name in bounds)
         return found
 
+    def shown(self, place: Literal["label", "row", "plain"]) -> list[Measured]:
+        """The figures that have a label of this kind, without the zeros that need no mention."""
+        labelled = (it for it in self.measured.values() if getattr(it.metric, place))
+        return [it for it in labelled if it.value or it.metric.shows_zero]
+
     @property
     def effective_faults(self) -> list[FaultLine]:
         """The faults that had an effect; charts show only these."""
@@ -491,7 +521,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         stalls = any(check.kind == "liveness" and not check.ok for check in self.checks)
         return {
             node.id: node.waits_for
-            for node in self.nodes
+            for node in (*self.nodes, *self.observers)
             if node.waits_for and (stalls or node.height < top or not node.active)
         }
 

@@ -1,18 +1,19 @@
-"""Derives the one-line verdict of a run from its summary."""
+"""Puts the outcome of a run, and what else a reader should know, into one line."""
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.results.obligations import wording
+from chainsim.results.outcome import Failure, Outcome, outcome_of
+from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.saturation import WINDOWS_FULL
 from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary
 from chainsim.simulation.meter import ResourceUse
-from chainsim.text.quantities import long_duration, plural, seconds
+from chainsim.text.quantities import long_duration, plural
 
 VERDICTS: Final[dict[int, str]] = {
     0: "everything holds",
@@ -24,71 +25,84 @@ VERDICTS: Final[dict[int, str]] = {
 }
 """The verdict text for each exit code."""
 
-FAILURES: Final = {"violated": "safety is violated", "stalls": "the network stalls"}
-"""Display text for the failing outcomes of ``expect.safety`` and ``expect.liveness``."""
+FAILURES: Final[dict[Failure, str]] = {
+    "safety": "safety is violated",
+    "liveness": "the network stalls",
+}
 
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
-
-LONG_OUTAGE_US: Final = 10_000_000
-"""The closing line names an outage from this length on."""
 
 MIN_LAG: Final = 3
 """The closing line names a validator this many blocks behind; fewer may still be under way."""
 
-STEP: Final = re.compile(r"workload\[\d+\]\.steps\[\d+\] ")
-"""Matches the name of a script step's expectation."""
-
 
 def verdict(summary: RunSummary) -> str:
     """The closing line of a run: its outcome, missed obligations, long outages and other notes."""
+    head = headline(summary)
     notes = (
-        *long_outage(summary.service),
+        *wording.breaches(summary.obligations),
+        *(concerns(summary) if summary.exit_code else ()),
+        *wording.delays(summary.obligations, summary.clock),
         *summary.notes,
+        *(fault.note for fault in summary.faults if fault.note),
         *full_windows(summary.service),
         *saturation(summary.resources),
-        *lag(summary.nodes, summary.faults),
+        *lag(summary.nodes, summary.faults, summary.observers),
     )
-    owed = wording.breaches(summary.settlement.obligations)
-    return "; ".join((outcome(summary), *owed, *notes))
+    return "; ".join(dict.fromkeys((*head, *notes)))
 
 
 def outcome(summary: RunSummary) -> str:
-    """The outcome of a run, with counts of checks and expectations."""
-    words = VERDICTS.get(summary.exit_code, f"exit code {summary.exit_code}")
+    """The beginning of the closing line: the outcome, with counts of checks and expectations."""
+    return "; ".join(headline(summary))
+
+
+def headline(summary: RunSummary) -> tuple[str, ...]:
+    """The phrases of ``outcome``. A run that doesn't fail leads with its concerns."""
     checks = [check for check in counted(summary) if check.judged]
-    held = sum(check.ok for check in checks)
-    if summary.exit_code == 0:
-        if held < len(checks):
-            words = _as_expected(summary)
-        elif not held:
-            words = "nothing could be judged"
-        elif summary.settlement.obligations.count("unpaid"):
-            words = "no rule is broken, but obligations are unpaid"
-        elif is_undecided(summary):
-            words = "no violation found"
-    asked = [line for line in summary.expectations if line.asked]
-    met = sum(line.ok for line in asked)
-    counts = f"{held} of {len(checks)} checks hold"
+    counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
     abstentions = Counter(check.abstention for check in counted(summary) if not check.judged)
     if abstentions:
         labels = sorted(abstentions, reverse=True)
         counts += f" ({', '.join(f'{abstentions[label]} {label}' for label in labels)})"
+    asked = [line for line in summary.expectations if line.asked]
     if summary.ended == "interrupted":
         counts += "; expectations are not judged"
     elif asked:
-        counts += f", {met} of {len(asked)} expectations are met"
+        counts += f", {sum(line.ok for line in asked)} of {len(asked)} expectations are met"
         if skipped := sum(not line.applicable for line in summary.expectations):
             counts += f" ({skipped} not applicable)"
-    return f"{words}: {counts}"
+    first = () if summary.exit_code else concerns(summary, with_obligations=True)
+    return (*first, f"{conclusion(outcome_of(summary), summary.exit_code)}: {counts}")
 
 
-def long_outage(service: Service) -> Iterator[str]:
-    """Describe the longest outage for the run's closing line; nothing if it was short."""
-    outage = service.longest_outage()
-    if outage is not None and outage.length_us >= LONG_OUTAGE_US:
-        length = long_duration(outage.length_us)
-        length = length if outage.is_over else f"over {length}"
-        yield f"no service for {length} from {seconds(outage.from_us)} ({outage.explanation})"
+def conclusion(found: Outcome, exit_code: int) -> str:
+    """What the checks and expectations say about a run, in a few words."""
+    if exit_code or found.tone == "good":
+        return VERDICTS.get(exit_code, f"exit code {exit_code}")
+    if not found.violated:
+        return "no violation found" if found.judged else "nothing could be judged"
+    words = ["it fails as the scenario expects"] * (found.violated != found.ignored)
+    if ignored := " and ".join(FAILURES[kind] for kind in found.ignored):
+        words.append(f"{ignored}, which the scenario ignores")
+    return "; ".join(words)
+
+
+def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> Iterator[str]:
+    """A phrase for each concern of a run's outcome, the most serious first."""
+    for concern in outcome_of(run).concerns:
+        if concern == "outage":
+            longest = run.service.longest_outage()
+            assert longest is not None
+            since = run.clock.at(longest.from_us)
+            yield f"no service for {longest.length} from {since} ({longest.explanation})"
+        elif concern == "liveness-not-judged":
+            yield from (
+                f"liveness is not judged: {it.detail}" for it in run.checks if it.name == "liveness"
+            )
+        elif with_obligations:
+            count = plural(run.obligations.count(concern), "obligation")
+            yield f"{count} {wording.LABELS[concern]}"
 
 
 def full_windows(service: Service) -> Iterator[str]:
@@ -97,19 +111,21 @@ def full_windows(service: Service) -> Iterator[str]:
         yield f"throughput was limited for {long_duration(length_us)} because {WINDOWS_FULL}"
 
 
-def lag(nodes: Sequence[NodeLine], faults: Sequence[FaultLine] = ()) -> Iterator[str]:
-    """Name the running validator that ends furthest behind the others.
+def lag(
+    nodes: Sequence[NodeLine], faults: Sequence[FaultLine] = (), observers: Sequence[NodeLine] = ()
+) -> Iterator[str]:
+    """Name the running validator, and the observer, that ends furthest behind the others.
 
     A validator with a Byzantine behaviour is never named, since it need not follow the chain.
     """
     byzantine = {id_ for fault in faults if fault.behaviour and fault.began for id_ in fault.nodes}
     top = max((node.height for node in nodes), default=0)
-    following = (it for it in nodes if it.up and not it.removed and it.id not in byzantine)
-    behind = [it for it in following if top - it.height >= MIN_LAG]
-    if behind:
-        last = min(behind, key=lambda node: node.height)
-        others = f" ({plural(len(behind) - 1, 'other')} behind too)" if behind[1:] else ""
-        yield f"{last.id} ends {top - last.height:,} blocks behind{others}"
+    for kind, group in (("", nodes), ("observer ", observers)):
+        following = (it for it in group if it.up and not it.removed and it.id not in byzantine)
+        if behind := [it for it in following if top - it.height >= MIN_LAG]:
+            last = min(behind, key=lambda node: node.height)
+            others = f" ({plural(len(behind) - 1, 'other')} behind too)" if behind[1:] else ""
+            yield f"{kind}{last.id} ends {top - last.height:,} blocks behind{others}"
 
 
 def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
@@ -123,35 +139,7 @@ def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
             yield f"the {label} of {worst.node} was saturated for {length}{others}"
 
 
-def _as_expected(summary: RunSummary) -> str:
-    """The verdict of a run whose failed checks are expected or ignored by the scenario."""
-    got = {line.got: line.asked for line in summary.expectations if line.got in FAILURES}
-    unasked = " and ".join(FAILURES[what] for what in got if not got[what])
-    if not unasked:
-        return "it fails as the scenario expects"
-    expected = "it fails as the scenario expects; " if any(got.values()) else ""
-    return f"{expected}{unasked}, which the scenario ignores"
-
-
 def counted(summary: RunSummary) -> tuple[CheckLine, ...]:
     """The checks that count for the verdict; coverage doesn't in an interrupted run."""
     whole = summary.ended != "interrupted"
     return tuple(check for check in summary.checks if whole or check.kind != "coverage")
-
-
-def fails_unasked(summary: RunSummary) -> bool:
-    """Whether obligations are unpaid, or safety or liveness fails and the scenario ignores it."""
-    if summary.settlement.obligations.count("unpaid"):
-        return True
-    return any(line.got in FAILURES and not line.asked for line in summary.expectations)
-
-
-def is_undecided(summary: RunSummary) -> bool:
-    """Whether requests are open at the end, and liveness has no verdict."""
-    judged = any(check.name == "liveness" and check.judged for check in summary.checks)
-    return summary.transactions.open > 0 and not judged
-
-
-def judges(summary: RunSummary) -> bool:
-    """Whether at least one of the run's checks reached a verdict."""
-    return any(check.judged for check in counted(summary))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -12,15 +12,16 @@ import msgspec
 
 from chainsim import __version__, wall_clock
 from chainsim.exit_codes import Interrupted
-from chainsim.export.sqlite import write_chain, write_log
+from chainsim.export.sqlite import write_chain, write_table
 from chainsim.results import run_folder, seats
+from chainsim.results.fault_lines import fault_lines
 from chainsim.results.log_table import log_lines
-from chainsim.results.obligations import totals
+from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.settlement import settlement
+from chainsim.results.stored_tables import obligation_rows, request_rows, service_rows
 from chainsim.results.summary import (
     CheckLine,
-    FaultLine,
     FirstViolation,
     Messages,
     MisbehaviourLine,
@@ -35,8 +36,6 @@ from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Level, Recorder
 from consensus.types import Committee
 from nodes.validator import Validator
-from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.partition import Partition
 from scenarios.genesis import rules_version
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
@@ -169,9 +168,13 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
         "version": __version__,
         "chain": simulation.genesis.hash.hex(),
     }
-    owed = totals.table(result.owed, scenario.calendar.day)
-    write_chain(folder / run_folder.CHAIN, result.chain, simulation.context.opening, meta, owed)
-    write_log(folder / run_folder.CHAIN, log_lines(scenario, result.measures.tables, result.chain))
+    tables, path = result.measures.tables, folder / run_folder.CHAIN
+    owed = obligation_rows(tables.obligations, scenario.calendar.day, result.clock)
+    write_chain(path, result.chain, simulation.context.opening, meta, owed)
+    write_table(path, "requests", request_rows(tables.requests, result.clock))
+    write_table(path, "service", service_rows(tables.service, result.clock))
+    if result.log_delays is not None:
+        write_table(path, "log", log_lines(scenario, tables, result.chain))
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
     final = run_folder.finish(folder, name)
     try:
@@ -218,6 +221,7 @@ def summarise(
 ) -> RunSummary:
     """Converts a run's result into the summary that is printed and saved."""
     measures, messages = result.measures, result.messages
+    validators, observers = seats.lines(scenario, result.epochs, result.end)
     return RunSummary(
         scenario=scenario.name,
         title=scenario.title,
@@ -265,8 +269,8 @@ def summarise(
             value_date=result.value_date,
         ),
         run_dir=run_dir,
-        nodes=seats.lines(scenario, result.epochs, result.end),
-        faults=_faults(scenario, measures.faults),
+        nodes=validators,
+        faults=fault_lines(scenario, measures.history),
         first_violation=_first_violation(result),
         watchers=result.watchers,
         beside=result.beside,
@@ -282,34 +286,10 @@ def summarise(
         rules_version=rules_version(scenario),
         figures=measures.values,
         at_least=tuple(name for name, figure in measures.figures.items() if figure.at_least),
+        observers=observers,
+        clock=result.clock,
+        outcome=outcome_of(result),
     )
-
-
-def _faults(scenario: Scenario, lines: tuple[FaultLine, ...]) -> tuple[FaultLine, ...]:
-    """Adds fault details that the trace lacks: partition groups and Byzantine behaviours."""
-    validators = [validator.id for validator in scenario.validators]
-
-    def completed(line: FaultLine) -> FaultLine:
-        fault = scenario.faults[line.index]
-        line = msgspec.structs.replace(line, hostile=fault.makes_hostile())
-        if isinstance(fault, Partition):
-            return msgspec.structs.replace(line, groups=_sides(fault, validators))
-        if isinstance(fault, ByzantineFault):
-            return msgspec.structs.replace(line, behaviour=fault.behaviour)
-        return line
-
-    return tuple(completed(line) for line in lines)
-
-
-def _sides(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
-    """A partition's groups, plus one group of the validators that it doesn't name.
-
-    No group is added if it uses selectors such as ``primary``, which can't be resolved here.
-    """
-    named = partition.selectors()
-    rest = tuple(id_ for id_ in validators if id_ not in named)
-    plain = all(":" not in name and name != "primary" for name in named)
-    return (*partition.groups, rest) if rest and plain else partition.groups
 
 
 def _first_violation(result: RunResult) -> FirstViolation | None:

@@ -19,9 +19,8 @@ import msgspec
 
 from chainsim.exit_codes import Refused
 from chainsim.results.complaints import complaints
-from chainsim.results.expectations import SAFETY_KINDS
 from chainsim.results.measured import Measured
-from chainsim.results.run_result import RunResult
+from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.summary import FaultLine
 from chainsim.runs.bottleneck import Bottleneck, identify
 from chainsim.runs.build import build
@@ -165,13 +164,13 @@ def measure(scenario: Scenario, point: Point, steady: SteadyLoad | None = None) 
     period = (0, scenario.duration) if steady is None else steady.second_half
     utilisation = Utilisation(simulation, *period)
     result = simulation.run()
-    figures = result.measures.figures
+    figures, outcome = result.measures.figures, outcome_of(result)
     inner = list(product(meter.work, meter.work))
     row = Row(
         point=point,
         seed=scenario.seed,
         exit_code=int(result.exit_code),
-        verdict=_verdict(result),
+        verdict=_verdict(outcome),
         metrics=result.metrics,
         rising=frozenset(name for name, figure in figures.items() if figure.at_least),
         idle=tuple(_idle(result.measures.faults)),
@@ -187,23 +186,19 @@ def measure(scenario: Scenario, point: Point, steady: SteadyLoad | None = None) 
         backlog=None if steady is None else steady.backlog(result.measures.tables.requests),
         bottleneck=identify(utilisation),
         failures=tuple(complaints(result, scenario.expect)),
-        undecided=result.measures.transactions.open > 0
-        and not any(check.name == "liveness" and check.judged for check in result.checks),
+        undecided=outcome.undecided,
         at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
     )
     simulation.discard()
     return row
 
 
-def _verdict(result: RunResult) -> Verdict:
-    broken = {check.kind for check in result.checks if not check.ok}
-    if broken.intersection(SAFETY_KINDS):
-        return "UNSAFE"
-    if "liveness" in broken:
-        return "STALLS"
-    if not result.ok:
+def _verdict(outcome: Outcome) -> Verdict:
+    if outcome.violated:
+        return "UNSAFE" if "safety" in outcome.violated else "STALLS"
+    if outcome.tone == "bad":
         return "unmet"
-    return "holds" if any(check.judged for check in result.checks) else "not judged"
+    return "holds" if outcome.judged else "not judged"
 
 
 def _idle(faults: Iterable[FaultLine]) -> Iterator[str]:

@@ -12,14 +12,16 @@ from rich.text import Text
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, Obligations, Total
 from chainsim.results.service.periods import Service
-from chainsim.results.summary import Auction, FaultLine, RunSummary
-from chainsim.results.verdict import saturation
-from chainsim.terminal.layout import grid
+from chainsim.results.summary import OF_WORKLOAD, Auction, FaultLine, NodeLine, RunSummary
+from chainsim.results.verdict import headline, lag, saturation
+from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.obligations import STYLES
 from chainsim.terminal.queues import queue_rows
+from chainsim.text.amounts import amount
+from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names
-from chainsim.text.quantities import percent, plural, ppm_percent, seconds
+from chainsim.text.quantities import percent, plural, seconds
 from consensus.protocol import known
 
 MAX_LINES: Final = 3
@@ -32,16 +34,24 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
     """A table of labelled rows, whose length doesn't grow with the size of the run."""
     gap, room = f" {dot} ", max(24, width - LABEL_WIDTH)
     settlement = summary.settlement
-    faults = [_fault(fault, room) for fault in summary.effective_faults]
+    faults = [_fault(fault, summary.clock, room) for fault in summary.effective_faults]
+    figures = figure_rows(summary, gap)
     rows: dict[str, Sequence[str | Text]] = {
         "validators": [_validators(summary, gap, room)],
+        "observers": [gap.join(_states(summary, summary.observers, room))]
+        if summary.observers
+        else [],
         "faults": _capped(faults, 4),
         "transactions": list(_transactions(summary, gap)),
-        "service": list(_service(summary.service, gap)),
+        **{row: [words] for row, words in figures.items()},
+        "outages": list(_outages(summary.service, summary.clock)),
         "auctions": _capped([_auction(auction) for auction in settlement.auctions]),
         "money": list(_money(summary, gap)),
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
         **_overdue(settlement.obligations),
+        "delayed": [
+            Text(it, "yellow") for it in wording.delays(summary.obligations, summary.clock)
+        ],
         "warnings": [Text(it, "yellow") for it in _capped(list(_warnings(summary, room)), 5)],
     }
     table = grid("", "", header=False)
@@ -59,16 +69,20 @@ def _capped(lines: list[str], limit: int = MAX_LINES) -> list[str]:
     return [*lines[: limit - 1], f"and {len(lines) - limit + 1:,} more"]
 
 
-def _validators(summary: RunSummary, gap: str, room: int) -> str:
+def _states(summary: RunSummary, nodes: Sequence[NodeLine], room: int) -> list[str]:
     top = max((node.height for node in summary.nodes), default=0)
     states: dict[str, list[str]] = {"caught up": [], "down": [], "behind": [], "removed": []}
     states["unknown"] = []
-    for node in summary.nodes:
+    for node in nodes:
         state = "down" if not node.up else "behind" if node.height < top else "caught up"
         state = "unknown" if node.untraced else state
         states["removed" if node.removed else state].append(node.id)
     words = [f"{len(states.pop('caught up'))} at height {top}"]
-    words += [f"{fit_names(ids, room // 3)} {state}" for state, ids in states.items() if ids]
+    return words + [f"{fit_names(ids, room // 3)} {state}" for state, ids in states.items() if ids]
+
+
+def _validators(summary: RunSummary, gap: str, room: int) -> str:
+    words = _states(summary, summary.nodes, room)
     changes, attempted = summary.view_changes, summary.view_changes_attempted
     if changes or attempted:
         count = known(summary.protocol).say(plural(changes, "view change"))
@@ -76,10 +90,9 @@ def _validators(summary: RunSummary, gap: str, room: int) -> str:
     return gap.join(words)
 
 
-def _fault(fault: FaultLine, room: int) -> str:
-    start, end = fault.period
+def _fault(fault: FaultLine, clock: Clock, room: int) -> str:
     kind = f"{fault.kind} ({fault.behaviour})" if fault.behaviour else fault.kind
-    head, sides = f"{start} to {end}: {kind}", fault.groups or (fault.nodes,)
+    head, sides = f"{clock.span(fault.from_us, fault.until_us)}: {kind}", fault.sides
     who = fault.who
     if len(head) + len(who) >= room:
         share = (room - len(head) + 2) // len(sides) - 3
@@ -93,9 +106,6 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
     others["without a result"] = sum(work.without_result.values())
     counts = (f"{count:,} {name}" for name, count in others.items() if count)
     yield gap.join((f"{work.submitted:,} submitted", f"{work.final:,} final", *counts))
-    if summary.finality_us.p50 is not None:
-        names = {"p50": "p50", "p99": "p99", "longest": "max"}
-        yield "finality " + gap.join(f"{it} {summary.finality(name)}" for it, name in names.items())
     if summary.beside is not None:
         one, other = summary.beside.disturbed, summary.beside.undisturbed
         rate = percent(one.throughput_per_hour, other.throughput_per_hour)
@@ -103,21 +113,13 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
         yield f"{before}{gap}throughput against that run: {rate}"
 
 
-def _service(service: Service, gap: str) -> Iterator[str]:
-    if not service.periods:
-        return
+def _outages(service: Service, clock: Clock) -> Iterator[str]:
     outages = service.outages()
-    words = [f"available {ppm_percent(service.availability_ppm)}"]
-    words.append(plural(len(outages), "outage") if outages else "no outage")
-    if service.unknown_us:
-        words = [f"unknown for {seconds(service.unknown_us)}", *words[1:] * bool(outages)]
-    if saturated_us := service.totals_us().get("saturated"):
-        words.append(f"saturated for {seconds(saturated_us)}")
     longest = sorted(outages, key=lambda outage: -outage.length_us)[: MAX_LINES - 1]
-    yield gap.join(words) + ("; the longest:" if len(outages) > len(longest) else "")
     for outage in sorted(longest, key=lambda outage: outage.from_us):
-        length = ("" if outage.is_over else "over ") + seconds(outage.length_us)
-        yield f"{length} from {seconds(outage.from_us)}, {outage.explanation}"
+        yield f"{outage.length} from {clock.at(outage.from_us)}, {outage.explanation}"
+    if shorter := len(outages) - len(longest):
+        yield f"and {plural(shorter, 'shorter one')}"
 
 
 def _auction(auction: Auction) -> str:
@@ -151,7 +153,7 @@ def _paid(owed: Obligations) -> str:
     sums: Counter[str] = Counter()
     for total in totals:
         sums[total.currency] += total.amount or 0
-    return ", ".join(wording.amount(minor, currency) for currency, minor in sums.items())
+    return ", ".join(amount(minor, currency) for currency, minor in sums.items())
 
 
 def _overdue(owed: Obligations) -> dict[str, list[Text]]:
@@ -176,7 +178,9 @@ def _total(total: Total) -> str:
 
 
 def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
-    yield from summary.notes
+    yield from (note for note in summary.notes if note not in headline(summary))
+    yield from (fault.note for fault in summary.faults if fault.note)
+    yield from lag(summary.nodes, summary.faults, summary.observers)
     yield from saturation(summary.resources)
     if culprits := list(dict.fromkeys(line.node for line in summary.misbehaviour)):
         yield f"proven misbehaviour: {fit_names(culprits, room - 21)}"
@@ -186,7 +190,7 @@ def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
         if watcher.liars:
             yield f"{watcher.id} got invalid answers from {fit_names(watcher.liars, room // 2)}"
     for line in summary.expectations:
-        if not line.asked and line.name.startswith("workload"):
+        if not line.asked and line.subject in OF_WORKLOAD:
             yield f"refused: {line.name}: {line.got}"
     idle = Counter((fault.kind, fault.nothing) for fault in summary.faults if fault.nothing)
     for (kind, reason), count in idle.items():

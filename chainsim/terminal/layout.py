@@ -2,10 +2,36 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+import msgspec
 from rich.console import Group, RenderableType
 from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
+
+from chainsim.results.outcome import Tone
+from chainsim.results.summary import RunSummary
+from chainsim.text.quantities import seconds
+
+
+class Marks(msgspec.Struct, frozen=True):
+    """Status symbols for one character set."""
+
+    good: str
+    bad: str
+    dot: str
+    open: str
+    """The symbol for a check that wasn't evaluated."""
+
+    def of(self, tone: Tone) -> str:
+        """The symbol of a run's outcome."""
+        return {"good": self.good, "warning": "!", "bad": self.bad}[tone]
+
+
+UNICODE: Final = Marks("✓", "✗", "·", "○")
+ASCII: Final = Marks("ok", "X", "-", "?")
+COLOURS: Final[dict[Tone, str]] = {"good": "green", "warning": "yellow", "bad": "red"}
 
 
 def grid(*columns: str, header: bool = True) -> Table:
@@ -19,3 +45,13 @@ def grid(*columns: str, header: bool = True) -> Table:
 def section(title: str, body: RenderableType) -> RenderableType:
     """A bold title below an empty line, and its indented body."""
     return Group(Text(f"\n{title}", style="bold"), Padding(body, (0, 0, 0, 2)))
+
+
+def figure_rows(summary: RunSummary, gap: str) -> dict[str, str]:
+    """The figures that declare a row of the summary, as the text of each row."""
+    rows: dict[str, list[str]] = {}
+    for figure in summary.shown("row"):
+        rows.setdefault(figure.metric.row, []).append(f"{figure.metric.short} {figure}")
+    if summary.service.unknown_us:
+        rows["service"] = [f"unknown for {seconds(summary.service.unknown_us)}"]
+    return {row: gap.join(words) for row, words in rows.items()}

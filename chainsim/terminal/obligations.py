@@ -13,6 +13,7 @@ from rich.text import Text
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, Obligations
 from chainsim.terminal.layout import grid
+from chainsim.text.moments import Clock
 from chainsim.text.quantities import plural
 
 TOTALS_SHOWN: Final = 8
@@ -21,12 +22,12 @@ WORST_SHOWN: Final = 12
 STYLES: Final = {"unpaid": "bold red", "failed": "red", "late": "yellow"}
 
 
-def obligations_view(owed: Obligations, dot: str) -> RenderableType:
+def obligations_view(owed: Obligations, clock: Clock, dot: str) -> RenderableType:
     """The body of the summary's section on obligations."""
-    return Group(*_parts(owed, dot))
+    return Group(*_parts(owed, clock, dot))
 
 
-def _parts(owed: Obligations, dot: str) -> Iterator[RenderableType]:
+def _parts(owed: Obligations, clock: Clock, dot: str) -> Iterator[RenderableType]:
     yield Text(wording.counts(owed, f" {dot} "))
     totals = grid("for", ">count", ">amount", "due", "outcome")
     for total in owed.totals[:TOTALS_SHOWN]:
@@ -41,6 +42,7 @@ def _parts(owed: Obligations, dot: str) -> Iterator[RenderableType]:
     yield totals
     if more := len(owed.totals[TOTALS_SHOWN:]) + owed.totals_left_out:
         yield Text(f"and {plural(more, 'more total')}", "dim")
+    yield from (Text(words, STYLES["late"]) for words in wording.delays(owed, clock))
     if not owed.worst:
         return
     worst = grid("debtor", "creditor", "for", ">amount", "outcome")

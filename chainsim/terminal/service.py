@@ -9,13 +9,14 @@ from rich.text import Text
 
 from chainsim.results.service.periods import LABELS, Service
 from chainsim.terminal.layout import grid
+from chainsim.text.moments import Clock
 from chainsim.text.quantities import plural, seconds
 
 PERIODS_SHOWN: Final = 6
 CLIENTS_SHOWN: Final = 3
 
 
-def service_table(service: Service, dot: str) -> Table:
+def service_table(service: Service, clock: Clock, dot: str) -> Table:
     """A table of the network's time in each availability state, and its longest disruptions."""
     table, gap = grid("", "", header=False), f" {dot} "
     totals = (f"{LABELS[state]} {seconds(us)}" for state, us in service.totals_us().items())
@@ -23,13 +24,13 @@ def service_table(service: Service, dot: str) -> Table:
     shown, more = service.longest_impaired(PERIODS_SHOWN)
     for period in shown:
         words = Text(f"{seconds(period.length_us)} ", "bold").append(str(period), "not bold")
-        table.add_row(f"from {seconds(period.from_us)}", words)
+        table.add_row(f"from {clock.at(period.from_us)}", words)
     if more:
         table.add_row("", f"and {plural(more, 'shorter period')}")
     if service.clients:
         clients = [str(client) for client in service.clients[:CLIENTS_SHOWN]]
         clients += ["and more"] * (len(service.clients) > CLIENTS_SHOWN)
-        table.add_row("clients, not counted", Text(gap.join(clients)))
+        table.add_row("clients", Text(gap.join(clients)))
     table.columns[0].style = "dim"
     table.columns[0].no_wrap = True
     return table

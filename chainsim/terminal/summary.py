@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-import msgspec
 from rich.columns import Columns
 from rich.console import Console, ConsoleOptions, Group, RenderableType
 from rich.padding import Padding
@@ -14,34 +13,28 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.obligations.wording import value_date_causes
+from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import (
+    OF_WORKLOAD,
     CheckLine,
     ExpectationLine,
     FaultLine,
-    Load,
+    NodeLine,
     RunSummary,
     WatcherLine,
 )
-from chainsim.results.verdict import (
-    RESOURCES,
-    STEP,
-    counted,
-    fails_unasked,
-    is_undecided,
-    judges,
-    outcome,
-    verdict,
-)
+from chainsim.results.verdict import RESOURCES, counted, outcome, verdict
 from chainsim.terminal.auction import AuctionView
 from chainsim.terminal.baseline import baseline_table
 from chainsim.terminal.brief import overview
-from chainsim.terminal.layout import grid, section
+from chainsim.terminal.layout import ASCII, COLOURS, UNICODE, Marks, figure_rows, grid, section
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.obligations import obligations_view
 from chainsim.terminal.queues import queue_rows
 from chainsim.terminal.service import service_table
-from chainsim.text.names import fit_names
-from chainsim.text.quantities import per_second, plural, ppm_percent, seconds
+from chainsim.text.moments import Clock
+from chainsim.text.names import fit_names, shown_node
+from chainsim.text.quantities import plural, ppm_percent, seconds
 from consensus.protocol import known
 
 MIN_SHOWN_WAIT_US: Final = 1_000
@@ -49,22 +42,6 @@ MIN_SHOWN_WAIT_US: Final = 1_000
 
 MAX_FAILURES: Final = 3
 """Failed checks, and unmet expectations, that the short summary explains."""
-
-TWO_HOURS_US: Final = 7_200_000_000
-
-
-class Marks(msgspec.Struct, frozen=True):
-    """Status symbols for one character set."""
-
-    good: str
-    bad: str
-    dot: str
-    open: str
-    """The symbol for a check that wasn't evaluated."""
-
-
-UNICODE: Final = Marks("✓", "✗", "·", "○")
-ASCII: Final = Marks("ok", "X", "-", "?")
 
 
 def print_summary(
@@ -92,13 +69,15 @@ def print_summary(
 def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
     marks = ASCII if options.ascii_only else UNICODE
     yield from _heading(summary, marks)
-    yield section("Validators", _nodes(summary, marks, wide=options.max_width >= 120))
+    for title, nodes in (("Validators", summary.nodes), ("Observers", summary.observers)):
+        if nodes or title == "Validators":
+            yield section(title, _nodes(summary, nodes, marks, wide=options.max_width >= 120))
     if summary.faults:
-        yield section("Injected faults", _faults(summary.faults))
+        yield section("Injected faults", _faults(summary.faults, summary.clock))
     yield section("Traffic", _traffic(summary, marks))
     service = summary.service
     if service.clients or service.periods[1:] or service.outages() or service.unknown_us:
-        yield section("Service", service_table(service, marks.dot))
+        yield section("Service", service_table(service, summary.clock, marks.dot))
     if summary.beside is not None:
         both = baseline_table(summary.beside, known(summary.protocol))
         yield section("Compared with the same run without faults", both)
@@ -108,7 +87,9 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
         title = f"Auction {auction.series}" + (f": {auction.title}" if auction.title else "")
         yield section(title, AuctionView(auction, marks.good, marks.bad))
     if summary.settlement.obligations.counts:
-        yield section("Obligations", obligations_view(summary.settlement.obligations, marks.dot))
+        yield section(
+            "Obligations", obligations_view(summary.obligations, summary.clock, marks.dot)
+        )
     if log := summary.settlement.log:
         lines = delay_lines(log, len(log.longest) + len(log.unsettled))
         if summary.settlement.obligations.counts:
@@ -134,7 +115,7 @@ def _failures(summary: RunSummary, marks: Marks, width: int) -> Iterable[Rendera
     first = summary.first_violation.check if summary.first_violation else ""
     checks = sorted((c for c in counted(summary) if not c.ok), key=lambda c: c.name != first)
     unmet = [it for it in summary.expectations if not it.ok and summary.ended != "interrupted"]
-    unmet.sort(key=lambda it: not it.name.startswith("workload"))  # refusals often cause the others
+    unmet.sort(key=lambda it: it.subject not in OF_WORKLOAD)  # refusals often cause the others
     failures = {
         "check": [(it.name, "see below" if it.name == first else it.detail) for it in checks],
         "expectation": [(it.name, f"wanted {it.wanted}, got {it.got}") for it in unmet],
@@ -164,6 +145,8 @@ def _heading(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
         f"digest {summary.digest[:16]}",
     )
     yield Text(f" {marks.dot} ".join(facts), style="dim", justify="center")
+    if summary.clock.is_real:
+        yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
     if summary.settling_us:
         words = f"went on for {seconds(summary.settling_us)} after its end to settle what was open"
         yield Text(words, style="dim", justify="center")
@@ -175,9 +158,8 @@ def _how(summary: RunSummary) -> str:
     return f"simulated in {summary.wall_s:.1f} s"
 
 
-def _nodes(summary: RunSummary, marks: Marks, *, wide: bool) -> Table:
-    nodes, waits = summary.nodes, summary.waits()
-    top = max((node.height for node in nodes), default=0)
+def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide: bool) -> Table:
+    top, waits = max((node.height for node in summary.nodes), default=0), summary.waits()
     say = known(summary.protocol).say
     table = grid("node", "role", "city", ">height", say(">view"), "state")
     for node in nodes:
@@ -189,7 +171,7 @@ def _nodes(summary: RunSummary, marks: Marks, *, wide: bool) -> Table:
             state = Text(f"{marks.bad} {top - node.height} behind", style="yellow")
         else:
             state = Text(f"{marks.good} caught up", style="green")
-        if node.up and not node.active:
+        if node.up and not node.active and node in summary.nodes:
             state.append(say(", changing view"), style="yellow")
         if node.came_and_went:
             state.append(f", {node.came_and_went}")
@@ -208,14 +190,20 @@ def _nodes(summary: RunSummary, marks: Marks, *, wide: bool) -> Table:
     return table
 
 
-def _faults(faults: Iterable[FaultLine]) -> Table:
+def _faults(faults: Iterable[FaultLine], clock: Clock) -> Table:
     table = grid("fault", "nodes", ">from", ">until")
     for fault in faults:
         nodes = Text(fault.who)
         if fault.nothing:
             nodes.append("\n" if nodes else "").append(f"did nothing: {fault.nothing}", "yellow")
+        if fault.places:
+            nodes.append(f": {', '.join(map(shown_node, fault.nodes))}", "dim")
+        if fault.note:
+            nodes.append(f"\n{fault.note}", "yellow")
         kind = f"{fault.kind}: {fault.behaviour}" if fault.behaviour else fault.kind
-        table.add_row(kind, nodes, *fault.period)
+        table.add_row(kind, nodes, *fault.period(clock))
+    for column in table.columns[2:]:
+        column.no_wrap = True
     return table
 
 
@@ -243,15 +231,17 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
     if summary.settlement.queues:
         for row in queue_rows(summary.settlement.queues, gap):
             table.add_row(*row)
-    for name, words in _load(summary.load, gap):
-        table.add_row(name, words)
-    if summary.finality_us.p50 is not None:
-        names = {"p50": "p50", "p99": "p99", "longest": "max"}
-        times = (f"{label} {summary.finality(name)}" for label, name in names.items())
-        table.add_row("finality", gap.join(times))
+    for row in figure_rows(summary, gap).items():
+        table.add_row(*row)
+    waits = {
+        it: wait for it, wait in summary.load.waits_us.items() if wait.max >= MIN_SHOWN_WAIT_US
+    }
+    if waits.keys() - {"pool"}:
+        words = (f"{name} {w.requests:,}, up to {seconds(w.max)}" for name, w in waits.items())
+        table.add_row("waited for", gap.join(words))
     if summary.finality_stages_us:
         stages = [f"{name} {seconds(us)}" for name, us in summary.finality_stages_us.items()]
-        table.add_row("of which", Columns(stages, padding=(0, 3)))
+        table.add_row("median steps", Columns(stages, padding=(0, 3)))
     changes, attempted = summary.view_changes, summary.view_changes_attempted
     count = f"{changes} completed{gap}{attempted} attempted" if attempted > changes else changes
     table.add_row(protocol.say("view changes"), str(count))
@@ -261,9 +251,6 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
             use = max(uses, key=lambda use: use.busy_ppm)
             busy = f"{use.node}{gap}busy {ppm_percent(use.busy_ppm)}"
             table.add_row(f"busiest {label}", f"{busy}{gap}longest wait {seconds(use.max_wait_us)}")
-    market = summary.settlement.market
-    if "availability_ppm" in market or summary.service.unknown_us:
-        table.add_row("market", gap.join(_market(market)))
     if causes := value_date_causes(summary.settlement.value_date):
         table.add_row("value date", causes)
     if summary.misbehaviour:
@@ -272,41 +259,6 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
     table.columns[0].style = "dim"
     table.columns[0].no_wrap = True
     return table
-
-
-def _load(load: Load, gap: str) -> Iterable[tuple[str, RenderableType]]:
-    """Summary rows: the offered, sent and final request rates, and what delayed sending."""
-    rates = {
-        "offered": load.offered_per_hour,
-        "sent": load.sent_per_hour,
-        "final": load.final_per_hour,
-    }
-    if load.offered_per_hour is not None:
-        words = (
-            f"{name} {'-' if rate is None else per_second(rate)}" for name, rate in rates.items()
-        )
-        yield "load", gap.join(words)
-    waits = {name: wait for name, wait in load.waits_us.items() if wait.max >= MIN_SHOWN_WAIT_US}
-    if waits.keys() - {"pool"}:
-        words = (f"{name} {w.requests:,}, up to {seconds(w.max)}" for name, w in waits.items())
-        yield "waited for", gap.join(words)
-
-
-def _market(market: Mapping[str, int]) -> Iterable[str]:
-    """Yields phrases on availability, timely settlement, late coupons and the longest recovery."""
-    share = market.get("availability_ppm")
-    yield "availability unknown" if share is None else f"available {ppm_percent(share)}"
-    if "final_by_value_date_ppm" in market:
-        yield f"final by value date {ppm_percent(market['final_by_value_date_ppm'])}"
-    late, longest = market["late_coupon_days"], market.get("longest_recovery_us")
-    if late:
-        yield f"coupons {plural(late, 'day')} late"
-    if longest:
-        target_us = market["recovery_target_us"]
-        # The two-hour target is meaningless when the business day is compressed.
-        target = f" (target {seconds(target_us)})" if target_us == TWO_HOURS_US else ""
-        over = "over " if "unrecovered" in market else ""
-        yield f"longest recovery {over}{seconds(longest)}{target}"
 
 
 def _watchers(watchers: Iterable[WatcherLine], marks: Marks) -> Table:
@@ -361,7 +313,7 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
     table = grid("", "", header=False)
     smooth = 0
     for line in lines:
-        if line.ok and STEP.match(line.name):
+        if line.ok and line.subject == "step":
             smooth += 1
             continue
         if not line.applicable:
@@ -369,13 +321,13 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             table.add_row(Text(marks.open, style="dim"), found)
             continue
         if not line.asked:
-            says = "the ledger says" if line.name.startswith("workload") else "the checks say"
+            says = "the ledger says" if line.subject in OF_WORKLOAD else "the checks say"
             found = Text(f"{line.name}: not asked for; {says}: {line.got}")
             table.add_row(Text(marks.dot, style="dim"), found)
             continue
         words = Text(line.name)
         words.append(f": {line.wanted}", style="dim")
-        if not line.ok or not line.wanted.startswith(line.got):
+        if not line.ok or not (line.got == line.wanted or line.subject == "liveness"):
             words.append(f", got {line.got}")
         table.add_row(_mark(line.ok, marks), words)
     if smooth:
@@ -385,19 +337,16 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
 
 
 def _verdict(summary: RunSummary, marks: Marks, words: str) -> RenderableType:
-    good = summary.exit_code == 0
-    style, mark = ("bold green", marks.good) if good else ("bold red", marks.bad)
-    if good and fails_unasked(summary):
-        style, mark = "bold yellow", marks.dot
-    elif good and (not judges(summary) or is_undecided(summary)):
-        style, mark = "bold", marks.open
-    lines: list[RenderableType] = [Text(""), Text(f"{mark} {words}", style=style)]
+    tone = outcome_of(summary).tone
+    lines: list[RenderableType] = [
+        Text(""),
+        Text(f"{marks.of(tone)} {words}", f"bold {COLOURS[tone]}"),
+    ]
     violation = summary.first_violation
     if violation is not None and violation.check in {check.name for check in counted(summary)}:
-        where = f"at {seconds(violation.at_us)}"
-        where += f", node {violation.node}" if violation.node else ""
+        where = f"at {summary.clock.at(violation.at_us)}"
+        where += f", node {shown_node(violation.node)}" if violation.node else ""
         where += f", height {violation.height}" if violation.height else ""
-        style = "yellow" if good else "red"
-        lines.append(Text(f"  first violation: {violation.check} {where}", style=style))
+        lines.append(Text(f"  first violation: {violation.check} {where}", style=COLOURS[tone]))
         lines.append(Padding(Text(violation.meaning), (0, 0, 0, 4)))
     return Group(*lines)

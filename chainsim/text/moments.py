@@ -42,6 +42,13 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The local date and time; None unless days are real."""
         return self.timetable.moment_at(at_us) if self.is_real else None
 
+    def stamp(self, at_us: int | None) -> str | None:
+        """A time for tables, in ISO 8601: date and time with real days, else the date, if any."""
+        found = None if at_us is None else self.moment(at_us) or self.date(at_us)
+        if isinstance(found, datetime.datetime):
+            return found.isoformat(" ", "microseconds")
+        return None if found is None else found.isoformat()
+
     def at(self, at_us: int, *, exact: bool = False) -> str:
         """A point in time: ``2027-03-29 10:15`` with real days, ``50 s (2021-03-04)`` with
         compressed ones, else ``50 s``. ``exact`` gives microseconds."""

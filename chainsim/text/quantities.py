@@ -9,7 +9,7 @@ def seconds(us: int | None) -> str:
     if us is None:
         return "never"
     if us < 1000:
-        return f"{us} us"
+        return f"{us} us" if us else "0 s"
     if us < 1_000_000:
         return f"{_tenths(us, 1000)} ms"
     if us < 100_000_000:
@@ -43,9 +43,11 @@ def long_duration(us: int) -> str:
 def per_second(per_hour: int) -> str:
     """Formats an hourly rate as ``19.8/s``, or as ``12/m`` or ``7/h`` if it is low."""
     if per_hour < 60:
-        return f"{per_hour}/h"
-    if per_hour < 3600:
-        return f"{(per_hour + 30) // 60}/m"
+        return f"{per_hour}/h" if per_hour else "under 1/h"
+    if per_hour < 3000:
+        return f"{_tenths(per_hour, 60)}/m"
+    if per_hour < 36_000:
+        return f"{_tenths(per_hour, 3600, places=2)}/s"
     return f"{_tenths(per_hour, 3600)}/s"
 
 

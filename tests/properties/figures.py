@@ -58,7 +58,8 @@ LABELS = {
     "offered_rate": r"load offered",
     "sent_rate": r"load (?:[^·]*· )?sent",
     "final_rate": r"load (?:[^·]*· ){0,2}final",
-    "availability_ppm": r"availab(?:le|ility)",
+    "uptime_ppm": r"service up",
+    "time_down": r"service up [^·]*· down",
 }
 """The text before a figure in the terminal summary."""
 
@@ -248,7 +249,7 @@ def _released_fields(summary, expected):
     wanted["transactions.by_code"] = dict(Counter(request.code for request in finals))
     wanted["transactions.without_result"] = dict(Counter(it.reason for it in requests if it.reason))
     for rank in ("p50", "p99"):
-        value = nearest_rank([request.wait_us for request in finals], RANKS[rank])
+        value = nearest_rank([it.wait_us for it in requests if not it.reason], RANKS[rank])
         wanted[f"settlement.market.submit_to_final_{rank}_us"] = value
     for path, value in wanted.items():
         yield from _differs(path, _field(summary, path), value)

@@ -15,6 +15,7 @@ from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.external import ChildFailure
 from chainsim.results.expectations import tolerated
+from chainsim.results.outcome import outcome_of
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
@@ -172,8 +173,7 @@ def run_scenario(
         height=result.height,
         deliveries=sum(result.messages.delivered.values()),
         coverage=coverage.seen(result),
-        undecided=result.measures.transactions.open > 0
-        and any(check.name == "liveness" and not check.judged for check in result.checks),
+        undecided=outcome_of(result).undecided,
         unjudged=tuple(kind for kind in PROPERTY_KINDS if kind not in judged),
     )
 

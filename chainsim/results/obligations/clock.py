@@ -63,6 +63,15 @@ class BusinessClock:
         place = bisect_left(self._days, day)
         return self._days[place] if 0 < place < len(self._days) else day
 
+    def start_of(self, day: date) -> int | None:
+        """When ``day``, or else the next business day, begins; None if the run doesn't tell."""
+        place = bisect_left(self._days, day)
+        return self._starts[place] if place < len(self._days) else None
+
+    def has_day_at(self, at_us: int) -> bool:
+        """Whether a time belongs to a day that is opened, so that there is a value date to miss."""
+        return bool(self._starts) and at_us < self._starts[-1] + self.day_us
+
     def end_of(self, day: date) -> int | None:
         """When ``day``, or else the next business day, ends; None if the run doesn't tell."""
         place = bisect_left(self._days, day)

@@ -13,7 +13,7 @@ from typing import Any, ClassVar, Final
 from msgspec.structs import replace
 
 from chainsim.checks.money import auctions
-from chainsim.checks.money.books import Books
+from chainsim.checks.money.books import Books, Offer
 from chainsim.checks.results import all_receipts, body_in
 from chainsim.results.obligations import issuer, offers
 from chainsim.results.obligations.clock import BusinessClock, starts_of
@@ -76,10 +76,10 @@ class Register:
                 is_request = 0 <= receipt.index < len(requests)
                 self._request = requests[receipt.index].digest if is_request else b""
                 handler(self, receipt, body_in(requests[receipt.index]) if is_request else None)
+        self._request = b""
         for offer in self._books.offers.values():
-            for batch in offers.of_shares(offer, offer.ended) if offer.ended else ():
-                self._end(batch, batch.reason)
-            offer.ended.clear()
+            if offer.ended:  # orders that a freeze or a seizure has cancelled
+                self._end_shares(offer, len(offer.ended))
 
     def clock(self) -> BusinessClock:
         books = self._books
@@ -111,7 +111,17 @@ class Register:
 
     def _end(self, batch: Batch, reason: str = "") -> None:
         batch.ended_us, batch.ended_on, batch.reason = self._now_us, self._today, reason
+        batch.request = self._request or batch.request
         self._ended.append(batch)
+
+    def _settle_offer(self, receipt: Receipt, body: tx.OfferSettle) -> None:
+        if offer := self._books.offers.get(body.offer):
+            self._end_shares(offer, int(dict(receipt.data)["orders"]))
+
+    def _end_shares(self, offer: Offer, count: int) -> None:
+        for batch in offers.of_shares(offer, offer.ended[:count]):
+            self._end(batch, batch.reason)
+        del offer.ended[:count]
 
     def _open_day(self, _receipt: Receipt, body: tx.DayOpen) -> None:
         self._today = body.date
@@ -138,7 +148,7 @@ class Register:
 
     def _accept(self, _receipt: Receipt, body: tx.DvpAccept | tx.DvpMatch) -> None:
         if batch := self._proposed.pop(body.id, None):
-            self._trades[body.id] = batch
+            self._trades[body.id], batch.request = batch, self._request
 
     def _settle_trade(self, receipt: Receipt, body: tx.DvpSettle | None) -> None:
         self._end_trade(body.id if body else dict(receipt.data)["dvp"], "")
@@ -161,6 +171,7 @@ class Register:
         id_ = dict(receipt.data)["payment"]
         due_us = None if body.deadline_us is None else self._books.clock_us(body.deadline_us)
         batch = _payment(id_, body, due_us, self._now_us)
+        batch.request = self._request
         self._payments[id_] = self.queued[self._request] = batch
 
     def _end_payment(self, receipt: Receipt, _body: tx.PaymentCancel | None) -> None:
@@ -181,6 +192,7 @@ class Register:
         "REDEEM": _pay_holders,
         "AUCTION_ALLOT": _allot,
         "AUCTION_SETTLE": _settle_auction,
+        "OFFER_SETTLE": _settle_offer,
         "DVP_PROPOSE": _propose,
         "DVP_ACCEPT": _accept,
         "DVP_MATCH": _accept,
@@ -251,8 +263,9 @@ def _judged(batch: Batch, clock: BusinessClock, now_us: int, until_us: int) -> B
     """A copy of ``batch`` with its due time, outcome and delay."""
     day = batch.due_date
     limits = [batch.due_us, clock.end_of(day) if day else None]
-    if batch.queued_us is not None and clock.timed:
-        limits.append(clock.end_of_day_at(batch.queued_us))
+    queued_us = batch.queued_us if clock.timed else None
+    if queued_us is not None and (batch.ended_us is None or clock.has_day_at(queued_us)):
+        limits.append(clock.end_of_day_at(queued_us))
     due_us = min((limit for limit in limits if limit is not None), default=None)
     end_us = now_us if batch.ended_us is None else batch.ended_us
     late_us = 0 if due_us is None else max(0, end_us - due_us)

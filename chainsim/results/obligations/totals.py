@@ -1,4 +1,4 @@
-"""Condenses obligations to totals and the worst rows, or lists all of them for the export."""
+"""Condenses obligations to totals and the worst rows."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from chainsim.results.obligations.values import (
     BREACHES,
     OUTCOMES,
     Batch,
+    Delayed,
     Obligation,
     Obligations,
     Outcome,
@@ -33,26 +34,17 @@ def summarise(batches: Sequence[Batch], day_us: int) -> Obligations:
         key = (batch.kind, batch.series, _shared_reference(batch), batch.currency, batch.outcome)
         groups.setdefault(key, []).append(batch)
     totals = [_total(group, day_us) for group in groups.values()]
-    totals.sort(key=lambda it: (OUTCOMES.index(it.outcome), it.due_date or date.max))
+    totals.sort(
+        key=lambda it: (OUTCOMES.index(it.outcome), not it.delayed, it.due_date or date.max)
+    )
     return Obligations(
         counts={outcome: counts[outcome] for outcome in OUTCOMES if counts[outcome]},
         totals=tuple(totals[:MAX_TOTALS]),
         totals_left_out=len(totals[MAX_TOTALS:]),
         worst=tuple(row for outcome in BREACHES for row in _worst(batches, outcome, day_us)),
         day_us=day_us,
+        delayed=sum(total.delayed.count for total in totals if total.delayed),
     )
-
-
-def table(batches: Iterable[Batch], day_us: int) -> Iterator[tuple[object, ...]]:
-    """Every obligation, in the columns of the table ``obligations`` of ``chain.sqlite``."""
-    for batch in batches:
-        hours = round(business_minutes(batch.late_us, day_us) / 60, 2)
-        due = (batch.due_date and batch.due_date.isoformat(), batch.due_us)
-        end = (batch.outcome, batch.ended_us, batch.late_us, hours, batch.reason)
-        head = (batch.kind, batch.series, batch.reference)
-        for account, amount in batch.amounts.items():
-            quantity = batch.quantities.get(account, 0)
-            yield (*head, *batch.sides(account), amount, batch.currency, quantity, *due, *end)
 
 
 def late_coupon_days(batches: Iterable[Batch], day_us: int) -> int:
@@ -83,17 +75,38 @@ def _shared_reference(batch: Batch) -> str:
 
 def _total(group: Sequence[Batch], day_us: int) -> Total:
     first = group[0]
-    amounts = [amount for batch in group for amount in batch.amounts.values()]
+    count, amount = _sum(group)
     return Total(
         kind=first.kind,
         series=first.series,
         reference=_shared_reference(first),
         outcome=first.outcome,
-        count=len(amounts),
-        amount=None if None in amounts else sum(filter(None, amounts)),
+        count=count,
+        amount=amount,
         currency=first.currency,
         due_date=min((batch.due_date for batch in group if batch.due_date), default=None),
         late_minutes=business_minutes(max(batch.late_us for batch in group), day_us),
+        delayed=_delayed([batch for batch in group if batch.is_delayed]),
+    )
+
+
+def _sum(group: Sequence[Batch]) -> tuple[int, int | None]:
+    """The number of obligations, and their amount if it is known."""
+    amounts = [amount for batch in group for amount in batch.amounts.values()]
+    return len(amounts), None if None in amounts else sum(filter(None, amounts))
+
+
+def _delayed(group: Sequence[Batch]) -> Delayed | None:
+    if not group:
+        return None
+    count, amount = _sum(group)
+    planned, ended = [it.planned_us or 0 for it in group], [it.ended_us or 0 for it in group]
+    return Delayed(
+        count=count,
+        amount=amount,
+        planned_us=(min(planned), max(planned)),
+        ended_us=(min(ended), max(ended)),
+        longest_us=max(batch.delay_us or 0 for batch in group),
     )
 
 
@@ -115,4 +128,6 @@ def _row(batch: Batch, account: str, day_us: int) -> Obligation:
         late_us=batch.late_us,
         late_minutes=business_minutes(batch.late_us, day_us),
         reason=batch.reason,
+        planned_us=batch.planned_us,
+        delay_us=batch.delay_us,
     )

@@ -74,7 +74,8 @@ def value_date(
         if payment.settled_us is None:
             counts["failed" if payment.refused else "unpaid"] += 1
         else:
-            counts["on-time" if payment.settled_us < due_us else "late"] += 1
+            is_late = payment.settled_us >= due_us and clock.has_day_at(payment.offered_us)
+            counts["late" if is_late else "on-time"] += 1
     for batch in batches:
         if batch.kind != "payment":  # counted above, from the time of the request
             counts[batch.outcome] += len(batch.amounts)

@@ -53,6 +53,14 @@ class Batch(msgspec.Struct, kw_only=True):
     outcome: Outcome = "open"
     late_us: int = 0
     """From the due time to settlement or, if unpaid, to the end of the run."""
+    request: bytes = b""
+    """The digest of the request that paid it, or that left it to the ledger's queue."""
+    planned_us: int | None = None
+    """When the scenario planned to pay it; None if it has no such plan."""
+    delay_us: int | None = None
+    """From the planned time to settlement."""
+    is_delayed: bool = False
+    """Whether it was settled in time, but later than planned by more than a request may take."""
 
     def sides(self, account: str) -> tuple[str, str]:
         """(debtor, creditor) of one entry of ``amounts``."""
@@ -78,6 +86,19 @@ class Obligation(msgspec.Struct, frozen=True, kw_only=True):
     late_minutes: int
     """``late_us`` in business time, in which ``calendar.day`` is 24 hours; rounded up."""
     reason: str
+    planned_us: int | None = None
+    delay_us: int | None = None
+
+
+class Delayed(msgspec.Struct, frozen=True, kw_only=True):
+    """The obligations of a total that were settled within their day, but later than planned."""
+
+    count: int
+    amount: int | None
+    planned_us: tuple[int, int]
+    """The first and the last planned time."""
+    ended_us: tuple[int, int]
+    longest_us: int
 
 
 class Total(msgspec.Struct, frozen=True, kw_only=True):
@@ -95,6 +116,7 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
     """The earliest."""
     late_minutes: int
     """The longest delay, in business time."""
+    delayed: Delayed | None = None
 
 
 class Obligations(msgspec.Struct, frozen=True, kw_only=True):
@@ -109,6 +131,8 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     """The worst unpaid, the worst failed and the worst late ones."""
     day_us: int = 0
     """The length of a business day."""
+    delayed: int = 0
+    """How many of those that are on time were paid later than planned."""
 
     def count(self, *outcomes: Outcome) -> int:
         return sum(self.counts.get(outcome, 0) for outcome in outcomes)

@@ -8,14 +8,16 @@ from typing import Final
 from chainsim.results.obligations.values import (
     BREACHES,
     MINUTES_PER_DAY,
+    Delayed,
     Obligation,
     Obligations,
     Outcome,
     Total,
     ValueDate,
 )
-from chainsim.text.quantities import plural, seconds
-from scenarios.units import Amount, show_amount
+from chainsim.text.amounts import amount
+from chainsim.text.moments import Clock
+from chainsim.text.quantities import long_duration, plural, seconds
 
 MAX_NAMED: Final = 3
 """The number of totals that a sentence names for each outcome; the rest are counted."""
@@ -34,18 +36,10 @@ LABELS: Final[dict[Outcome, str]] = {
 }
 
 
-def money(item: Obligation | Total) -> str:
-    """An amount in its own currency, such as ``166,000,000.00 PKR``."""
-    if item.amount is None:
-        return f"unknown {item.currency}"
-    return amount(item.amount, item.currency)
-
-
-def amount(minor: int, currency: str) -> str:
-    """Minor units as major units with thousands separators."""
-    number = show_amount(Amount(minor, currency)).removesuffix(f" {currency}")
-    whole, point, fraction = number.partition(".")
-    return f"{int(whole):,}{point}{fraction} {currency}"
+def money(item: Obligation | Total, part: Delayed | None = None) -> str:
+    """An amount, or that of a ``part`` of it, in its currency: ``166,000,000.00 PKR``."""
+    minor = (part or item).amount
+    return f"unknown {item.currency}" if minor is None else amount(minor, item.currency)
 
 
 def subject(item: Obligation | Total) -> str:
@@ -78,12 +72,27 @@ def result(item: Obligation | Total) -> str:
         return f"unpaid for {delay}"
     if item.outcome == "failed" and isinstance(item, Obligation):
         return f"failed ({item.reason})"
+    if isinstance(item, Total) and item.delayed:
+        return f"on time, {item.delayed.count:,} delayed"
     return LABELS[item.outcome]
 
 
 def counts(owed: Obligations, gap: str = ", ") -> str:
     """The number of obligations by outcome, worst first."""
-    return gap.join(f"{count:,} {LABELS[outcome]}" for outcome, count in owed.counts.items())
+    words = gap.join(f"{count:,} {LABELS[outcome]}" for outcome, count in owed.counts.items())
+    return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
+
+
+def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
+    """A sentence for each of the totals with the longest delays within their day."""
+    found = [(total, total.delayed) for total in owed.totals if total.delayed]
+    for total, delayed in sorted(found, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
+        yield (
+            f"{subject(total)}: {plural(delayed.count, 'payment')} ({money(total, delayed)}) "
+            f"planned for {clock.span(*delayed.planned_us)} "
+            f"settled at {clock.span(*delayed.ended_us)}, "
+            f"up to {long_duration(delayed.longest_us)} later"
+        )
 
 
 def time_scale(day_us: int) -> str:

@@ -9,6 +9,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.results.spans import Spans
+from chainsim.text.names import shown_node
 from chainsim.text.quantities import long_duration, seconds
 from scenarios.rng import PPM
 
@@ -23,6 +24,8 @@ LABELS: Final[dict[State, str]] = {
 }
 """Display names of the states, from best to worst."""
 OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", "no-quorum")
+MAX_CAUSES: Final = 2
+"""The number of causes that the explanation of an outage names."""
 
 
 class Period(msgspec.Struct, frozen=True):
@@ -65,11 +68,21 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def explanation(self) -> str:
-        """The origin, with its own length if a tenth of the outage or more has other causes."""
-        origin = self.origin
-        if 10 * origin.length_us > 9 * (self.periods[-1].until_us - self.from_us):
-            return str(origin)
-        return f"{long_duration(origin.length_us)} of it {origin}"
+        """The origin's state with its causes, and with its length if a tenth of the outage or more
+        is in other states."""
+        state = self.origin.state
+        own = [period for period in self.periods if period.state == state]
+        causes = [*dict.fromkeys(period.cause for period in own if period.cause)]
+        causes[MAX_CAUSES:] = ["other causes"] * bool(causes[MAX_CAUSES:])
+        words = LABELS[state] + (f": {', then '.join(causes)}" if causes else "")
+        length_us = sum(period.length_us for period in own)
+        if 10 * length_us > 9 * (self.periods[-1].until_us - self.from_us):
+            return words
+        return f"{long_duration(length_us)} of it {words}"
+
+    @property
+    def length(self) -> str:
+        return ("" if self.is_over else "at least ") + long_duration(self.length_us)
 
 
 class ClientDowntime(msgspec.Struct, frozen=True):
@@ -83,7 +96,7 @@ class ClientDowntime(msgspec.Struct, frozen=True):
 
     def __str__(self) -> str:
         times = {"down": self.down_us, "cut off": self.cut_off_us}
-        return f"{self.id} " + ", ".join(
+        return f"{shown_node(self.id)} " + ", ".join(
             f"{what} {seconds(us)}" for what, us in times.items() if us
         )
 
@@ -104,12 +117,19 @@ class Service(msgspec.Struct, frozen=True):
     @property
     def unknown_us(self) -> int:
         """The time for which traces are missing. If there is any, availability is unknown."""
-        return self.totals_us().get("unknown", 0)
+        return self.time_us("unknown")
 
     @property
     def availability_ppm(self) -> int:
         """The share of the time in the state ``serving``, rounded down."""
-        return PPM * self.totals_us().get("serving", 0) // max(1, self.length_us)
+        return self.share_ppm("serving")
+
+    def time_us(self, *states: State) -> int:
+        """The total time in these states."""
+        return sum(period.length_us for period in self.periods if period.state in states)
+
+    def share_ppm(self, *states: State) -> int:
+        return PPM * self.time_us(*states) // max(1, self.length_us)
 
     def totals_us(self) -> dict[State, int]:
         """The time in each state that occurred, from best to worst."""

@@ -63,6 +63,8 @@ class ServiceTracker:
         self._needed_us: Final = bounds.needed_timeout_us(bounds.conditions((), 0))
         """The longest gap of a healthy network without load or loss."""
         late_us = max(self._needed_us, parameters.block_interval_us + parameters.request_timeout_us)
+        self.late_us: Final = late_us
+        """A request that has waited this long is late."""
         self._quorum: Final = QuorumLoss(self._committee, gossip=parameters.qbft.gossip)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
         self._halted: Final[set[NodeId]] = set()
@@ -76,6 +78,10 @@ class ServiceTracker:
         self._downtime: Final[Counter[tuple[NodeId, bool]]] = Counter()
         self._changing: Final[set[NodeId]] = set()
         self._gap_us: int | None = None
+        self._due_us = 0
+        """When the block that should end the current gap was due."""
+        self._parent_us: int | None = None if self._context.protocol.opaque else 0
+        """When the last block was proposed, if the protocol shows that."""
         self._gap_cause = ""
         """Why the leader is being changed in the current gap; empty if it isn't."""
         self._led_us: int | None = None
@@ -164,7 +170,35 @@ class ServiceTracker:
         if not self._work_waits():
             self._end_gap(at_us)
         elif self._gap_us is None:
-            self._gap_us = at_us
+            self._gap_us, self._due_us = at_us, self._next_block_us(at_us)
+
+    def _next_block_us(self, since_us: int) -> int:
+        """When a block is due for work that has waited since ``since_us``. Leaders count the block
+        interval from the last proposal; with a strict one, blocks lie on a grid."""
+        interval_us, options = (
+            self._context.parameters.block_interval_us,
+            self._context.parameters.qbft,
+        )
+        if self._parent_us is None:
+            return since_us + interval_us
+        delay_us = interval_us
+        if options.strict_block_interval and options.empty_block_interval_us and interval_us:
+            on_grid_us = -((self._parent_us - since_us) // interval_us) * interval_us
+            delay_us = max(interval_us, min(on_grid_us, options.empty_block_interval_us))
+        return min(max(since_us, self._parent_us + delay_us), since_us + interval_us)
+
+    def _on_block(self, record: Executed) -> None:
+        """A block that comes in good time moves the due time of the next. If its round was the
+        first, it also clears the leader that the current gap has blamed."""
+        self._parent_us = self._log.batches[record.batch_digest].proposed_us
+        since_us, block = self._gap_us, record.block
+        if since_us is None or self._parent_us is None:
+            return
+        if self._parent_us <= since_us + self._context.parameters.block_interval_us:
+            if self._context.protocol.rounds and block and not block.certificate.view:
+                self._gap_cause = ""
+            if not self._gap_cause:
+                self._due_us = self._next_block_us(since_us)
 
     def _end_gap(self, at_us: int) -> None:
         if self._gap_us is not None:
@@ -177,27 +211,33 @@ class ServiceTracker:
         if since_us is None:
             return []
         if stall := self._stall_after_election(until_us):
-            if change := self._outage(since_us, stall.from_us, cause):
+            if change := self._outage(since_us, self._due_us, stall.from_us, cause):
                 return [change, stall]
             cause = ""
-        outage = self._outage(since_us, until_us, cause)
+        outage = self._outage(since_us, self._due_us, until_us, cause)
         return [outage] if outage else []
 
     def _stall_after_election(self, until_us: int) -> Period | None:
-        return None if self._led_us is None else self._outage(self._led_us, until_us)
+        if self._led_us is None:
+            return None
+        due_us = self._led_us + self._context.parameters.block_interval_us
+        return self._outage(self._led_us, due_us, until_us)
 
     def _end_term(self, at_us: int) -> None:
         """Close a stall under the elected leader, so that its replacement counts separately."""
         if self._stall_after_election(at_us):
             self._end_gap(at_us)
             self._gap_us = at_us - self._context.parameters.block_interval_us
+            self._due_us = at_us
         self._led_us = None
 
-    def _outage(self, since_us: int, until_us: int, leader_cause: str = "") -> Period | None:
+    def _outage(
+        self, since_us: int, due_us: int, until_us: int, leader_cause: str = ""
+    ) -> Period | None:
         """The outage within a gap between results; None if normal delays explain the gap."""
         parameters, bounds = self._context.parameters, self._cluster.bounds
-        length_us, due_us = until_us - since_us, since_us + parameters.block_interval_us
-        if length_us <= self._needed_us:
+        length_us = until_us - since_us
+        if until_us - due_us <= self._needed_us - parameters.block_interval_us:
             return None
         if not (parameters.qbft.early_round_change and parameters.qbft.resend):
             lost_us = self._quorum.first_loss_us(since_us, until_us)
@@ -210,7 +250,7 @@ class ServiceTracker:
         if (lost_us := self._quorum.first_loss_us(since_us, until_us)) is not None:
             return Period("stalled", max(due_us, lost_us), until_us, RECOVERING)
         # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
-        late_us = self._saturation.late_us
+        late_us = self.late_us
         conditions = bounds.conditions(self._quorum.working, since_us, since_us + late_us)
         allowed_us = max(late_us, bounds.needed_timeout_us(conditions))
         allowed_us += parameters.request_timeout_us
@@ -248,9 +288,9 @@ class ServiceTracker:
         self._end_gap(record.at_us)
         self._update_gap(record.at_us)
         row = self._log.sent(record.node, record.number)
-        if row is not None and record.at_us - row.due_us > self._saturation.late_us:
+        if row is not None and record.at_us - row.due_us > self.late_us:
             waited_us = self._waited_us(row, record.at_us)
-            if waited_us > self._saturation.late_us:
+            if waited_us > self.late_us:
                 self._saturation.result(record.at_us, waited_us, record.latency_us)
 
     # Leaders
@@ -285,6 +325,8 @@ class ServiceTracker:
         if record.sequence <= self._saturation.height or record.sequence != self._cluster.top:
             return
         block = record.block if isinstance(record, Executed) else None
+        if isinstance(record, Executed):
+            self._on_block(record)
         limit = limit_reached(self._context.parameters, block.batch.requests if block else ())
         self._saturation.block(record.at_us, record.sequence, limit)
         if self._history.committee is not self._committee:

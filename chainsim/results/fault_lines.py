@@ -1,0 +1,59 @@
+"""Completes the faults of a run's history with what only its scenario, or its end, can tell."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from chainsim.results.history import History
+from chainsim.results.summary import FaultLine
+from consensus.causes import Cause, cause_of
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.crash import Crash
+from scenarios.faults.partition import Partition
+from scenarios.schema import Scenario
+
+
+def fault_lines(scenario: Scenario, history: History) -> tuple[FaultLine, ...]:
+    """The periods in which faults were active, by start time."""
+    validators = [validator.id for validator in scenario.validators]
+
+    def completed(line: FaultLine) -> FaultLine:
+        fault = scenario.faults[line.index]
+        line = replace(line, hostile=fault.makes_hostile(), targets=tuple(fault.selectors()))
+        if isinstance(fault, Partition):
+            return replace(line, groups=_sides(fault, validators))
+        if isinstance(fault, ByzantineFault):
+            return replace(line, behaviour=fault.behaviour)
+        if isinstance(fault, Crash) and (lost := _never_back(line, history)):
+            note = f"{', '.join(lost)} can't return: a key whose votes are lost may not vote again"
+            note += "; rejoins = true overrides this" if fault.mode == "amnesia" else ""
+            return replace(line, until_us=None, note=note)
+        return line
+
+    return tuple(map(completed, history.fault_periods()))
+
+
+def _never_back(crash: FaultLine, history: History) -> list[str]:
+    """The crashed validators that found their vote log gone when they booted, and stayed down."""
+    return [
+        node
+        for node in crash.nodes
+        if (halt := history.halts.get(node))
+        and halt.at_us == crash.until_us
+        and cause_of(halt.cause) is Cause.AMNESIA
+        and history.stops[node][-1].from_us == halt.at_us
+        and history.stopped(node)
+    ]
+
+
+def _sides(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
+    """A partition's groups, plus one group of the validators that it doesn't name.
+
+    No group is added if it uses selectors such as ``primary``, which can't be resolved here.
+    """
+    named = partition.selectors()
+    rest = tuple(id_ for id_ in validators if id_ not in named)
+    plain = all(":" not in name and name != "primary" for name in named)
+    return (*partition.groups, rest) if rest and plain else partition.groups

@@ -1,0 +1,69 @@
+"""Finds when the scenario planned to meet each obligation, and how much later it was met."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.results.obligations.clock import BusinessClock
+from chainsim.results.obligations.values import Batch
+from chainsim.results.request_log import RequestRow
+from consensus.types import Digest
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import E_FUNDS
+
+PAYING: Final = frozenset(("COUPON_PAY", "REDEEM", "AUCTION_SETTLE", "OFFER_SETTLE", "DVP_SETTLE"))
+QUEUEING: Final = frozenset(("PAYMENT_QUEUE", "DVP_MATCH"))
+"""After these transactions, the ledger settles by itself as soon as it may."""
+
+Subject = tuple[str, ...]
+
+
+def add_plan(
+    batches: Iterable[Batch], planned: Iterable[RequestRow], clock: BusinessClock, late_us: int
+) -> None:
+    """Sets ``planned_us`` and ``delay_us`` of the batches. ``planned`` are in order of time.
+
+    A payment was planned for the time of the transaction that made it, or of an earlier attempt
+    that lacked funds or was never executed. It counts as delayed after ``late_us``.
+    """
+    paid: dict[Digest, int] = {}
+    attempted: dict[Subject, int] = {}
+    for row in planned:
+        if row.plan is None or not (row.type in PAYING or row.type in QUEUEING):
+            continue
+        at_us = row.plan.at_us
+        if row.succeeded:
+            paid[row.digest] = attempted.pop(_paid_by(row), at_us) if attempted else at_us
+        elif row.code in ("", E_FUNDS) and row.type in PAYING:
+            attempted.setdefault(_paid_by(row), at_us)
+    for batch in batches:
+        batch.planned_us = paid.get(batch.request, attempted.get(_subject(batch)))
+        if batch.planned_us is None:
+            continue
+        if batch.kind == "trade" and batch.due_date:  # it may have been matched days before
+            batch.planned_us = max(batch.planned_us, clock.start_of(batch.due_date) or 0)
+        if batch.ended_us is not None and not batch.reason:
+            batch.delay_us = max(0, batch.ended_us - batch.planned_us)
+            batch.is_delayed = batch.outcome == "on-time" and batch.delay_us > late_us
+
+
+def _paid_by(row: RequestRow) -> Subject:
+    """The obligations that a planned transaction pays."""
+    transaction = tx.decode(row.plan.operation) if row.plan else None
+    match transaction.body if transaction else None:
+        case tx.CouponPay(series=series, number=number):
+            return "coupon", series, str(number)
+        case tx.Redeem(series=series):
+            return "redemption", series, ""
+        case tx.DvpSettle(id=id_):
+            return "trade", id_
+        case tx.AuctionSettle(auction=id_) | tx.OfferSettle(offer=id_):
+            return "sale", id_
+    return ()
+
+
+def _subject(batch: Batch) -> Subject:
+    if batch.kind in ("coupon", "redemption"):
+        return batch.kind, batch.series, batch.reference
+    return batch.kind if batch.kind in ("trade", "payment") else "sale", batch.reference

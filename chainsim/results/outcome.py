@@ -1,0 +1,70 @@
+"""The outcome of a run as a typed value, from which every output takes its verdict."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final, Literal, get_args
+
+import msgspec
+
+from chainsim.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from chainsim.checks import CheckResult
+    from chainsim.results.run_result import RunResult
+    from chainsim.results.summary import CheckLine, RunSummary
+
+SAFETY_KINDS: Final = ("safety", "money")
+LONG_OUTAGE_US: Final = 10_000_000
+"""An outage of this length is a concern."""
+
+Tone = Literal["good", "warning", "bad"]
+"""Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
+Concern = Literal["unpaid", "failed", "outage", "late", "liveness-not-judged"]
+"""What a reader must learn first, although no check fails for it; the most serious first. All but
+the outage and liveness are outcomes of obligations."""
+Failure = Literal["safety", "liveness"]
+
+
+class Outcome(msgspec.Struct, frozen=True, kw_only=True):
+    """How a run turned out."""
+
+    tone: Tone
+    concerns: tuple[Concern, ...] = ()
+    violated: tuple[Failure, ...] = ()
+    """The kinds of property that failed, expected or not. Safety includes money."""
+    ignored: tuple[Failure, ...] = ()
+    """Those of them about which the scenario expects nothing."""
+    judged: bool = True
+    """Whether any check reached a verdict."""
+    undecided: bool = False
+    """Whether requests are open at the end, and liveness has no verdict."""
+
+
+def outcome_of(run: RunResult | RunSummary) -> Outcome:
+    """The outcome of a fresh or stored run."""
+    checks: Sequence[CheckResult | CheckLine] = run.checks
+    if run.ended == "interrupted":
+        checks = [check for check in checks if check.kind != "coverage"]
+    failed = {"safety" if it.kind in SAFETY_KINDS else it.kind for it in checks if not it.ok}
+    violated = tuple(kind for kind in get_args(Failure) if kind in failed)
+    unasked = {line.subject for line in run.expectations if not line.asked}
+    is_unjudged = any(check.name == "liveness" and not check.judged for check in checks)
+    outage = run.service.longest_outage()
+    found = {
+        "outage": outage is not None and outage.length_us >= LONG_OUTAGE_US,
+        "liveness-not-judged": is_unjudged,
+    }
+    concerns = tuple(it for it in get_args(Concern) if found.get(it) or run.obligations.count(it))
+    judged = any(check.judged for check in checks)
+    tone: Tone = "warning" if concerns or failed or not judged else "good"
+    if run.exit_code != ExitCode.OK:
+        tone = "warning" if run.exit_code == ExitCode.INTERRUPTED and not failed else "bad"
+    return Outcome(
+        tone=tone,
+        concerns=concerns,
+        violated=violated,
+        ignored=tuple(kind for kind in violated if kind in unasked),
+        judged=judged,
+        undecided=is_unjudged and run.transactions.open > 0,
+    )

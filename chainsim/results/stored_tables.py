@@ -1,0 +1,56 @@
+"""The rows of a run's tables, as ``chain.sqlite`` stores them and the exports and Python give them.
+
+A column that ends in ``_at`` has the local date and time in a run with real days, the business date
+in one with compressed days, and is empty otherwise.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from chainsim.results.obligations.values import Batch, business_minutes
+from chainsim.results.requests import Requests
+from chainsim.results.service.periods import Service
+from chainsim.text.moments import Clock
+
+Row = tuple[object, ...]
+
+
+def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
+    """Every request by its due time, then the planned ones that were never due."""
+    parts = {client: requests.parts(own) for client, own in requests.by_client().items()}
+    for row in requests.rows:
+        plan = row.plan
+        yield (
+            *(row.client, plan and plan.party, row.ticket, row.number or None, row.type),
+            *(plan and plan.path, requests.outcome(row), row.reason or row.code, row.digest.hex()),
+            *(plan and plan.at_us, row.due_us, row.sent_us, row.executed_us, row.final_us),
+            *(requests.wait_us(row), *next(parts[row.client])[1]),
+            *(requests.outage_us(row), requests.uncounted_us(row), requests.finality_us(row)),
+            *(clock.stamp(row.due_us), clock.stamp(row.final_us)),
+        )
+    for row in requests.planned:
+        if row.plan and (row.client, row.ticket) in requests.not_due:
+            head = row.client, row.plan.party, None, None, row.type, row.plan.path
+            yield (*head, requests.outcome(row), "", "", row.plan.at_us, *[None] * 16)
+
+
+def service_rows(service: Service, clock: Clock) -> Iterator[Row]:
+    """Every period of the service timeline."""
+    for it in service.periods:
+        stamps = clock.stamp(it.from_us), clock.stamp(it.until_us)
+        yield it.state, it.from_us, it.until_us, it.length_us, it.cause, *stamps
+
+
+def obligation_rows(batches: Iterable[Batch], day_us: int, clock: Clock) -> Iterator[Row]:
+    """Every amount that one account owed another."""
+    for batch in batches:
+        hours = round(business_minutes(batch.late_us, day_us) / 60, 2)
+        due = (batch.due_date and batch.due_date.isoformat(), batch.due_us)
+        end = (batch.outcome, batch.ended_us, batch.late_us, hours, batch.reason)
+        stamps = clock.stamp(batch.planned_us), clock.stamp(batch.ended_us)
+        head = (batch.kind, batch.series, batch.reference)
+        tail = (*due, *end, batch.planned_us, batch.delay_us, *stamps)
+        for account, amount in batch.amounts.items():
+            quantity = batch.quantities.get(account, 0)
+            yield (*head, *batch.sides(account), amount, batch.currency, quantity, *tail)

@@ -1,0 +1,35 @@
+"""Every output of a generated scenario shows the figures that are recomputed from its trace."""
+
+import ast
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.cases import slow_if
+from tests.properties import recount
+from tests.properties.figures import compare
+
+QUICK = {
+    2: "never-sent requests",
+    3: "saturation",
+    4: "client downtime that counts",
+    12: "an absent rate",
+    19: "refused requests",
+    29: "an outage at the end",
+}
+"""The seeds of ``make test``, each with a situation that its run must contain."""
+
+
+@pytest.mark.parametrize("seed", slow_if(lambda seed: seed not in QUICK, range(46)))
+def test_figures_of_a_generated_scenario_equal_the_recount(seed):
+    outcome = compare(seed)
+    assert outcome.mismatches == []
+    assert seed not in QUICK or QUICK[seed] in outcome.covered
+
+
+def test_the_recount_imports_only_the_standard_library():
+    nodes = list(ast.walk(ast.parse(Path(recount.__file__).read_text(encoding="utf-8"))))
+    modules = [it.name for node in nodes if isinstance(node, ast.Import) for it in node.names]
+    modules += [node.module for node in nodes if isinstance(node, ast.ImportFrom)]
+    assert {module.partition(".")[0] for module in modules} <= sys.stdlib_module_names
