@@ -72,7 +72,7 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
     """A comparison of one of the run's metrics with ``value``."""
 
     name: str
-    """The metric; docs/guides/scenarios.md lists all."""
+    """The metric; docs/reference/figures.md lists all."""
     op: Literal["==", "!=", "<", "<=", ">", ">="] = "=="
     """The comparison, with the measured value on the left."""
     value: int | str

@@ -122,7 +122,7 @@ def _against_baseline(name: str, tables: Tables) -> Value:
     if tables.baseline is None:
         return None
     one, other = (measure(name, it.of_workload) for it in (tables, tables.baseline))
-    if one is None or other is None or not other.value:
+    if one is None or other is None or other.at_least or not other.value:
         return None
     share = one.value * PPM // other.value
     if one.at_least:

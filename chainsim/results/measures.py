@@ -135,6 +135,7 @@ def pace(tables: Tables) -> Pace:
         finality_us=own.finality,
         view_changes=own.view_changes,
         offered=counts.offered,
+        finality_over=own.finality_over,
     )
 
 

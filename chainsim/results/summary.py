@@ -411,6 +411,14 @@ class Pace(msgspec.Struct, frozen=True, kw_only=True):
     view_changes: int
     offered: int = 0
     """Requests that were due, sent or not."""
+    finality_over: tuple[str, ...] = ()
+    """The fields of ``finality_us`` that are only lower bounds."""
+
+    def finality(self, name: str) -> str:
+        """The latency statistic ``name``, such as p99, as text."""
+        value = getattr(self.finality_us, name)
+        figure = Measured(f"finality_{name}", value, name in self.finality_over)
+        return seconds(None) if value is None else str(figure)
 
 
 class Baseline(msgspec.Struct, frozen=True, kw_only=True):

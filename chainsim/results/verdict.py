@@ -30,6 +30,13 @@ FAILURES: Final[dict[Failure, str]] = {
     "liveness": "the network stalls",
 }
 
+MISSED: Final = {
+    "unpaid": ("is unpaid", "are unpaid"),
+    "failed": ("failed", "failed"),
+    "late": ("was paid late", "were paid late"),
+}
+"""Singular and plural predicates for the obligations of a concern."""
+
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
 
 MIN_LAG: Final = 3
@@ -101,8 +108,8 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
                 f"liveness is not judged: {it.detail}" for it in run.checks if it.name == "liveness"
             )
         elif with_obligations:
-            count = plural(run.obligations.count(concern), "obligation")
-            yield f"{count} {wording.LABELS[concern]}"
+            count = run.obligations.count(concern)
+            yield f"{plural(count, 'obligation')} {MISSED[concern][count != 1]}"
 
 
 def full_windows(service: Service) -> Iterator[str]:

@@ -135,7 +135,7 @@ def parse_limit(text: str) -> Limit:
         raise ValueError(f'wanted METRIC OPERATOR VALUE, like "finality_p99 <= 1s", got "{text}"')
     name, sign, value = found.groups()
     if name not in METRICS:
-        raise ValueError(f'there is no metric "{name}"; docs/guides/scenarios.md lists them')
+        raise ValueError(f'there is no metric "{name}"; docs/reference/figures.md lists them')
     bound = comparable(name, int(value) if value.isdecimal() else value)
     if bound is None:
         raise ValueError(f'{name}: wanted {METRICS[name].value}, got "{value}"')

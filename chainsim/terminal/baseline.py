@@ -6,7 +6,7 @@ from rich.table import Table
 
 from chainsim.results.summary import Baseline
 from chainsim.terminal.layout import grid
-from chainsim.text.quantities import per_second, percent, seconds
+from chainsim.text.quantities import per_second, percent
 from consensus.declaration import Declaration
 
 
@@ -17,12 +17,9 @@ def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
     one, other = baseline.disturbed, baseline.undisturbed
     rates = one.throughput_per_hour, other.throughput_per_hour
     table.add_row("throughput", *map(per_second, rates), percent(*rates))
-    latencies = (
-        ("finality p50", one.finality_us.p50, other.finality_us.p50),
-        ("finality p99", one.finality_us.p99, other.finality_us.p99),
-    )
-    for name, mine, theirs in latencies:
-        table.add_row(name, seconds(mine), seconds(theirs), percent(mine, theirs))
+    for name in ("p50", "p99"):
+        ratio = percent(getattr(one.finality_us, name), getattr(other.finality_us, name))
+        table.add_row(f"finality {name}", one.finality(name), other.finality(name), ratio)
     final = (f"{pace.final:,} of {pace.offered or pace.submitted:,}" for pace in (one, other))
     table.add_row("final", *final, "")
     table.add_row(protocol.say("view changes"), str(one.view_changes), str(other.view_changes), "")

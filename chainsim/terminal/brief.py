@@ -21,7 +21,7 @@ from chainsim.terminal.queues import queue_rows
 from chainsim.text.amounts import amount
 from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names
-from chainsim.text.quantities import percent, plural, seconds
+from chainsim.text.quantities import percent, plural
 from consensus.protocol import known
 
 MAX_LINES: Final = 3
@@ -109,7 +109,7 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
     if summary.beside is not None:
         one, other = summary.beside.disturbed, summary.beside.undisturbed
         rate = percent(one.throughput_per_hour, other.throughput_per_hour)
-        before = f"finality p99 {seconds(other.finality_us.p99)} without faults"
+        before = f"finality p99 {other.finality('p99')} without faults"
         yield f"{before}{gap}throughput against that run: {rate}"
 
 

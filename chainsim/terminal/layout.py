@@ -53,5 +53,5 @@ def figure_rows(summary: RunSummary, gap: str) -> dict[str, str]:
     for figure in summary.shown("row"):
         rows.setdefault(figure.metric.row, []).append(f"{figure.metric.short} {figure}")
     if summary.service.unknown_us:
-        rows["service"] = [f"unknown for {seconds(summary.service.unknown_us)}"]
+        rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
     return {row: gap.join(words) for row, words in rows.items()}

@@ -306,7 +306,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "scenarios": shipped,
     "expected-in-vain": pbft_only_expectations,
     "metrics": lambda: table(
-        ("metric", "meaning"), [(f"`{n}`", metric.meaning) for n, metric in METRICS.items()]
+        ("figure", "unit", "definition"),
+        [(f"`{n}`", it.unit, it.meaning) for n, it in METRICS.items()],
     ),
     "declaration": lambda: table(
         ("field", "meaning"),

@@ -204,7 +204,7 @@ def test_commands_page_lists_every_exit_code() -> None:
         ),
         (
             "## Tables of chain.sqlite",
-            tuple(re.findall(r"CREATE TABLE (\w+)", sqlite.SCHEMA + sqlite.LOG_SCHEMA)),
+            (*re.findall(r"CREATE TABLE (\w+)", sqlite.SCHEMA), *sqlite.RUN_TABLES),
         ),
     ],
 )

@@ -25,6 +25,12 @@ def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
     assert names["axes"].lines[0].get_ydata()[-1] == sum(names["paid"]["amount_minor"]) / 100
     assert list(names["latency"].index) == [0, 0.05]
     rows = re.findall(r"^\| `([a-z]+)` \| [^|]+ \| (.*) \|$", PAGE, re.MULTILINE)
-    assert len(rows) == 7
+    assert len(rows) == 10
     for table, columns in rows:
-        assert re.findall(r"`(\w+)`", columns) == list(getattr(names["run"], table))
+        if table == "requests":  # the page refers to the reference
+            reference = (ROOT / "docs/reference/figures.md").read_text("utf-8")
+            section = reference.partition("## Requests")[2].partition("\n## ")[0]
+            named = re.findall(r"`(\w+)`", "".join(re.findall(r"^\| [^|]+", section, re.M)))
+            assert sorted(named) == sorted(names["run"].requests)
+        else:
+            assert re.findall(r"`(\w+)`", columns) == list(getattr(names["run"], table))

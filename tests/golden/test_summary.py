@@ -93,11 +93,21 @@ GOOD = RunSummary(
         ),
     ),
     expectations=(
-        ExpectationLine(name="liveness", ok=True, wanted="recovers within 10s", got="recovers"),
+        ExpectationLine(
+            name="liveness",
+            ok=True,
+            wanted="recovers within 10s",
+            got="recovers",
+            subject="liveness",
+        ),
         ExpectationLine(name="min_height", ok=True, wanted="at least 100", got="212"),
         ExpectationLine(name="receipts BID OK", ok=True, wanted="14", got="14"),
-        ExpectationLine(name="workload[0].steps[0] X of a", ok=True, wanted="OK", got="OK"),
-        ExpectationLine(name="workload[0].steps[1] X of a", ok=True, wanted="OK", got="OK"),
+        ExpectationLine(
+            name="workload[0].steps[0] X of a", ok=True, wanted="OK", got="OK", subject="step"
+        ),
+        ExpectationLine(
+            name="workload[0].steps[1] X of a", ok=True, wanted="OK", got="OK", subject="step"
+        ),
     ),
     misbehaviour=(),
     state_root="ab" * 32,
@@ -164,7 +174,9 @@ BAD = msgspec.structs.replace(
     ),
     expectations=(
         ExpectationLine(name="min_height", ok=False, wanted="at least 999", got="212"),
-        ExpectationLine(name="workload[0].steps[0] X of a", ok=True, wanted="OK", got="OK"),
+        ExpectationLine(
+            name="workload[0].steps[0] X of a", ok=True, wanted="OK", got="OK", subject="step"
+        ),
         ExpectationLine(name="workload[0].steps[1] X of a", ok=False, wanted="OK", got="E_DUP"),
     ),
     misbehaviour=(MisbehaviourLine(node="exchange-c", kind="conflicting-commit", evidence="x"),),

@@ -11,14 +11,16 @@ from msgspec.structs import replace
 
 from chainsim.cli.group import cli
 from chainsim.exit_codes import Interrupted
-from chainsim.results import baseline
-from chainsim.results.summary import Baseline, ExpectationLine, Finality, Pace
+from chainsim.results.measures import Measures
+from chainsim.results.summary import ExpectationLine
 from chainsim.runs.build import build
 from chainsim.runs.recorded import play
 from chainsim.simulation import scheduler
 from chainsim.simulation.world import Progress
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
+from scenarios.workload import Submission
+from tests.unit.results.traces import UP, final, measured, sent, wanted
 
 BASE = """
 schema = 1
@@ -73,9 +75,9 @@ def test_baseline_figures_equal_those_of_two_separate_runs() -> None:
     assert disturbed.metrics["transactions_final"] == 61
     for pace in (found.disturbed, found.undisturbed):
         assert (pace.submitted, pace.final) == (60, 60)
-    spans = fault_free.measures.spans
-    took_us = max(final or 0 for _, final in spans) - spans[0][0]
-    assert found.undisturbed.throughput_per_hour == 60 * baseline.HOUR_US // took_us
+    rows = fault_free.measures.tables.requests.rows
+    took_us = max(row.final_us for row in rows) - rows[0].due_us
+    assert found.undisturbed.throughput_per_hour == 59 * 3_600_000_000 // took_us
     assert fault_free.metrics["throughput"] == found.undisturbed.throughput_per_hour
     one, other = found.disturbed.finality_us, found.undisturbed.finality_us
     assert one.p99 is not None
@@ -141,20 +143,17 @@ def test_ctrl_c_interrupts_the_run_or_its_baseline(
     assert result.beside is None
 
 
-def test_a_run_without_final_transactions_has_no_finality_ratio() -> None:
-    nothing = Pace(
-        submitted=3, final=0, throughput_per_hour=0, finality_us=Finality(), view_changes=9
-    )
-    some = Pace(
-        submitted=3,
-        final=3,
-        throughput_per_hour=7200,
-        finality_us=Finality(p50=1, p99=2, max=2),
-        view_changes=0,
-    )
-    stopped = baseline.ratios(Baseline(disturbed=nothing, undisturbed=some, digest=""))
-    assert stopped == {"beside_throughput_ppm": 0}
-    assert baseline.ratios(Baseline(disturbed=some, undisturbed=nothing, digest="")) == {}
+def test_a_run_without_final_transactions_has_only_lower_bounds_as_finality_ratios() -> None:
+    due = UP, *wanted(0, 10)
+    some = measured(*due, sent(0, 1), final(5, 1), sent(10, 2), final(15, 2)).tables
+    nothing = measured(*due, end_us=100).tables
+    for tables in (some, nothing):
+        for row in tables.requests.rows:
+            row.plan = Submission(row.due_us, "a", "TRANSFER", b"")
+    stopped = Measures(replace(nothing, baseline=some)).figures
+    assert stopped["beside_throughput_ppm"].value == 0
+    assert str(stopped["beside_finality_p99_ppm"]) == "at least 2000.00 %"
+    assert not [it for it in Measures(replace(some, baseline=nothing)).figures if "beside" in it]
 
 
 @pytest.mark.parametrize("name", ["forced-view-changes", "delayed-proposals"])

@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.explore.generate.budget import Usage
 from chainsim.results.service.tracker import NEXT_ROUND, ROUNDS_APART
-from chainsim.results.verdict import long_outage
+from chainsim.results.verdict import concerns
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from consensus.qbft.schedule import Schedule
@@ -172,7 +172,7 @@ def test_partition_without_a_quorum_lasts_until_the_next_round(transport):
     result = run(*settings)
     assert max(block_gaps(result)) == about(3 + 6 + 12 + 24 + 48 + 96 + 192)
     assert last_outage(result).cause == NEXT_ROUND
-    assert "from 4 s (240 s of it no quorum" in next(long_outage(result.service))
+    assert "from 4 s (240 s of it no quorum" in next(concerns(result))
     assert max(block_gaps(run(*settings, RESEND))) < 260 * SECOND
 
 

@@ -9,10 +9,11 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import chdir
+from contextlib import chdir, suppress
 from pathlib import Path
 
 import chainsim as api
+from chainsim.exit_codes import Refused
 from tests.stored.runs import FORK, RUNS, TRADES
 from tests.unit.cli.conftest import SMALL, environment
 
@@ -83,8 +84,9 @@ def _attributes(result: object) -> Iterator[str]:
     for name in dir(result):
         if not name.startswith("_"):
             yield name
-            if isinstance(table := getattr(result, name), api.Table):
-                yield from (f"{name}.{column}" for column in table)
+            with suppress(Refused):  # a table that is newer than a stored run
+                if isinstance(table := getattr(result, name), api.Table):
+                    yield from (f"{name}.{column}" for column in table)
 
 
 def _in_subprocess(*arguments: str):

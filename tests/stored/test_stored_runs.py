@@ -96,9 +96,9 @@ def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path
     assert recording is not None
     for node in summary["nodes"]:
         assert observed.timeline.heights[node["id"]][-1][1] == node["height"]
-        assert observed.timeline.views[node["id"]][-1][1:] == (node["view"], node["active"])
-    assert len(observed.workload.finality) == summary["transactions"]["final"]
-    assert max(took for _, took, _ in observed.workload.finality) == summary["finality_us"]["max"]
+        assert observed.timeline.history.views[node["id"]][-1][1:] == (node["view"], node["active"])
+    assert len(observed.requests.finalities_us) == summary["transactions"]["final"]
+    assert observed.requests.waits_us[-1] == summary["finality_us"]["max"]
     assert {"prepare", "commit", "view-change", "new-view"} <= recording.marks().keys()
     ended = [flight.ended_us for flight in observed.messages.flights.values()]
     assert ended

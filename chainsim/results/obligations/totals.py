@@ -34,12 +34,11 @@ def summarise(batches: Sequence[Batch], day_us: int) -> Obligations:
         key = (batch.kind, batch.series, _shared_reference(batch), batch.currency, batch.outcome)
         groups.setdefault(key, []).append(batch)
     totals = [_total(group, day_us) for group in groups.values()]
-    totals.sort(
-        key=lambda it: (OUTCOMES.index(it.outcome), not it.delayed, it.due_date or date.max)
-    )
+    totals.sort(key=lambda it: (OUTCOMES.index(it.outcome), it.due_date or date.max))
+    kept = totals if len(totals) <= MAX_TOTALS else sorted(totals, key=_is_routine)[:MAX_TOTALS]
     return Obligations(
         counts={outcome: counts[outcome] for outcome in OUTCOMES if counts[outcome]},
-        totals=tuple(totals[:MAX_TOTALS]),
+        totals=tuple(kept),
         totals_left_out=len(totals[MAX_TOTALS:]),
         worst=tuple(row for outcome in BREACHES for row in _worst(batches, outcome, day_us)),
         day_us=day_us,
@@ -67,6 +66,10 @@ def _worst(batches: Sequence[Batch], outcome: Outcome, day_us: int) -> Iterator[
     )
     for *_, place, account in nsmallest(MAX_WORST, ranks):
         yield _row(batches[place], account, day_us)
+
+
+def _is_routine(total: Total) -> bool:
+    return total.outcome == "on-time" and not total.delayed
 
 
 def _shared_reference(batch: Batch) -> str:

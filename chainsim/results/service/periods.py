@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final, Literal
@@ -68,14 +69,18 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def explanation(self) -> str:
-        """The origin's state with its causes, and with its length if a tenth of the outage or more
-        is in other states."""
+        """The origin's state with its main causes, and with its length if a tenth of the outage or
+        more is in other states."""
         state = self.origin.state
-        own = [period for period in self.periods if period.state == state]
-        causes = [*dict.fromkeys(period.cause for period in own if period.cause)]
-        causes[MAX_CAUSES:] = ["other causes"] * bool(causes[MAX_CAUSES:])
-        words = LABELS[state] + (f": {', then '.join(causes)}" if causes else "")
-        length_us = sum(period.length_us for period in own)
+        times_us = Counter[str]()
+        for period in self.periods:
+            times_us[period.cause] += period.length_us * (period.state == state)
+        length_us = times_us.total()
+        main = [cause for cause, us in times_us.most_common(MAX_CAUSES) if 10 * us >= length_us]
+        causes = ", then ".join(
+            cause for cause in times_us if cause in (main or [self.origin.cause])
+        )
+        words = LABELS[state] + (f": {causes}" if causes else "")
         if 10 * length_us > 9 * (self.periods[-1].until_us - self.from_us):
             return words
         return f"{long_duration(length_us)} of it {words}"

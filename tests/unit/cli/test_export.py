@@ -164,6 +164,8 @@ def test_csv_export_writes_one_file_per_table(
             "balances",
             "votes",
             "obligations",
+            "requests",
+            "service",
         )
     ]
     with (tmp_path / "tables" / "receipts.csv").open(encoding="utf-8", newline="") as file:

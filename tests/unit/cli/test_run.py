@@ -72,7 +72,14 @@ def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, s
     assert set(result["finality_us"]) == {"p50", "p99", "max", "mean"}
     fields = {"name", "kind", "ok", "detail", "judged", "categories", "applicable"}
     assert set(result["checks"][0]) == fields
-    assert set(result["expectations"][0]) == {"name", "ok", "wanted", "got", "applicable"}
+    assert set(result["expectations"][0]) == {
+        "name",
+        "ok",
+        "wanted",
+        "got",
+        "applicable",
+        "subject",
+    }
     assert result["views"] == {f"v{index}": 0 for index in range(4)}
 
 
@@ -172,10 +179,11 @@ def test_stall_exits_4_unless_expected_or_ignored(
     assert "first violation: liveness at" in done.stdout
     words = {
         "recovers": "✗ LIVENESS IS VIOLATED",
-        "stalls": "✓ it fails as the scenario expects",
-        "ignore": "· the network stalls, which the scenario ignores",
+        "stalls": "it fails as the scenario expects",
+        "ignore": "the network stalls, which the scenario ignores",
     }
-    assert [w for w in words.values() if w in done.stdout] == [words[liveness]]
+    assert [w for w in words.values() if w in " ".join(done.stdout.split())] == [words[liveness]]
+    assert ("\n! " in done.stdout) == (code == 0)
 
 
 @pytest.mark.parametrize(

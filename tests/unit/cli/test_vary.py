@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import csv
+import io
 import json
 import re
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
+from rich.console import Console
 
-from chainsim.cli.variation_table import COLUMNS, tables
+from chainsim.cli.variation_table import COSTS, tables
 from chainsim.report.variation_chart import draw
 from chainsim.runs.build import build
 from chainsim.runs.setting_labels import headings, labels
 from chainsim.runs.variation import Search, grid, measure, parse_limit
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
+from scenarios.metrics import METRICS
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 CSV = (
@@ -113,9 +117,26 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     assert failing.split("holds")[0].strip() == "pause v1 + crash v1"
     headings = [line for line in narrow if line.split()[:1] == ["faults"]]
     assert len(headings) > 1
-    for column in COLUMNS:
-        assert column.heading in heading
-        assert sum(column.heading in line for line in headings) == 1
+    for column in (*filter(None, (metric.column for metric in METRICS.values())), *COSTS):
+        assert column in heading.split()
+        assert sum(column in line.split() for line in headings) == 1
+
+
+@pytest.mark.parametrize("width", [30, 50, 80])
+def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
+    row = measure(loader.load_text(SMALL), ())
+    names = [f"a-long-name-{'x' * 40}-{n}-{'y' * 40}" for n in range(2)]
+    rows = [replace(row, point=(f"name={name}", "network.loss=0.05")) for name in names]
+    console = Console(width=width, file=io.StringIO())
+    for table in tables(rows, width):
+        console.print(table)
+    text = console.file.getvalue()
+    assert "…" not in text
+    assert max(map(len, text.splitlines())) <= width
+    for name in (name for name, metric in METRICS.items() if metric.column):
+        assert text.count(str(row.figure(name))) >= 2
+    first, second = text.splitlines()[1:3]
+    assert first != second
 
 
 def test_vary_csv_has_a_row_per_setting_and_seed(
@@ -181,8 +202,8 @@ def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path
     assert not parse_limit("finality_p99 <= 1h").holds(row)
     (table,) = tables([row], 200)
     cells = {str(column.header): next(iter(column.cells)) for column in table.columns}
-    assert cells["verdict"] == "STALLS"
-    assert str(cells["p99"]).startswith("over "), "requests are pending"
+    assert str(cells["verdict"]) == "STALLS"
+    assert str(cells["p99"]).startswith("at least "), "requests are pending"
     draw([row], tmp_path / "chart.svg")
     assert "still open" in (tmp_path / "chart.svg").read_text()
 

@@ -4,27 +4,37 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from chainsim.checks import CheckContext
 from chainsim.results.equivocation import Equivocations
+from chainsim.results.history import History
 from chainsim.runs.build import build
 from chainsim.runs.evidence import evidence_file
 from chainsim.runs.recorded import origin_of
 from chainsim.trace.records import Proposed
 from consensus.messages import PrePrepare
 from consensus.misbehaviour import Misbehaviour
+from consensus.protocol import Parameters
 from consensus.types import NodeId
 from scenarios.loader import load_text
-from tests.unit.evidence.cases import A, B, rules, vote
-from tests.unit.pbft.bench import Bench
+from tests.unit.evidence.cases import A, B, vote
+from tests.unit.pbft.bench import CHAIN, Bench
 
 KIND = "conflicting-pre-prepare"
 
 
 def convicted(*told: PrePrepare, bench: Bench) -> dict[tuple[NodeId, str], Misbehaviour | None]:
-    evidence: dict[tuple[NodeId, str], Misbehaviour | None] = {}
-    stories = Equivocations(evidence, lambda epoch: rules(bench) if epoch == 0 else None)
+    context = CheckContext(
+        committee=bench.committee,
+        chain=CHAIN,
+        honest=frozenset(),
+        verifier=bench.verifier,
+        parameters=Parameters(),
+    )
+    history = History(context.committee, context.protocol)
+    stories = Equivocations(history, context)
     for proposal in told:
         stories.on_record(Proposed(1, "r0", proposal))
-    return evidence
+    return history.evidence
 
 
 def test_only_two_signed_proposals_for_one_slot_convict() -> None:

@@ -16,6 +16,7 @@ import xlsxwriter
 import chainsim
 from chainsim.explore.shrink.passes import drop_workload
 from chainsim.results import final_state
+from chainsim.results.log_table import log_lines
 from chainsim.runs.build import build
 from chainsim.terminal.log_delays import delay_lines
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
@@ -87,7 +88,10 @@ def replayed(scenario: Scenario) -> tuple[dict[str, Any], Any]:
     simulation = build(scenario)
     result = simulation.run()
     assert result.ok
-    lines = {line.reference: line for line in simulation.log_lines(result)}
+    lines = {
+        line.reference: line
+        for line in log_lines(simulation.scenario, result.measures.tables, result.chain)
+    }
     return lines, final_state.balance_of(result.end)
 
 

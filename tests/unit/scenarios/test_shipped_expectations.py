@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Kind
 from chainsim.results.expectations import Facts, evaluate
-from chainsim.results.measures import Measures
+from chainsim.results.measured import Measured
 from chainsim.results.obligations.values import Obligations
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect, ExpectMetric, ExpectReceipts
@@ -90,13 +90,12 @@ def facts(
     receipts: Sequence[Receipt],
     planned: Sequence[tuple[Submission, int]],
 ) -> Facts:
-    measures = Measures()
-    if ok:
-        measures.evidence = {(v.id, "everything"): None for v in scenario.validators}
     return Facts(
         checks=tuple(CheckResult(kind, kind, ok, "") for kind in KINDS),
-        measures=measures,
-        metrics=metrics,
+        figures={
+            name: Measured(name, it) for name, it in ({"transactions_failed": 0} | metrics).items()
+        },
+        culprits=[validator.id for validator in scenario.validators if ok],
         receipts=receipts,
         submissions=planned,
         committees=(),

@@ -27,7 +27,7 @@ def test_unfinished_outage_fails_an_upper_bound_on_recovery() -> None:
         'faults=[{kind="pause",nodes=["v0","v1"],at="2s"}]',
         'expect.metric=[{name="longest_recovery",op="<=",value="10s"}]',
     )
-    assert [row.got for row in result.expectations if not row.ok] == ["stalls", "over 6 s"]
+    assert [row.got for row in result.expectations if not row.ok] == ["stalls", "at least 6 s"]
 
 
 def test_a_network_that_never_answered_was_never_available() -> None:

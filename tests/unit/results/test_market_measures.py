@@ -5,19 +5,19 @@ from __future__ import annotations
 from datetime import date
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import STRANDED
-from chainsim.results.market import market
+from chainsim.results.measures import Measures
 from chainsim.results.obligations.clock import BusinessClock, starts_of
 from chainsim.results.obligations.totals import late_coupon_days, summarise
 from chainsim.results.obligations.value_date import Payment, value_date
-from chainsim.results.obligations.values import Batch, ValueDate
+from chainsim.results.obligations.values import Batch
 from chainsim.text.quantities import ppm_percent
+from tests.unit.results.traces import measured
 
 DAY_US = 20_000_000
-SECOND = 1_000_000
-NOTHING = ValueDate(day_us=DAY_US)
 FRIDAY, SATURDAY, MONDAY, TUESDAY = (date(2021, 3, day) for day in (5, 6, 8, 9))
 
 
@@ -58,16 +58,15 @@ def test_the_last_day_of_a_chain_without_a_plan_has_no_known_end() -> None:
     assert (clock.end_of(FRIDAY), clock.end_of(MONDAY)) == (90, None)
 
 
-def test_submit_to_final_covers_only_final_requests() -> None:
-    found = market([(10 * SECOND, 11 * SECOND), (12 * SECOND, 30 * SECOND)], (), (), NOTHING)
-    assert found["submit_to_final_p99_us"] == 18 * SECOND
-    assert "submit_to_final_p50_us" not in market([(10 * SECOND, None)], (), (), NOTHING)
+def market(**tables) -> dict[str, int]:
+    return Measures(replace(measured().tables, **tables)).market
 
 
-def share(spans: list[tuple[int, int | None]], end_us: int) -> int | None:
+def share(spans: list[tuple[int, int | None]], end_us: int, days=(FRIDAY, MONDAY)) -> int | None:
+    clock = BusinessClock({day: number * DAY_US for number, day in enumerate(days)}, DAY_US)
     payments = [Payment(*span) for span in spans]
-    found = value_date(payments, (), BusinessClock({}, DAY_US), end_us)
-    return market((), (), (), found).get("final_by_value_date_ppm")
+    found = value_date(payments, (), clock, end_us)
+    return market(value_date=found).get("final_by_value_date_ppm")
 
 
 def test_the_value_date_is_the_business_day_of_the_submission() -> None:
@@ -89,10 +88,16 @@ def test_value_date_share_ignores_an_unfinished_day_with_pending_requests() -> N
     assert share(spans[1:], DAY_US + 5) is None
 
 
+@pytest.mark.parametrize(("days", "ppm"), [((), 1_000_000), ((FRIDAY,), 500_000)])
+def test_a_payment_outside_the_days_that_are_opened_has_no_value_date_to_miss(days, ppm):
+    across_midnight = [(DAY_US - 1, DAY_US + 1), (2 * DAY_US - 1, 2 * DAY_US + 1)]
+    assert share(across_midnight, 3 * DAY_US, days) == ppm
+
+
 def test_stranded_reservations_are_counted_from_check_findings() -> None:
     stranded = Finding(1, "v0", 1, "5 of PKR reserved in x: stranded", STRANDED)
     checks = [CheckResult("delivery-versus-payment", "money", False, "", (stranded,))]
-    found = market([], checks, (), NOTHING)
+    found = market(checks=checks)
     assert (found["stranded_reservations"], found["half_settled_dvps"]) == (1, 0)
 
 

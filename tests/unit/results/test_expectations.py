@@ -7,11 +7,11 @@ import pytest
 
 from chainsim.checks import CheckResult, Kind
 from chainsim.results.expectations import Facts, evaluate, exit_code
-from chainsim.results.measures import Measures
+from chainsim.results.measured import Measured
 from scenarios import loader
 from scenarios.expect_spec import Expect, ExpectMetric
 from tests.unit.checks.story import Act, Story, executed, judge
-from tests.unit.cli.test_demand import feed, final, sent, wanted
+from tests.unit.results.traces import final, measured, sent, wanted
 
 SCENARIO = loader.load_text('schema = 1\nname = "x"\nduration = "1s"\nvalidators = 4\n')
 
@@ -19,8 +19,7 @@ SCENARIO = loader.load_text('schema = 1\nname = "x"\nduration = "1s"\nvalidators
 def facts(checks: tuple[CheckResult, ...] = (), **metrics: int) -> Facts:
     return Facts(
         checks=checks,
-        measures=Measures(),
-        metrics=metrics,
+        figures=measured().figures | {name: Measured(name, it) for name, it in metrics.items()},
         receipts=(),
         submissions=(),
         committees=(),
@@ -107,14 +106,12 @@ def test_expectation_rounds_a_duration_unless_that_hides_a_failure(p99_us: int, 
 def test_expectation_treats_finality_of_pending_requests_as_a_lower_bound(
     sign: str, bound: str, met: bool
 ) -> None:
-    demand = feed(*wanted(*[10] * 10), sent(10, 1), sent(10, 2), final(11, 1), final(11, 2))
-    demand.now_us = 100
-    found = facts(height=1, finality_p99=demand.finality().p99)
-    found = msgspec.structs.replace(found, measures=Measures(demand=demand))
+    records = *wanted(*[10] * 10), sent(10, 1), sent(10, 2), final(11, 1), final(11, 2)
+    found = msgspec.structs.replace(facts(), figures=measured(*records, end_us=100).figures)
     metric = ExpectMetric(name="finality_p99", op=sign, value=bound)
     row = evaluate(msgspec.structs.replace(SCENARIO, expect=Expect(metric=(metric,))), found)[-1]
-    assert (row.ok, row.got) == (met, "over 90 us")
-    assert got(Expect(finality_p99=1000), found) == "over 90 us"
+    assert (row.ok, row.got) == (met, "at least 90 us")
+    assert got(Expect(finality_p99=1000), found) == "at least 90 us"
 
 
 def test_expectation_formats_throughput_per_second() -> None:

@@ -1,0 +1,210 @@
+"""Headline figures and verdicts of small runs, against values that follow from their settings."""
+
+from __future__ import annotations
+
+import datetime
+
+import pytest
+
+import chainsim
+from chainsim.results.outcome import outcome_of
+from chainsim.results.verdict import verdict
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load, load_text
+from tests.simulation.test_service import SECOND, impaired, run
+
+MINUTE = 60 * SECOND
+local = datetime.datetime.fromisoformat
+BESU = (
+    'consensus.protocol = "besu"',
+    'network = { transport = "tcp", latency = { kind = "constant", value = "5ms" } }',
+)
+TWO_CITIES = """
+cities = ["karachi", "islamabad"]
+[genesis]
+include = "none"
+currencies = ["PHP"]
+parties = [{ id = "a", role = "bank", city = "karachi" }, { id = "b", role = "bank", city = "karachi" }]
+accounts = [
+  { id = "a/cash", owner = "a", balance = ["1000000.00 PHP"] },
+  { id = "b/cash", owner = "b", balance = ["1000000.00 PHP"] },
+]
+"""  # noqa: E501
+
+
+def besu(period_s, timeout_s):
+    timers = f"blockperiodseconds = {period_s}, requesttimeoutseconds = {timeout_s}"
+    return (*BESU, f"consensus.besu = {{ {timers} }}")
+
+
+def about(us, within_us=SECOND // 5):
+    return pytest.approx(us, abs=within_us)
+
+
+def test_an_outage_counts_in_finality_although_the_clients_are_down_too():
+    faults = '{ kind = "crash", node = "city:karachi", at = "5.5s", for = "20s" }'
+    summary = run(faults, 'expect.finality_p99 = "2s"', TWO_CITIES, rate="1/s", stop="30s")
+    assert summary.finality_us.p99 == summary.figures["longest_wait"] == about(19_600_000)
+    assert (summary.exit_code, summary.figures["time_no_quorum"]) == (1, 20 * SECOND)
+    assert summary.faults[0].who == "karachi"
+
+
+def test_downtime_of_clients_alone_is_in_the_longest_wait_but_not_in_finality():
+    faults = '{ kind = "crash", nodes = ["a", "b"], at = "5.5s", for = "20s" }'
+    summary = run(faults, 'expect.finality_p99 = "2s"', TWO_CITIES, rate="1/s", stop="30s")
+    assert (summary.exit_code, summary.outcome.tone) == (0, "good")
+    assert summary.figures["longest_wait"] == about(19_600_000)
+
+
+def test_a_bound_on_finality_is_met_if_the_load_runs_until_the_end_and_all_is_served():
+    summary = run("", 'expect.finality_p99 = "1s"', rate="50/s", stop="3s", duration="3s")
+    assert summary.transactions.open
+    assert (summary.exit_code, "finality_p99" in summary.at_least) == (0, True)
+
+
+def test_an_outage_at_the_start_leaves_the_final_rate_below_the_offered_one():
+    load = run('{ kind = "crash", node = "v0", at = "500ms" }', stop="7s").load
+    assert 0.98 * 5 * 3600 < load.final_per_hour <= load.offered_per_hour == 5 * 3600
+
+
+@pytest.mark.parametrize(("due_s", "from_s"), [(11, 20), (19, 20), (23, 23)])
+def test_a_lost_round_counts_from_when_its_block_was_due_on_the_grid(due_s, from_s):
+    load = f'workload = [{{ kind = "transfers", rate = "1/s", start = "{due_s}s", stop = "{due_s + 1}s" }}]'  # noqa: E501
+    faults = 'faults = [{ kind = "crash", node = "v1", at = "12s" }]'
+    head = 'schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
+    scenario = load_text("\n".join((head, load, faults, *besu(10, 8))))
+    [period] = impaired(summarise(scenario, build(scenario).run(), 0))
+    assert (period.state, period.from_us) == ("changing-leader", about(from_s * SECOND))
+    assert period.until_us == about(28 * SECOND)
+
+
+def test_a_leader_that_crashes_just_after_its_proposal_causes_no_outage():
+    """v1 proposes at 20 s. The request of 20.002 s misses that block and waits for the next."""
+    load = 'workload = [{ kind = "transfers", rate = "1/s", start = "20002ms", stop = "21s" }]'
+    faults = 'faults = [{ kind = "crash", node = "v1", at = "20012ms" }]'
+    head = 'schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
+    scenario = load_text("\n".join((head, load, faults, *besu(10, 8))))
+    summary = summarise(scenario, build(scenario).run(), 0)
+    assert (summary.finality_us.max, impaired(summary)) == (about(10 * SECOND), [])
+
+
+def test_a_long_outage_leads_the_closing_line_with_all_of_its_time_without_a_quorum():
+    starts = (f'{{ kind = "late-start", node = "v{n}", at = "{30 * n}s" }}' for n in (1, 2, 3))
+    summary = run(", ".join(starts), *besu(2, 4), rate="10/m", stop="125s", duration="130s")
+    assert (summary.exit_code, summary.outcome.tone) == (0, "warning")
+    assert verdict(summary).startswith(
+        "no service for 120 s from 0 s (60 s of it no quorum: v1, v2, v3 are down, then v2, v3 are"
+    )
+    assert "everything holds" not in verdict(summary)
+
+
+def test_a_run_without_a_verdict_on_liveness_is_not_green():
+    scenario = load_text('schema = 1\nname = "x"\nduration = "1s"\nvalidators = 4')
+    summary = summarise(scenario, build(scenario).run(), 0)
+    assert outcome_of(summary).concerns == ("liveness-not-judged",)
+    assert verdict(summary).startswith("liveness is not judged: ")
+
+
+def test_a_slow_network_is_up():
+    summary = run("", 'cpu.execute = "100ms"', rate="20/s", stop="5s")
+    figures = summary.figures
+    assert (figures["uptime_ppm"], figures["time_down"]) == (1_000_000, 0)
+    assert figures["time_slow"] > 3 * SECOND
+    assert figures["availability_ppm"] < 700_000
+
+
+@pytest.mark.parametrize(("more", "until_us"), [("", None), (", rejoins = true", 4 * SECOND)])
+def test_a_crash_with_amnesia_lasts_to_the_end_unless_the_validator_rejoins(more, until_us):
+    crash = f'{{ kind = "crash", node = "v1", mode = "amnesia", at = "2s", for = "2s"{more} }}'
+    summary = run(crash, stop="6s")
+    assert summary.faults[0].until_us == until_us
+    assert ("rejoins = true" in verdict(summary)) == (until_us is None)
+
+
+@pytest.mark.parametrize("protocol", [besu(2, 4), ()], ids=["besu", "pbft"])
+@pytest.mark.parametrize("is_cut_off", [True, False])
+def test_a_full_observer_is_listed_and_named_if_it_ends_behind(protocol, is_cut_off):
+    faults = '{ kind = "isolate", node = "rpc", at = "3s" }' * is_cut_off
+    summary = run(faults, 'observers = [{ id = "rpc" }]', *protocol, rate="1/s", stop="16s")
+    assert [node.id for node in summary.observers] == ["rpc"]
+    assert ("observer rpc ends" in verdict(summary)) == is_cut_off
+
+
+def test_no_payment_misses_its_value_date_if_no_day_is_opened():
+    summary = run("", 'calendar.day = "2s"', rate="20/s", stop="3s")
+    assert summary.figures["final_by_value_date_ppm"] == 1_000_000
+
+
+COUPON = """
+schema = 1
+name = "coupon"
+duration = 2027-03-30T00:00:00
+validators = 4
+cities = ["karachi", "islamabad"]
+calendar = { start = 2027-03-26, day = "24h" }
+consensus = { signatures = "fast", status_interval = "30m" }
+workload = [
+  { kind = "days", start = "0s" },
+  { kind = "coupons", start = "0s", declare_after = "9h", pay_after = "10h", page = 5, page_interval = "10m", redeem_after = "15h" },
+]
+faults = [{ kind = "crash", node = "city:karachi", at = 2027-03-29T10:15:00, for = "2h" }]
+expect.obligations = "on-time"
+[genesis]
+include = "none"
+currencies = ["PHP"]
+parties = [
+  { id = "bank", role = "central-bank", city = "karachi" },
+  { id = "treasury", role = "ministry" },
+  { id = "depot", role = "exchange", licence = "LICENSED" },
+]
+accounts = [{ id = "treasury/cash", owner = "treasury", balance = ["1000000.00 PHP"] }]
+crowds = [{ id = "saver", custodian = "depot", count = 22, investors = true, balance = ["1000.00 PHP RTB"] }]
+[[genesis.series]]
+id = "RTB"
+isin = "PIID0531C011"
+instrument = "bond"
+issue_date = 2026-03-29
+maturity_date = 2031-03-29
+denomination = "1000.00 PHP"
+issuer_account = "treasury/cash"
+coupon = 6
+terms = { frequency = 4, day_count = "30E/360", record_days = 1 }
+"""  # noqa: E501
+
+
+def test_holders_who_are_paid_on_the_day_but_after_the_planned_time_show_that_delay(tmp_path):
+    """Pages of five are planned from 10:00 every ten minutes. The last 12 wait for 12:15."""
+    (tmp_path / "coupon.toml").write_text(COUPON)
+    found = chainsim.run(tmp_path / "coupon.toml")
+    assert (found.ok, found.summary.figures["obligations_delayed"]) == (True, 12)
+    assert found.summary.figures["obligation_delay_max"] == about(115 * MINUTE, SECOND)
+    assert found.verdict.startswith("no service for 2 h from 2027-03-29 10:15 ")
+    assert found.verdict.endswith(
+        "12 payments (180.00 PHP) planned for 2027-03-29 10:20 to 10:40 settled at "
+        "2027-03-29 12:15, up to 115 min later"
+    )
+    minutes = [round(us / MINUTE) for us in found.obligations["delay_us"]]
+    assert minutes == [0] * 10 + [115] * 5 + [105] * 5 + [95] * 2
+    assert found.obligations["planned_at"][-1] == local("2027-03-29 10:40")
+    assert found.service.rows()[1]["until_at"] == local("2027-03-29 12:15")
+
+
+def test_each_page_of_an_offer_has_its_own_planned_time():
+    result = build(load("overseas-retail-bond", ["consensus.signatures=fast"])).run()
+    pages = [row.plan for row in result.measures.tables.requests.planned if row.succeeded]
+    planned = {page.at_us for page in pages if page.type == "OFFER_SETTLE"}
+    allotments = [batch for batch in result.owed if batch.kind == "allotment"]
+    assert {batch.planned_us for batch in allotments} == planned
+    assert len(planned) > 1
+
+
+def test_steps_that_wait_for_an_unanswered_one_are_held_and_not_due(tmp_path):
+    loss = '{ kind = "crash", nodes = ["v0", "v1"], at = "3s" }'
+    text = f"""schema = 1\nname = "x"\nduration = "30s"\nvalidators = 4\nfaults = [{loss}]
+    consensus.signatures = "fast"\nworkload = [{{ kind = "market", stop = "25s" }}]\ncalendar.day = "5s" """
+    (tmp_path / "x.toml").write_text(text)
+    found = chainsim.run(tmp_path / "x.toml")
+    outcomes, figures = found.requests["outcome"], found.summary.figures
+    assert outcomes.count("held") == figures["transactions_held"] > 0
+    assert len(outcomes) == figures["transactions_offered"] + figures["transactions_held"]
