@@ -202,7 +202,8 @@ def test_each_page_of_an_offer_has_its_own_planned_time():
 def test_steps_that_wait_for_an_unanswered_one_are_held_and_not_due(tmp_path):
     loss = '{ kind = "crash", nodes = ["v0", "v1"], at = "3s" }'
     text = f"""schema = 1\nname = "x"\nduration = "30s"\nvalidators = 4\nfaults = [{loss}]
-    consensus.signatures = "fast"\nworkload = [{{ kind = "market", stop = "25s" }}]\ncalendar.day = "5s" """
+    consensus.signatures = "fast"\ncalendar.day = "5s"
+    workload = [{{ kind = "market", stop = "25s" }}]"""
     (tmp_path / "x.toml").write_text(text)
     found = chainsim.run(tmp_path / "x.toml")
     outcomes, figures = found.requests["outcome"], found.summary.figures
