@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from chainsim.cli import output
 from chainsim.exit_codes import Refused
-from scenarios.units import UnitError, parse_duration
+from scenarios.units import UnitError
 
 if TYPE_CHECKING:
     from chainsim.dashboard.app import App
@@ -33,16 +33,16 @@ def speed_of(text: str | None, *, live: bool) -> int | None:
         raise Refused(f"--speed: {error}") from None
 
 
-def time_of(text: str | None, *, live: bool) -> int | None:
+def time_of(text: str | None, scenario: Scenario, *, live: bool) -> int | None:
     """Parses ``--at`` into microseconds; bare numbers are seconds. Raises ``Refused``."""
+    from chainsim.dashboard.player import parse_time
 
     if text is None:
         return None
     if not live:
         raise Refused("--at requires --live")
     try:
-        plain = text.replace(".", "", 1).isdecimal()
-        return parse_duration(f"{text}s" if plain else text)
+        return parse_time(text, scenario)
     except UnitError as error:
         raise Refused(f"--at: {error}") from None
 
@@ -98,18 +98,21 @@ def print_events(simulation: Simulation) -> None:
     """Subscribes to the simulation and prints each dashboard event to standard error."""
     from chainsim.dashboard.facts import run_info
     from chainsim.dashboard.view_model import ViewModel
-    from chainsim.dashboard.wording import clock, describe
+    from chainsim.dashboard.wording import describe, sentence, stamp
     from chainsim.trace.records import Executed, Record
 
     info = run_info(simulation, len(simulation.scenario.faults))
-    model = ViewModel(info, simulation.measurement.log)
+    model = ViewModel(info, simulation.measurement.history)
 
     def on_record(record: Record) -> None:
         model.on_record(record)
         if model.news and model.news[-1] is record and type(record) is not Executed:
-            mark, _, text = describe(record)
-            who = f"{record.node} " if record.node else ""
-            output.note(f"{clock(record.at_us):>10} s {mark} {who}{text}")
+            time, day = stamp(info.clock, record.at_us), info.clock.date(record.at_us)
+            if info.clock.is_real:
+                time = f"{day} {time}"
+            else:
+                time = f"{time:>10} s" + (f" ({day})" if day else "")
+            output.note(f"{time} {describe(record, info)[0]} {sentence(record, info)}")
 
     for kind in model.readers:
         simulation.recorder.subscribe(kind, on_record)
@@ -125,7 +128,7 @@ def replay_live(
 
     check = ReplayCheck(folder)
     run = LiveRun(scenario, check.recorder)
-    app = App(run, speed, recorded=True, equal=lambda: check.status(run))
+    app = App(run, speed, replay=check.statement)
     if at_us is not None:
         app.player.playing = False
         run.go_to(at_us)

@@ -21,7 +21,9 @@ from chainsim.results import run_folder
 @options.as_json
 @options.verbose
 @click.option("--live", is_flag=True, help="Show the replay in the dashboard.")
-@click.option("--at", metavar="T", help="With --live: the time to start at, like 12.5s.")
+@click.option(
+    "--at", metavar="T", help="With --live: the time to start at, like 12.5s or 2027-03-29T10:15."
+)
 @options.speed
 @options.external
 def command(
@@ -45,7 +47,7 @@ def command(
     if recorded is not None and recorded.real:
         raise Refused(f"{folder}: {REAL}. Its summary and its trace are in the folder.")
     scenario = load_recorded(folder, to_run=True)
-    pace, at_us = dashboard.speed_of(speed, live=live), dashboard.time_of(at, live=live)
+    pace, at_us = dashboard.speed_of(speed, live=live), dashboard.time_of(at, scenario, live=live)
     if live and not verify and dashboard.possible(as_json=as_json):
         equal, message = dashboard.replay_live(scenario, folder, at_us, pace)
         output.note(f"{folder}: {message}")

@@ -30,10 +30,9 @@ from chainsim.dashboard.panels.footer import REAL_LACKS, footer, help_rows, menu
 from chainsim.dashboard.player import Player
 from chainsim.dashboard.probe import take_probe
 from chainsim.dashboard.prompt import Prompt
-from chainsim.dashboard.rows import Row, cells, row, span
-from chainsim.dashboard.scene import Collector, Scene, properties
+from chainsim.dashboard.rows import Row, cells, in_protocol_terms, row, span
+from chainsim.dashboard.scene import Collector, Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
-from chainsim.dashboard.wording import clock
 
 IMMEDIATE_KEYS: Final = ("q", " ", "escape")
 """Keys that are handled during a seek instead of being queued."""
@@ -54,19 +53,18 @@ class App:
         run: LiveRun,
         speed: int | None,
         *,
-        recorded: bool = False,
         folder: Path = Path(),
-        equal: Callable[[], str] = str,
+        replay: Callable[[LiveRun], Statement] | None = None,
     ) -> None:
-        """``recorded`` marks a replay, which accepts no faults; ``equal`` describes whether it
-        matches its recording so far. The ``w`` key saves scenarios in ``folder``."""
+        """``replay`` says whether a replay, which accepts no faults, matches its recording so far.
+        The ``w`` key saves scenarios in ``folder``."""
         self.run: Final = run
         self.player: Final = Player(run, speed, self.say)
         self.leaving = False
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
-        self.recorded: Final = recorded
-        self._equal: Final = equal
+        self.recorded: Final = replay is not None
+        self._replay: Final = replay
         self._folder: Final = folder
         self._faults: Final = FaultSwitch(run)
         self._collector: Final = Collector()
@@ -92,7 +90,7 @@ class App:
 
     def say(self, text: str) -> None:
         """Shows a temporary message in the footer."""
-        self._message = text
+        self._message = self.run.model.info.protocol.say(text)
         self._message_until_ns = wall_clock.now_ns() + MESSAGE_NS
 
     # Keys
@@ -149,7 +147,9 @@ class App:
         self._overlay, self._page = "" if self._overlay == overlay else overlay, 0
 
     def ask_time(self) -> None:
-        self._prompt = Prompt("go to (12.5, 12.5s, +3, -3)", self.player.go)
+        day = self.run.model.info.clock.date(self.run.now_us)
+        dated = f", {day}T10:15" if day else ""
+        self._prompt = Prompt(f"go to (12.5, 12.5s, +3, -3{dated})", self.player.go)
 
     def ask_filter(self) -> None:
         self._prompt = Prompt("filter events", self._show_only, self._filter)
@@ -243,18 +243,17 @@ class App:
             ]
         if plain and goal is None:
             self._history.keep(scene.now_us, (width, height), found.copy())
-        found.append((0, height - 1, width, footer(scene, width)))
-        return found
+        return _with_footer(found, scene, width, height)
 
     def _rewind_preview(
         self, at_us: int, frame: list[Cell], scene: Scene, width: int, height: int
     ) -> list[Cell]:
         """Shows a cached earlier frame while the run is re-executed up to that time."""
-        words = f" {scene.info.scenario}  ◀◀ as it was at {clock(at_us)} s  "
-        words += f"executing again: {clock(scene.now_us, 0)} s"
+        clock = scene.info.clock
+        words = f" {scene.info.scenario}  ◀◀ as it was at {clock.at(at_us)}  "
+        words += f"executing again: {clock.at(scene.now_us)}"
         top: Cell = (0, 0, width, row(span(cells(words, width), "bar")))
-        rest = [cell for cell in frame if cell[1] > 0]
-        return [top, *rest, (0, height - 1, width, footer(scene, width))]
+        return _with_footer([top, *(cell for cell in frame if cell[1])], scene, width, height)
 
     def _rows(self, panel: str, scene: Scene, width: int, height: int) -> list[Row]:
         if panel in panels.PANELS:
@@ -266,7 +265,7 @@ class App:
         else:
             keys = [(key, entry.help) for key, entry in KEYS.items() if not self._unavailable(key)]
             rows = help_rows(keys, width, height, self._page, scene.info.protocol)
-        return rows[:height] + [()] * (height - len(rows))
+        return in_protocol_terms(rows[:height], scene.info.protocol) + [()] * (height - len(rows))
 
     def scene(self) -> Scene:
         """Collects the run state and UI state that the panels need to draw the current frame."""
@@ -275,7 +274,9 @@ class App:
         sides = groups(
             [node.id for node in probe.nodes if node.up], probe.cut(), run.model.committee
         )
-        verdict, bad = self._verdict()
+        reading, service = self._collector.reading(run, is_idle=player.idle()), run.service()
+        verdict = statements(run.result) if run.result else []
+        verdict += [self._replay(run)] if self._replay else []
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
         return Scene(
             info=run.model.info,
@@ -286,7 +287,9 @@ class App:
             cut_off=cut_off(sides, run.model.committee),
             ledger=self._collector.ledger_status(run),
             properties=properties(run),
-            service=run.service(),
+            service=service,
+            reading=reading,
+            figures=reading.rows(service),
             now_us=run.now_us,
             mode=player.mode(),
             speed="in real time" if run.REAL else show_speed(player.pace.speed),
@@ -295,28 +298,19 @@ class App:
             log_back=self._log_back,
             footer=message if self._prompt is None else str(self._prompt),
             typing=self._prompt is not None,
-            verdict=verdict,
-            bad=bad,
+            verdict=tuple(verdict),
             breakpoint=player.breakpoint,
             recorded=self.recorded,
             real=run.REAL,
-            owed=self._collector.obligations(run),
         )
 
-    def _verdict(self) -> tuple[str, bool]:
-        equal = self._equal()
-        result = self.run.result
-        if result is None:
-            return equal, "DIFFERS" in equal
-        words = "everything holds" if result.ok else "NOT everything holds"
-        if result.ok and result.obligations.count("unpaid"):
-            words = "obligations are UNPAID"
-        if not any(check.judged for check in result.checks):
-            words = "nothing could be judged"
-        ended = "settled" if result.ended == "settled" else "time is up"
-        text = f"{ended} at {clock(result.virtual_time_us)} s: {words}, "
-        text += f"exit code {int(result.exit_code)}; digest {result.digest[:8]}"
-        return f"{equal}; {text}" if equal else text, not result.ok or "DIFFERS" in equal
+
+def _with_footer(frame: list[Cell], scene: Scene, width: int, height: int) -> list[Cell]:
+    """Adds the footer to a frame. A long message covers the last row of the panels."""
+    rows = footer(scene, width)
+    top = height - len(rows)
+    below = [(0, y, width, one) for y, one in enumerate(rows, top)]
+    return [cell for cell in frame if cell[1] < top] + below
 
 
 class Key(NamedTuple):

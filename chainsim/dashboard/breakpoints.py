@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from difflib import get_close_matches
 from typing import Final
 
@@ -46,12 +46,13 @@ class BadBreakpoint(Exception):
     """A breakpoint can't be parsed; the message gives the expected form."""
 
 
-def parse(text: str, nodes: Collection[str]) -> Condition:
+def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = None) -> Condition:
     """Parses ``EVENT [at NODE] [view N] [sequence N]``; ``height N`` matches N or higher.
 
-    Raises ``BadBreakpoint``.
+    ``terms`` are the protocol's words for PBFT's; both are accepted. Raises ``BadBreakpoint``.
     """
-    words = text.split()
+    shared = {own: word for word, own in (terms or {}).items() if own not in (*EVENTS, *nodes)}
+    words = [shared.get(word, word) for word in text.split()]
     event, rest = (words[0], words[1:]) if words else ("", [])
     if event not in EVENTS:
         raise BadBreakpoint(_unknown("event", event, EVENTS))

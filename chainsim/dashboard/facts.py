@@ -8,6 +8,8 @@ from typing import Final
 import msgspec
 
 from chainsim.runs.build import Simulation
+from chainsim.text.moments import Clock, clock_of
+from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 from scenarios.faults import Fault
@@ -25,6 +27,7 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     scenario: str
     seed: int
     duration_us: int
+    clock: Clock
     nodes: tuple[Validator, ...]
     """All nodes that keep the ledger: the genesis committee in proposer order, then observers."""
     committee: Committee
@@ -88,6 +91,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         scenario=scenario.name,
         seed=scenario.seed,
         duration_us=scenario.duration,
+        clock=clock_of(scenario),
         nodes=tuple(ledger_nodes(scenario)),
         committee=simulation.context.committee,
         protocol=simulation.context.protocol,
@@ -120,8 +124,10 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
 
 def _targets(fault: Fault) -> str:
     if isinstance(fault, Partition):
-        return " | ".join(", ".join(group) for group in sorted(fault.groups, key=len))
-    targets = ", ".join(dict.fromkeys(fault.selectors()))
+        return " | ".join(
+            ", ".join(map(shown_node, group)) for group in sorted(fault.groups, key=len)
+        )
+    targets = ", ".join(map(shown_node, dict.fromkeys(fault.selectors())))
     if isinstance(fault, ByzantineFault):
         targets += f": {fault.behaviour}"
     return targets

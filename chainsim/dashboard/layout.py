@@ -11,6 +11,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.blockers import blocker_lines
+from chainsim.dashboard.panels.headline import verdict_rows
 from chainsim.dashboard.scene import Scene
 
 SMALLEST: Final = (40, 10)
@@ -20,6 +21,8 @@ SERVICE_ROWS: Final = 16
 TWO_COLUMNS: Final = 110
 THREE_COLUMNS: Final = 170
 GROWS: Final = 0
+FIGURE_CELLS: Final = 240
+"""The space that all rows of figures need, side by side."""
 
 
 class Place(msgspec.Struct, frozen=True):
@@ -41,9 +44,10 @@ def arrange(width: int, height: int, scene: Scene, overlay: str = "") -> list[Pl
 
     ``overlay`` replaces every panel below the status lines.
     """
-    answers = 4 + bool(scene.verdict)
+    answers = min(4 + len(verdict_rows(scene, width)), height - 3)
     if height >= SERVICE_ROWS:
         answers += 1 + len(blocker_lines(scene, width))
+        answers += min(height // 10 - 1, -(-FIGURE_CELLS // width))
     places = [Place("header", 0, 0, width, 1), Place("answers", 0, 1, width, answers)]
     top, rows = 1 + answers, height - 2 - answers
     if overlay:
@@ -87,6 +91,11 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
     return places
 
 
+def _fault_rows(scene: Scene) -> int:
+    """With real days, each fault has a second row for its dates."""
+    return len(scene.info.faults) * (1 + scene.info.clock.is_real)
+
+
 def _single(scene: Scene, rows: int) -> list[PanelSize]:
     """The panels and their heights in the one-column layout; more ``rows`` allow more panels."""
     n = len(scene.info.nodes)
@@ -96,7 +105,7 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
         ("log", GROWS, 3),
     ]
     if rows > 24:
-        sizes[2:2] = [("timeline", 2 + len(scene.info.faults), 3), ("money", 9, 4)]
+        sizes[2:2] = [("timeline", 2 + _fault_rows(scene), 3), ("money", 9, 4)]
     if rows > 40:
         sizes[2:2] = [("network", n + 5, n + 5), ("views", 7, 3), ("finality", 5, 5)]
     return sizes
@@ -116,7 +125,7 @@ def _right(scene: Scene) -> list[PanelSize]:
     n = len(scene.info.nodes)
     return [
         ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 2 + len(scene.info.faults), 3),
+        ("timeline", 2 + _fault_rows(scene), 3),
         ("finality", 5, 5),
         ("money", 10, 5),
         ("properties", 5, 3),
@@ -128,7 +137,7 @@ def _middle(scene: Scene) -> list[PanelSize]:
     n = len(scene.info.nodes)
     return [
         ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 3 + len(scene.info.faults), 3),
+        ("timeline", 3 + _fault_rows(scene), 3),
         ("finality", 6, 5),
         ("chain", GROWS, 6),
     ]

@@ -74,7 +74,7 @@ class Watcher:
     async def _play(self) -> None:
         app = self._app
         app.player.start()
-        next_frame_ns = 0
+        next_frame_ns, before_ns = 0, 1 << 62
         while not app.leaving:
             now_ns = wall_clock.now_ns()
             if now_ns >= next_frame_ns or self._wake.is_set():
@@ -82,7 +82,9 @@ class Watcher:
                 self._draw()
                 cost_ns = wall_clock.now_ns() - now_ns
                 share = SHARE if app.player.unpaced() else 2
-                next_frame_ns = now_ns + max(FRAME_NS, cost_ns * (share + 1))
+                # One costly frame, which has read the run's tables, must not freeze the screen.
+                next_frame_ns = now_ns + max(FRAME_NS, cost_ns + min(cost_ns, before_ns) * share)
+                before_ns = cost_ns
             if app.player.idle():
                 with trio.move_on_after(IDLE_FRAME_S):
                     await self._wake.wait()

@@ -13,8 +13,6 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.wording import clock
-from chainsim.trace.records import Reached
 from consensus.declaration import Declaration
 from consensus.types import NodeId, max_faulty
 from nodes.byzantine import BEHAVIOURS, COALITION, Twins
@@ -114,16 +112,17 @@ class FaultSwitch:
         fault = choice.make(node, at_us)
         if isinstance(fault, ByzantineFault) and all(v.id != node for v in seats(run.scenario)):
             raise Refused(f"{node} began as an observer: a scenario can't make it Byzantine")
-        index = self._running(fault)
+        index, when = self._running(fault), run.model.info.clock.at(at_us, exact=True)
         if index is not None:
             run.end_live(index)
-            return f"{kind_of(fault)} of {node} ends at {clock(at_us, 6)} s"
+            return f"{kind_of(fault)} of {node} ends at {when}"
         if choice is CRASH and not run.simulation.world.network.hosts[node].up:
-            return self._start(node, at_us)
+            self._start(node, at_us)
+            return f"{node} boots at {when}"
         if choice is ISOLATE and self._reconnect(node, at_us):
-            return f"the scenario's cut of {node} ends at {clock(at_us, 6)} s"
+            return f"the scenario's cut of {node} ends at {when}"
         run.inject(fault)
-        return f"{kind_of(fault)} of {node} from {clock(at_us, 6)} s on{self._warning(fault)}"
+        return f"{kind_of(fault)} of {node} from {when} on{self._warning(fault)}"
 
     def _running(self, fault: Fault) -> int | None:
         """Find a fault that was injected from the dashboard, has no end yet, and differs from
@@ -136,13 +135,11 @@ class FaultSwitch:
                 return index
         return None
 
-    def _start(self, node: NodeId, at_us: int) -> str:
+    def _start(self, node: NodeId, at_us: int) -> None:
         """Restarts a validator that a scenario fault or a full disk took down."""
-        log = self._run.model.log
-        if any(type(r) is Reached and r.event == "halted" and r.node == node for r in log):
-            raise Refused(f"{node} lost its disk: it can't vote again with its key (rule 25)")
+        if node in self._run.model.history.halts:
+            raise Refused(f"{node} lost its disk: it can't vote again with its key (PBFT rule 25)")
         self._run.inject(FAULTS["restart"](node=node, at=at_us))  # type: ignore[call-arg]
-        return f"{node} boots at {clock(at_us, 6)} s"
 
     def _reconnect(self, node: NodeId, at_us: int) -> bool:
         """Ends the active faults on the node's links; False if there are none."""
@@ -172,8 +169,7 @@ class FaultSwitch:
         for members, _ in committees(scenario):
             count, tolerated = hostile_count(scenario, members)[0], max_faulty(len(members))
             if count > tolerated:
-                protocol = "the protocol" if declared(scenario).opaque else "PBFT"
-                words = f"{count} are Byzantine, {protocol} tolerates {tolerated}"
+                words = f"{count} are Byzantine, the protocol tolerates {tolerated}"
                 return f": {words}; a control run now, safety may break"
         return ""
 

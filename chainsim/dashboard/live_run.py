@@ -92,11 +92,8 @@ class LiveRun:
 
     def service(self) -> Service:
         """The periods so far in which clients were served, and those of overload or outage."""
-        return (
-            self.result.service
-            if self.result
-            else self.simulation.measurement.service.read(self.now_us)
-        )
+        tracker = self.simulation.measurement.service
+        return self.result.service if self.result else tracker.read(self.now_us)
 
     def ledger(self) -> Ledger | None:
         """The ledger of the most advanced honest validator; None if all are down."""
@@ -265,7 +262,7 @@ class LiveRun:
 
     def _follow(self) -> None:
         info = run_info(self.simulation, len(self.given))
-        self.model = ViewModel(info, self.simulation.measurement.log)
+        self.model = ViewModel(info, self.simulation.measurement.history)
         for kind, read in self.model.readers.items():
             self.simulation.recorder.subscribe(kind, read)
             self.simulation.recorder.subscribe(kind, self._watch)

@@ -15,8 +15,9 @@ import msgspec
 
 from chainsim.checks.results import all_receipts
 from chainsim.results.settlement import DVP_STEPS, cancelled_by
+from chainsim.text.amounts import OUNCES, unit_of
 from nodes.block import Block
-from nodes.ledger.currencies import CURRENCIES, PKR
+from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.market_records import Upcoming
@@ -96,7 +97,7 @@ class SeriesStatus(msgspec.Struct, frozen=True):
     """Number of the first unpaid coupon; 0 if all are paid."""
     pays: datetime.date | None
     """Payment date of the first unpaid coupon."""
-    currency: str = PKR
+    unit: str
 
 
 class LedgerStatus(msgspec.Struct, frozen=True):
@@ -111,9 +112,9 @@ class LedgerStatus(msgspec.Struct, frozen=True):
     series: tuple[SeriesStatus, ...] = ()
 
     def places(self, asset: str) -> int:
-        """The decimal places of a currency, or of a series' face value."""
-        currency = next((each.currency for each in self.series if each.id == asset), asset)
-        return CURRENCIES.get(currency, 0)
+        """The decimal places of a currency, or of a series' face value or weight."""
+        unit = next((each.unit for each in self.series if each.id == asset), asset)
+        return 3 if unit == OUNCES else CURRENCIES.get(unit, 0)
 
     @property
     def coupons_due(self) -> int:
@@ -148,9 +149,9 @@ def ledger_status(
 def _series(ledger: Ledger, series: Series) -> SeriesStatus:
     upcoming: Upcoming | None = ledger.get("upcoming", series.id)
     if upcoming is None:
-        return SeriesStatus(series.id, series.maturity_date, 0, None, series.currency)
+        return SeriesStatus(series.id, series.maturity_date, 0, None, unit_of(series))
     pays = _payment_date(series, ledger.closed, upcoming.number)
-    return SeriesStatus(series.id, series.maturity_date, upcoming.number, pays, series.currency)
+    return SeriesStatus(series.id, series.maturity_date, upcoming.number, pays, unit_of(series))
 
 
 @lru_cache(maxsize=256)

@@ -11,9 +11,22 @@ from chainsim.dashboard.breakpoints import BadBreakpoint
 from chainsim.dashboard.live_run import Condition, Goal, LiveRun
 from chainsim.dashboard.pacing import Pace, show_speed
 from chainsim.dashboard.scene import properties
-from chainsim.dashboard.wording import clock, describe
+from chainsim.dashboard.wording import sentence
+from chainsim.text.moments import clock_of
 from chainsim.trace.records import Executed, Record, Violation
-from scenarios.units import UnitError, parse_duration
+from scenarios.schema import Scenario
+from scenarios.timetable import timetable_of
+from scenarios.units import UnitError, parse_duration, parse_moment
+
+
+def parse_time(text: str, scenario: Scenario) -> int:
+    """Parses seconds, a duration or a local date-time into microseconds. Raises ``UnitError``."""
+    moment = parse_moment(text)
+    if moment is None:
+        return parse_duration(f"{text}s" if text.replace(".", "", 1).isdecimal() else text)
+    if clock_of(scenario).first is None:
+        raise UnitError("this run has no dates; wanted a time like 12.5s")
+    return timetable_of(scenario).time_of(moment)
 
 
 class Player:
@@ -73,8 +86,8 @@ class Player:
     def _halt(self, record: Record) -> None:
         self.playing = False
         self._stop_once(None)
-        who = f"{record.node} " if record.node else ""
-        self._say(f"stopped at {clock(record.at_us, 6)} s: {who}{describe(record)[2]}")
+        info = self.run.model.info
+        self._say(f"stopped at {info.clock.at(record.at_us, exact=True)}: {sentence(record, info)}")
         self.run.halted_by = None
 
     def _note_violations(self) -> None:
@@ -155,14 +168,12 @@ class Player:
         self._say(f"speed {show_speed(self.pace.speed)}: virtual seconds per second")
 
     def go(self, text: str) -> None:
-        """Seeks to a typed time: ``12.5`` (seconds), ``12.5s``, ``+3`` or ``-3``."""
+        """Seeks to a typed time: one that ``parse_time`` accepts, or a step like ``+3``."""
         if not text:
             return
         sign = text[0] if text[0] in "+-" else ""
-        number = text[len(sign) :].strip()
         try:
-            plain = number.replace(".", "", 1).isdecimal()
-            us = parse_duration(f"{number}s" if plain else number)
+            us = parse_time(text[len(sign) :].strip(), self.run.scenario)
         except UnitError as error:
             self._say(f"{text}: {error}")
             return
@@ -186,7 +197,7 @@ class Player:
 
     def _parse(self, text: str, names: tuple[str, ...]) -> Condition:
         if text != "violation":
-            return breakpoints.parse(text, names)
+            return breakpoints.parse(text, names, self.run.model.info.protocol.words)
         broken = self._violation_count()
         return lambda _: self._violation_count() > broken
 

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.scene import Statement
 from chainsim.runs.replay import Comparison, comparison_with, recorded_of
 from chainsim.trace.recorder import Recorder
 
@@ -33,6 +34,9 @@ class ReplayCheck:
         if self._comparison is not None and self._comparison.difference is not None:
             return False
         return run.result is None or self._digest in (None, run.result.digest)
+
+    def statement(self, run: LiveRun) -> Statement:
+        return Statement("REPLAY", "good" if self.equal(run) else "bad", self.status(run))
 
     def status(self, run: LiveRun) -> str:
         """Status text: the replay matches so far, or where it differs."""

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 from chainsim.dashboard.facts import planned
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.wording import clock
 from scenarios.loader import resolved_toml
 
 
@@ -28,6 +28,7 @@ def save(run: LiveRun, folder: Path) -> Path:
 
 def _header(run: LiveRun) -> str:
     lines = [f"# {run.scenario.name}, seed {run.scenario.seed}, as run in the dashboard."]
+    at = partial(run.model.info.clock.at, exact=True)
     done = planned(run.live_faults, 0)
     if done:
         lines.append("# Injected live (the last faults listed below):")
@@ -35,12 +36,12 @@ def _header(run: LiveRun) -> str:
         lines.append("# No faults were injected live.")
     for fault in done:
         assert fault.from_us is not None
-        ends = "to the end" if fault.until_us is None else f"until {clock(fault.until_us, 6)} s"
-        lines.append(f"#   {clock(fault.from_us, 6)} s: {fault.kind} {fault.what}, {ends}")
+        ends = "to the end" if fault.until_us is None else f"until {at(fault.until_us)}"
+        lines.append(f"#   {at(fault.from_us)}: {fault.kind} {fault.what}, {ends}")
     lines.append("# Faults precede other events of the same microsecond, and apply in file order.")
     if run.result is None:
-        lines.append(f"# Written at {clock(run.now_us, 6)} s, before the run was over.")
+        lines.append(f"# Written at {at(run.now_us)}, before the run was over.")
     else:
-        lines.append(f"# The run was over ({run.result.ended}) at {clock(run.now_us, 6)} s.")
+        lines.append(f"# The run was over ({run.result.ended}) at {at(run.now_us)}.")
         lines.append(f"# Digest: {run.result.digest}")
     return "\n".join(lines) + "\n\n"

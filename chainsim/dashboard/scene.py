@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import datetime
+from typing import NamedTuple
+
 import msgspec
 
 from chainsim.checks.base import NotApplicable
@@ -10,9 +13,13 @@ from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.margin import Margin, margin
 from chainsim.dashboard.money import LedgerStatus, ledger_status
 from chainsim.dashboard.probe import NodeProbe, Probe
+from chainsim.dashboard.readings import Reading
 from chainsim.dashboard.view_model import ViewModel
-from chainsim.results.obligations.totals import summarise
-from chainsim.results.obligations.values import Obligations
+from chainsim.dashboard.wording import stamp
+from chainsim.results import verdict
+from chainsim.results.measured import Measured
+from chainsim.results.outcome import Tone, outcome_of
+from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from consensus.types import Committee, NodeId, View
 
@@ -33,6 +40,14 @@ class Property(msgspec.Struct, frozen=True):
     applicable: bool = True
 
 
+class Statement(NamedTuple):
+    """A status line that judges the run; without a label, it continues the previous one."""
+
+    label: str
+    tone: Tone
+    text: str
+
+
 class Scene(msgspec.Struct, frozen=True, kw_only=True):
     """The run state and UI state needed to draw one frame."""
 
@@ -47,6 +62,9 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
     ledger: LedgerStatus
     properties: tuple[Property, ...]
     service: Service
+    reading: Reading
+    figures: dict[str, list[Measured]]
+    """By the row that they declare."""
     now_us: int
     mode: str
     """The playback state; see ``Player.mode``."""
@@ -59,20 +77,31 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
     """The prompt or message in the bottom row; if empty, key hints are shown."""
     typing: bool = False
     """Whether the footer is an active prompt."""
-    verdict: str = ""
+    verdict: tuple[Statement, ...] = ()
     """The result of a finished run, and for a replay whether it matches the recording."""
-    bad: bool = False
-    """Whether ``verdict`` reports a failure."""
     breakpoint: str = ""
     recorded: bool = False
     """Whether a recorded run is being replayed."""
     real: bool = False
     """Whether the run uses real processes."""
-    owed: Obligations = Obligations()
 
     @property
     def committee(self) -> Committee:
         return self.model.committee
+
+    @property
+    def today(self) -> datetime.date | None:
+        return self.info.clock.date(self.now_us)
+
+    def stamps(self, times_us: list[int], digits: int = 3) -> list[str]:
+        """A column of times, with their dates unless all are of the day that the header shows."""
+        clock = self.info.clock
+        texts = [f"{stamp(clock, at_us, digits):>8}" for at_us in times_us]
+        days = [clock.date(at_us) for at_us in times_us]
+        if all(day == self.today for day in days):
+            return texts
+        form = "{} {}" if clock.is_real else "{1} ({0})"
+        return list(map(form.format, days, texts))
 
     @property
     def view(self) -> View:
@@ -115,15 +144,14 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Collector:
-    """Computes and caches a scene's expensive parts: quorum margin, ledger status, obligations."""
+    """Computes and caches a scene's expensive parts: quorum margin, ledger status and figures."""
 
     def __init__(self) -> None:
         self._status = LedgerStatus()
         self._status_of: tuple[int, int] = (-1, -1)
         self._margin_of: tuple[object, ...] = ()
         self._margin: Margin | None = None
-        self._owed = Obligations()
-        self._owed_of: tuple[int, ...] = ()
+        self._reading: Reading | None = None
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
@@ -153,16 +181,23 @@ class Collector:
             self._status = ledger_status(run.ledger(), run.model.money.issued, before)
         return self._status
 
-    def obligations(self, run: LiveRun) -> Obligations:
-        """The payments due so far and their outcomes; cached per block and business hour."""
-        if run.result is not None:
-            return run.result.obligations
-        day_us = run.scenario.calendar.day
-        key = (run.executions, run.model.height, run.now_us * 24 // day_us)
-        if key != self._owed_of:
-            self._owed_of = key
-            self._owed = summarise(run.simulation.measurement.obligations.read(run.now_us), day_us)
-        return self._owed
+    def reading(self, run: LiveRun, *, is_idle: bool) -> Reading:
+        known = self._reading
+        self._reading = known.for_frame(run, is_idle=is_idle) if known else Reading(run)
+        return self._reading
+
+
+def statements(result: RunResult) -> list[Statement]:
+    """The RESULT lines. As in the summary, a run that doesn't fail leads with its concerns."""
+    outcome, code = outcome_of(result), int(result.exit_code)
+    closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
+    closing += "; settled" if result.ended == "settled" else "; time is up"
+    concerns = "; ".join(verdict.concerns(result, with_obligations=True))
+    first, *rest = filter(None, (closing, concerns) if code else (concerns, closing))
+    return [
+        Statement("RESULT", outcome.tone, first),
+        *(Statement("", outcome.tone, it) for it in rest),
+    ]
 
 
 def properties(run: LiveRun) -> tuple[Property, ...]:

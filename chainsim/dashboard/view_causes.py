@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from chainsim.dashboard.wording import clock
+from chainsim.dashboard.wording import with_names
 from chainsim.results.history import History, ViewChange
+from chainsim.text.moments import Clock
 
 RECENT_US: Final = 10_000_000
 """Faults that ended longer ago than this are not cited as the cause of a view change."""
@@ -30,7 +31,7 @@ class Why(NamedTuple):
     rest: str
 
 
-def why(history: History, change: ViewChange) -> Why | None:
+def why(history: History, change: ViewChange, clock: Clock) -> Why | None:
     """The fault that affected the old leader when the change began, or shortly before."""
     at_us, node = change.started_us, change.before
     downs = [it for it in history.stops.get(node, ()) if it.state == "down" and it.from_us <= at_us]
@@ -43,7 +44,7 @@ def why(history: History, change: ViewChange) -> Why | None:
         named = (Why(*FAULT_PHRASES[kind]) for kind in acting if kind in FAULT_PHRASES)
         return next(named, Why("", f"during {acting[0]}"))
     if downs and downs[-1].until_us > at_us - RECENT_US:
-        return Why("was", f"down until {clock(downs[-1].until_us)} s")
+        return Why("was", f"down until {clock.time(downs[-1].until_us)}")
     recent = (it for it in faults if (it.until_us or 0) > at_us - RECENT_US)
     return next((Why("", f"after {it.kind}") for it in recent), None)
 
@@ -54,8 +55,8 @@ def fault_words(change: ViewChange, found: Why, *, past: bool) -> str:
     return f"{change.before} {verb} {found.rest}" if verb else found.rest
 
 
-def causes(history: History, change: ViewChange, *, past: bool = False) -> str:
+def causes(history: History, change: ViewChange, clock: Clock, *, past: bool = False) -> str:
     """Describes why the view changed: the old leader's fault, and a validator's reason."""
-    found = why(history, change)
-    said = f"{change.node} says: {change.cause}"
+    found = why(history, change, clock)
+    said = f"{change.node} says: {with_names(change.cause)}"
     return f"{fault_words(change, found, past=past)}; {said}" if found else said

@@ -12,9 +12,7 @@ from typing import Any, Final
 
 from chainsim.dashboard.facts import MILESTONES, BlockRow, RunInfo, Slot
 from chainsim.dashboard.money import Money
-from chainsim.dashboard.pulse import TimeSeries
-from chainsim.results.history import ViewChange
-from chainsim.results.request_log import RequestLog
+from chainsim.results.history import History, ViewChange
 from chainsim.trace import records as trace
 from chainsim.trace.records import (
     Accused,
@@ -40,10 +38,9 @@ NEWS_KEPT: Final = 1_000
 class ViewModel:
     """Slots, blocks and events accumulated from one execution's trace."""
 
-    def __init__(self, info: RunInfo, log: RequestLog) -> None:
+    def __init__(self, info: RunInfo, history: History) -> None:
         self.info = info
-        self.requests: Final = log
-        self.history: Final = log.history
+        self.history: Final = history
         agreement = (*info.protocol.votes, info.protocol.proposal)
         self._agreement: Final = frozenset(kind.TYPE for kind in agreement)
         """Message types that refer to a slot: proposals and votes."""
@@ -60,7 +57,6 @@ class ViewModel:
         self.violated: Final[dict[str, None]] = {}
         self.stable: Sequence = 0
         self.money: Final = Money(info.opening)
-        self.pulse: Final = TimeSeries()
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
@@ -193,15 +189,12 @@ class ViewModel:
             record.sequence, record.at_us, view, record.header_hash, record.transactions, refused
         )
         self.blocks.append(row)
-        self.pulse.block(record.at_us, record.transactions)
         self._log(record)
         self.slots.pop(record.sequence - SLOTS_KEPT, None)
 
     # Clients
 
     def _on_final(self, record: trace.Final) -> None:
-        row = self.requests.sent(record.node, record.number)
-        self.pulse.final(record.at_us, record.at_us - row.due_us if row else record.latency_us)
         self._log(record)
         if record.code != "OK":
             self.news.append(record)

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
+from chainsim.dashboard.facts import RunInfo
+from chainsim.text.moments import Clock
+from chainsim.text.names import shown_node
+from chainsim.text.quantities import plural
 from chainsim.trace import records
 from chainsim.trace.records import (
     Accused,
@@ -45,23 +50,16 @@ def _reached(record: Reached) -> str:
     return record.event.replace("-", " ") + (f": {record.cause}" if record.cause else "")
 
 
-def _executed(record: Executed) -> str:
-    count = f"{record.transactions} transaction{'s' if record.transactions != 1 else ''}"
-    return f"block {record.sequence}: {count}"
-
-
-def _fault(record: FaultChanged) -> str:
-    targets = ", ".join(record.nodes)
-    change = "begins" if record.active else "is over"
-    return f"{record.kind} {change}{': ' if targets else ''}{targets}"
-
-
 _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
-    Executed: ("▪", "dim", _executed),
+    Executed: (
+        "▪",
+        "dim",
+        lambda r: f"block {r.sequence}: {plural(r.transactions, 'transaction')}",
+    ),
     Reached: ("•", "", _reached),
     TimerExpired: ("◷", "dim", lambda r: f"timer {r.key} expired"),
     records.Final: ("$", "", lambda r: f"request {r.number} final: {r.code}"),
-    FaultChanged: ("!", "fault", _fault),
+    FaultChanged: ("!", "fault", lambda r: f"{r.kind} {'begins' if r.active else 'is over'}"),
     NodeChanged: ("!", "fault", lambda r: _STATES.get(r.state, r.state)),
     Accused: ("‼", "bad", lambda r: f"proves that {r.culprit} misbehaved: {r.kind}"),
     Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {r.detail}"),
@@ -71,36 +69,36 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
 _VIEWS: Final = ("view-change-started", "new-view-entered")
 
 
-def describe(record: Record) -> tuple[str, str, str]:
+def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
     """Formats a record for the event log as (symbol, style, text without the node's name)."""
     mark, style, formatter = _FORMATS[type(record)]
-    if isinstance(record, Reached):
+    text = formatter(record)
+    if isinstance(record, FaultChanged):
+        sides = info.faults[record.index].what if record.kind == "partition" else ""
+        text += f": {sides or ', '.join(record.nodes)}" if sides or record.nodes else ""
+    elif isinstance(record, Reached):
         if record.event in _VIEWS:
             mark, style = "⟳", "warn"
         elif record.event == "halted":
             mark, style = "✗", "bad"
         elif record.event == "checkpoint-stable":
             mark, style = "■", "dim"
-    return mark, style, formatter(record)
+    return mark, style, info.protocol.say(with_names(text))
 
 
-def clock(at_us: int, digits: int = 3) -> str:
-    """Formats microseconds as seconds, truncated to ``digits`` decimals: ``12.345``."""
-    whole, part = divmod(at_us, 1_000_000)
-    return f"{whole}.{part:06d}"[: -(6 - digits) or None] if digits else str(whole)
+def sentence(record: Record, info: RunInfo) -> str:
+    """Formats a record with the name of its node, if it has one."""
+    return f"{shown_node(record.node)} {describe(record, info)[2]}".lstrip()
 
 
-def span(us: int | None) -> str:
-    """A duration in at most six characters: ``850us``, ``12.3ms``, ``1.25s``; - for None."""
-    if us is None:
-        return "-"
-    if us < 1_000:
-        return f"{us}us"
-    if us < 1_000_000:
-        tenths = us // 100
-        return f"{tenths // 10}.{tenths % 10}ms" if us < 100_000 else f"{us // 1_000}ms"
-    hundredths = us // 10_000
-    return f"{hundredths // 100}.{hundredths % 100:02d}s"
+def with_names(text: str) -> str:
+    """Applies ``shown_node`` to the ids in a text that a node wrote, such as a cause."""
+    return re.sub(r"[\w-]+\.\w+", lambda found: shown_node(found[0]), text)
+
+
+def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
+    """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
+    return clock.time(at_us, exact=True).removesuffix(" s")[: digits - 6 or None]
 
 
 def amount(minor: int, places: int = 2) -> str:

@@ -104,6 +104,10 @@ class Measurement:
         service = service or self.service.read(at_us)
         return read_requests(self.log, at_us, service, self._issued(), self._window)
 
+    def tables(self, at_us: int) -> Tables:
+        """The three tables of a run that is still under way, at the present time, ``at_us``."""
+        return self._tables("interrupted", at_us)
+
     def _issued(self) -> Iterable[tuple[Submission, Ticket]]:
         """Each planned submission with its client and the ticket that it got there."""
         for submission, ticket in self._plan or ():

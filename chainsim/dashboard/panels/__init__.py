@@ -27,7 +27,7 @@ class Panel(msgspec.Struct, frozen=True):
 
 
 def _log_key(scene: Scene) -> object:
-    return scene.model.log_entries, scene.filter, scene.log_back
+    return scene.model.log_entries, scene.filter, scene.log_back, scene.today
 
 
 def _network_key(scene: Scene) -> object:
@@ -45,13 +45,13 @@ PANELS: Final[dict[str, Panel]] = {
     "answers": Panel("", headline.answers),
     "validators": Panel("Validators", validators.validators),
     "slots": Panel("Slots: votes towards the quorum", agreement.slots),
-    "chain": Panel("Chain", agreement.chain, lambda scene: scene.model.executions),
+    "chain": Panel("Chain", agreement.chain, lambda scene: (scene.model.executions, scene.today)),
     "views": Panel("View changes", agreement.views, lambda scene: scene.model.moves),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel(
-        "Money", money.money, lambda scene: (scene.model.height, scene.ledger, scene.owed)
+        "Money", money.money, lambda scene: (scene.model.height, scene.ledger, scene.reading.owed)
     ),
-    "finality": Panel("Finality and throughput", flow.finality),
+    "finality": Panel("Finality and throughput", flow.finality, lambda scene: scene.reading),
     "timeline": Panel("Faults", flow.timeline, _faults_key),
     "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Properties", events.properties, lambda scene: scene.properties),

@@ -8,7 +8,7 @@ from chainsim.dashboard.facts import MILESTONES, BlockRow, Slot
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.view_causes import causes
-from chainsim.dashboard.wording import bar, clock
+from chainsim.dashboard.wording import bar
 from chainsim.results.history import ViewChange
 from consensus.types import Committee
 
@@ -83,20 +83,22 @@ def _votes(
 def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     """Draws the latest blocks, newest first."""
     model = scene.model
-    rows = [row(span(" height     at s view hash     txs refused executed", "head"))]
-    for block in list(model.blocks)[-1:-height:-1]:
-        rows.append(
-            _block(block, model.among(model.history.epochs.at(block.height), block.executed))
-        )
+    blocks = list(model.blocks)[-1:-height:-1]
+    times = scene.stamps([block.at_us for block in blocks], 1 if scene.info.clock.is_real else 2)
+    at = ("at" if scene.info.clock.is_real else "at s").rjust(max(map(len, times), default=8))
+    rows = [row(span(f" height {at} view hash     txs refused executed", "head"))]
+    for block, time in zip(blocks, times, strict=True):
+        executed = model.among(model.history.epochs.at(block.height), block.executed)
+        rows.append(_block(block, time, executed))
     if len(rows) == 1:
         rows.append(row(span("  no block yet", "dim")))
     return rows
 
 
-def _block(block: BlockRow, executed: tuple[bool, ...]) -> Row:
+def _block(block: BlockRow, time: str, executed: tuple[bool, ...]) -> Row:
     return row(
         span(f" {block.height:>6} ", "strong"),
-        f"{clock(block.at_us, 2):>8} {block.view:>4} ",
+        f"{time} {block.view:>4} ",
         span(block.hash[:4].hex(), "dim"),
         f" {block.transactions:>3} ",
         span(f"{block.refused or '·':>7} ", "warn" if block.refused else "dim"),
@@ -119,12 +121,7 @@ def _view(scene: Scene, change: ViewChange, width: int) -> list[Row]:
     callers = sum(id_ in change.callers for id_ in change.committee.ids)
     where = f"{entered}/{n} entered" if entered else f"{callers}/{n} want it"
     where = "elected" if change.is_election else where
-    head = f" ⟳ {clock(change.started_us, 2):>7} s to view {change.view}"
-    head += f" ({change.primary}), {where}"
-    first = row(span(head, "" if entered else "warn"))
-    return [
-        first,
-        row(
-            span(cells(f"     why: {causes(scene.model.history, change, past=True)}", width), "dim")
-        ),
-    ]
+    clock = scene.info.clock
+    head = f" ⟳ {clock.at(change.started_us):>9} to view {change.view} ({change.primary}), {where}"
+    why = f"     why: {causes(scene.model.history, change, clock, past=True)}"
+    return [row(span(head, "" if entered else "warn")), row(span(cells(why, width), "dim"))]

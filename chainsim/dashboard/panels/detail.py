@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from chainsim.dashboard.rows import Row, cells, heading, row, span
-from chainsim.dashboard.wording import clock
+from chainsim.dashboard.wording import with_names
 from chainsim.simulation.host import Host
 from chainsim.simulation.world import World
+from chainsim.text.quantities import seconds
 from nodes.validator import Validator
 
 
@@ -23,7 +24,7 @@ def detail(world: World, id_: str, width: int, height: int) -> list[Row]:
         return rows
     wait = node.waits_for()  # type: ignore[attr-defined]
     if wait:
-        rows.append(row(span(" waits for ", "head"), cells(wait, width - 12)))
+        rows.append(row(span(" waits for ", "head"), cells(with_names(wait), width - 12)))
     rows += _machine(world, host)
     if not isinstance(node, Validator):
         rows.append(row(span(" a real process doesn't show its timers, mempool and log", "dim")))
@@ -51,7 +52,9 @@ def _machine(world: World, host: Host) -> Iterator[Row]:
 def _timers(world: World, host: Host) -> Iterator[Row]:
     armed = {event_id: key for key, event_id in host.timers.ids.items()}
     due = sorted((at, armed[id_]) for at, _, id_, _, _ in world.scheduler.heap if id_ in armed)
-    words = [f"{':'.join(key)} in {clock(max(0, at - world.now_us))} s" for at, key in due]
+    words = [
+        f"{with_names(':'.join(key))} in {seconds(max(0, at - world.now_us))}" for at, key in due
+    ]
     yield row(span(" timers    ", "head"), ", ".join(words) or span("none armed", "dim"))
 
 
@@ -60,7 +63,7 @@ def _mempool(node: Validator, width: int) -> Iterator[Row]:
     oldest = ", ".join(f"{client} {number}" for client, number in list(pool.oldest().items())[:8])
     words = f"{pool.waiting} requests pending, {len(pool)} not yet proposed"
     words += f"; oldest: {oldest}" if oldest else ""
-    yield row(span(" mempool   ", "head"), cells(words, width - 12))
+    yield row(span(" mempool   ", "head"), cells(with_names(words), width - 12))
 
 
 def _replica(node: Validator, max_rows: int) -> Iterator[Row]:

@@ -4,15 +4,21 @@ from __future__ import annotations
 
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Property, Scene
-from chainsim.dashboard.wording import clock, describe
-from chainsim.trace.records import FaultChanged, Record
+from chainsim.dashboard.wording import describe, sentence
+from chainsim.text.names import shown_node
+from chainsim.trace.records import Record
 
 
-def log(scene: Scene, width: int, height: int) -> list[Row]:
+def log(scene: Scene, _width: int, height: int) -> list[Row]:
     """Draws the events that match the filter, or else the important ones, newest last."""
     found = _matching(scene)
     end = len(found) - min(scene.log_back, max(0, len(found) - height))
-    rows = [_event(scene, record, width) for record in found[max(0, end - height) : end]]
+    shown = found[max(0, end - height) : end]
+    rows = []
+    for record, at in zip(shown, scene.stamps([it.at_us for it in shown]), strict=True):
+        mark, style, text = describe(record, scene.info)
+        who = f"{shown_node(record.node):<10} " if record.node else ""
+        rows.append(row(span(f" {at} ", "dim"), span(f"{mark} ", style), who, span(text, style)))
     if not rows:
         nothing = f" nothing matches {scene.filter!r}" if scene.filter else " nothing yet"
         rows.append(row(span(nothing, "dim")))
@@ -23,23 +29,8 @@ def _matching(scene: Scene) -> list[Record]:
     if not scene.filter:
         return list(scene.model.news)
     words = scene.filter.lower().split()
-    return [r for r in scene.model.log if _matches(r, words)]
-
-
-def _matches(record: Record, words: list[str]) -> bool:
-    text = f"{record.node} {describe(record)[2]}".lower()
-    return all(word in text for word in words)
-
-
-def _event(scene: Scene, record: Record, width: int) -> Row:
-    mark, style, text = describe(record)
-    if isinstance(record, FaultChanged) and record.index < len(scene.info.faults):
-        planned = scene.info.faults[record.index]
-        # For a partition, show its groups instead of the list of all affected nodes.
-        text = text if "|" not in planned.what else f"{text.partition(':')[0]}: {planned.what}"
-    who = f"{cells(record.node, 10)} " if record.node else ""
-    at = f"{clock(record.at_us):>9} "
-    return row(span(at, "dim"), span(f"{mark} ", style), who, span(cells(text, width - 23), style))
+    texts = ((record, sentence(record, scene.info).lower()) for record in scene.model.log)
+    return [record for record, text in texts if all(word in text for word in words)]
 
 
 def properties(scene: Scene, width: int, height: int) -> list[Row]:

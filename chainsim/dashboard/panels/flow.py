@@ -2,37 +2,53 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Final
+
 import msgspec
 
 from chainsim.dashboard.facts import PlannedFault
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import clock, sparkline
-from chainsim.dashboard.wording import span as shown
+from chainsim.dashboard.wording import sparkline
+from chainsim.results.figures import HOUR_US, percentile
 from chainsim.results.summary import FaultLine
+from chainsim.text.moments import SECOND_US
+from chainsim.text.quantities import per_second, seconds
+
+MANY_OPEN: Final = 50
 
 
 def finality(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws sparklines of p50 and p99 finality and of throughput, a column per virtual second."""
-    pulse, now_us = scene.model.pulse, scene.now_us
-    p50, p99, rate = pulse.recent(now_us)
-    count = max(10, width - 30)
-    wanted = sum(it.refused_us is None for it in scene.model.requests.rows.values())
-    waiting = wanted - pulse.finals
-    lines = [
-        ("finality p50", shown(p50), sparkline(pulse.percentiles(now_us, count, 50))),
-        ("finality p99", shown(p99), sparkline(pulse.percentiles(now_us, count, 99))),
-        ("transactions", f"{rate / 1000:.1f}/s", sparkline(pulse.throughput(now_us, count))),
-    ]
-    rows = [row(f" {name} {value:>8} ", span(drawn, "spark")) for name, value, drawn in lines]
-    rows.append(
-        row(
-            f" {pulse.finals:,} of {wanted:,} final, ",
-            span(f"{waiting} pending", "warn" if waiting > 50 else "dim"),
-            span("; 1 s/column", "dim"),
-        )
+    """Draws sparklines of the run so far, each with its peak: finality by due time, in which an
+    open request counts with its wait so far, and the rate of results."""
+    requests, count = scene.reading.requests, max(10, width - 28)
+    step_us = (requests.end_us // (count * SECOND_US) + 1) * SECOND_US
+    waits: list[list[int]] = [[] for _ in range(count)]
+    finals = [0] * (requests.end_us // step_us + 1)
+    for each in requests.rows:
+        if (wait_us := requests.finality_us(each)) is not None:
+            waits[min(each.due_us, requests.end_us) // step_us].append(wait_us)
+        if each.final_us is not None:
+            finals[min(each.final_us, requests.end_us) // step_us] += 1
+    rows = []
+    for percent in (50, 99):
+        values = [percentile(sorted(own), percent) if own else None for own in waits]
+        peak = seconds(max(filter(None, values), default=0))
+        rows.append(_spark(f"p{percent}", values, peak))
+    rows.append(_spark("final", finals, per_second(max(finals) * HOUR_US // step_us)))
+    waiting = len(requests.open)
+    totals = row(
+        f" {sum(finals):,} final, ",
+        span(f"{waiting:,} open", "warn" if waiting > MANY_OPEN else "dim"),
+        span(f"; {seconds(step_us)}/column", "dim"),
     )
-    return rows[:height]
+    return [*rows, totals][:height]
+
+
+def _spark(name: str, values: Sequence[int | None], peak: str) -> Row:
+    drawn = sparkline(values).rstrip()
+    return row(f" {name:<5} ", span(drawn, "spark"), span(f" peak {peak}" * any(values), "dim"))
 
 
 def timeline(scene: Scene, width: int, height: int) -> list[Row]:
@@ -42,8 +58,11 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
         return [row(span(" none planned: inject one with c, i, b or f", "dim"))]
     label = min(34, max(16, width * 2 // 5))
     chart = max(10, width - label - 3)
-    ends = f"{clock(scene.info.duration_us, 0)} s"
-    rows = [row(span(f" {'':<{label}} 0 s{ends:>{chart - 3}}", "head"))]
+    clock, duration_us = scene.info.clock, scene.info.duration_us
+    axis = (
+        clock.span(0, duration_us) if clock.is_real else f"0 s{seconds(duration_us):>{chart - 3}}"
+    )
+    rows = [row(span(axis.rjust(label + chart + 2), "head"))]
     acted: dict[int, list[FaultLine]] = {}
     for each in scene.model.history.faults:
         acted.setdefault(each.index, []).append(each)
@@ -54,6 +73,9 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
         if any(it.nothing for it in periods) and not any(it.touched for it in periods):
             fault = msgspec.structs.replace(fault, what=f"did nothing: {fault.what}")
         rows.append(_fault(scene, fault, [it for it in periods if it.began], (label, chart)))
+        times = periods[-1] if periods and not _active(periods) else fault
+        if clock.is_real and times.from_us is not None and 2 * len(faults) < height:
+            rows.append(row(span(f"   {clock.span(times.from_us, times.until_us)}", "dim")))
     return rows
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.dashboard.live_faults import LiveFault
-from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.rows import Row, heading, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from consensus.declaration import Declaration
 
@@ -36,13 +36,13 @@ def _applies(key: str, protocol: Declaration) -> bool:
     return key != "b" or protocol.fault_model != "crash"
 
 
-def footer(scene: Scene, width: int) -> Row:
+def footer(scene: Scene, width: int) -> list[Row]:
     """Draws the prompt, the current message, or as many key hints as fit."""
     if scene.typing:
         # Keep the end of the input visible at any width.
-        return row(span(f" {scene.footer[-(width - 2) :]}", "strong"), span(" ", "selected"))
+        return [row(span(f" {scene.footer[-(width - 2) :]}", "strong"), span(" ", "selected"))]
     if scene.footer:
-        return row(span(cells(" " + scene.footer, width), "warn"))
+        return [row(span(f" {line}", "warn")) for line in wrapped(scene.footer, width - 1, 2)]
     spans = [span(" q", "key"), span(" quit", "dim")]
     space = width - len(" q quit")
     for key, what in HINTS:
@@ -54,7 +54,7 @@ def footer(scene: Scene, width: int) -> Row:
         if space < 0:
             break
         spans += [span(f"  {key}", "key"), span(f" {what}", "dim")]
-    return row(*spans)
+    return [row(*spans)]
 
 
 def help_rows(

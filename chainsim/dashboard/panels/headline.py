@@ -8,28 +8,23 @@ from typing import Final
 
 from chainsim.dashboard.blockers import LABEL, blocker_lines, fitted
 from chainsim.dashboard.probe import NodeProbe
-from chainsim.dashboard.rows import Row, cells, row, span
+from chainsim.dashboard.readings import SERVICE
+from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.view_causes import causes, fault_words, why
-from chainsim.dashboard.wording import clock
+from chainsim.dashboard.wording import stamp, with_names
 from chainsim.results.coalitions import Coalition
-from chainsim.results.history import History, ViewChange
+from chainsim.results.measured import Measured
 from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES
-from chainsim.results.service.periods import OUTAGE_STATES
-from chainsim.text.quantities import ppm_percent, seconds
+from chainsim.results.obligations.values import BREACHES, Obligations
+from chainsim.results.service.periods import LABELS, OUTAGE_STATES
+from chainsim.text.quantities import long_duration, plural, seconds
 
-CONSEQUENCES: Final = {
-    "DOWN": "nothing is proposed until the view changes",
-    "HALTED": "nothing is proposed until the view changes",
-    "FROZEN": "nothing is proposed until the view changes",
-    "DISK FULL": "nothing is proposed until the view changes",
-    "CUT OFF": "its proposals reach no quorum",
-    "LOSING WRITES": "if it crashes, it forgets what it signed",
-    "BYZANTINE": "it may propose anything, or nothing",
-    "": "its proposals come late",
-}
-"""State of a faulty primary -> its consequence."""
+NO_PROPOSALS: Final = "nothing is proposed until the view changes"
+TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "alarm")}
+"""(symbol, style) of each tone of a verdict."""
+TAB: Final = 40
+"""Rows of figures begin at multiples of this column, and so stay in place as values change."""
 SERVICE_MARKS: Final = {
     "serving": ("▁", "ok"),
     "saturated": ("░", "warn"),
@@ -47,17 +42,22 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
     state = {"ahead": "seeking", "again": "executing again"}.get(mode, mode)
     if mode == "running":
         state += f" {scene.speed}"
-    day = f"{scene.ledger.day}" if scene.ledger.day else ""
     what = "replay of " if scene.recorded else ""
-    digits = 6 if mode == "PAUSED" else 3
+    clock, end_us, day = scene.info.clock, scene.info.duration_us, scene.ledger.day
+    time = stamp(clock, scene.now_us, 6 if mode == "PAUSED" else 3)
+    if clock.is_real:
+        time = f"{scene.today} {time}"
+    else:
+        time += f" of {end_us // 1_000_000} s" + (f" ({scene.today})" if scene.today else "")
     pieces = [
         f" {what}{scene.info.scenario}",
         f"{MARKS[mode]} {state}",
-        f"{clock(scene.now_us, digits)} of {clock(scene.info.duration_us, 0)} s",
+        time,
         f"height {scene.model.height}",
-        f"view {scene.view}",
+        scene.info.protocol.say(f"view {scene.view}"),
         f"stops at: {scene.breakpoint}" if scene.breakpoint else "",
-        day,
+        f"ledger day {day}" if day and day != scene.today else "",
+        f"until {clock.at(end_us)}" if clock.is_real else "",
         f"seed {scene.info.seed}",
     ]
     text = pieces[0]
@@ -68,14 +68,58 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
 
 
 def answers(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the status lines: primary, quorum margin, faulty validators, money and service."""
+    """Draws the status lines: primary, quorum margin, faults, money, figures and verdict."""
     rows = [_leading(scene), _quorum(scene, width), _out(scene, width), _money(scene)]
-    if height > len(rows) + bool(scene.verdict):
+    verdict = verdict_rows(scene, width)
+    if height > len(rows) + len(verdict):
         rows[2:2] = _blockers(scene, width)
         rows.append(_service(scene, width))
-    if scene.verdict:
-        rows.append(_answer("RESULT", "alarm" if scene.bad else "calm", scene.verdict))
-    return rows[:height]
+        space = height - len(rows) - len(verdict)
+        rows += [*_figures(scene, width), *[()] * space][:space]
+    return [*rows, *verdict][:height]
+
+
+def verdict_rows(scene: Scene, width: int) -> list[Row]:
+    """The status lines on the run's result, and on whether a replay matches its recording."""
+    rows = []
+    for label, tone, text in scene.verdict:
+        mark, style = TONES[tone]
+        first, *rest = wrapped(f"{mark} {text}" if label else text, width - LABEL - 2, 2)
+        ink = "warn" if tone == "warning" else ""
+        rows.append(_answer(label, style if label else "", span(first, ink)))
+        rows += [_answer("", "", span(line, ink)) for line in rest]
+    return rows
+
+
+def _figures(scene: Scene, width: int) -> list[Row]:
+    """The rows of figures but that of the service, side by side as far as they fit."""
+    read_us, space = scene.reading.requests.end_us, width - LABEL - 2
+    is_old = read_us < scene.now_us and scene.mode != "OVER"
+    lead = f"at {scene.info.clock.time(read_us)}: " if is_old else ""
+    groups = {
+        name.upper(): lead + _listed(own, space - len(lead))
+        for name, own in scene.figures.items()
+        if name != SERVICE
+    }
+    rows: list[Row] = []
+    used = width
+    for label, text in groups.items():
+        length = LABEL + 2 + len(text)
+        if used + length > width:
+            rows.append(())
+            used = 0
+        padded = min((length // TAB + 1) * TAB, max(length, width - used))
+        rows[-1] += _answer(label, "strong", text + " " * (padded - length))
+        used += padded
+    return rows
+
+
+def _listed(figures: list[Measured], width: int) -> str:
+    """The first figure and as many more as fit, so that no value is cut short."""
+    words = [f"{it.metric.short} {it}" for it in figures]
+    while words[1:] and len(", ".join(words)) > width:
+        words.pop()
+    return ", ".join(words) or "-"
 
 
 def _answer(label: str, style: str, *spans: str | tuple[str, str]) -> Row:
@@ -86,13 +130,10 @@ def _leading(scene: Scene) -> Row:
     if scene.view_change:
         return _view_change(scene)
     primary = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
-    wrong = "DOWN"  # a party can be a committee member without running a node
-    if primary is not None:
-        wrong = _fault_labels(scene, primary)
+    wrong = _faults(scene, primary)
     words = f" leads view {scene.view}; height {scene.model.height + 1} is next"
     if wrong:
-        follows = next((what for state, what in CONSEQUENCES.items() if state in wrong), "")
-        words = f" of view {scene.view} is {wrong}: {follows}"
+        words = f" of view {scene.view} is {' '.join(wrong)}: {next(iter(wrong.values()))}"
     style = "warn" if wrong else "calm"
     spans: list[str | tuple[str, str]] = [span(f"★ {scene.primary}", "primary"), words]
     ahead = [node for node in scene.changing if node.view > scene.view]
@@ -102,26 +143,22 @@ def _leading(scene: Scene) -> Row:
     else:
         since = _since(scene)
         spans.append(span(f"; {since}" if since else "", "dim"))
-    return _answer("PRIMARY", style, *spans)
+    return _answer(scene.info.protocol.say("PRIMARY"), style, *spans)
 
 
 def _since(scene: Scene) -> str:
     """Describes when and why the current primary took over; empty if it has led from the start."""
-    model = scene.model
+    model, clock = scene.model, scene.info.clock
     epoch = model.committee.epoch
     change = next((c for c in reversed(model.view_changes) if c.committee.epoch == epoch), None)
-    if change is not None:
-        return _last_change(model.history, change)
-    return f"new committee since {clock(model.history.entered[epoch], 1)} s" if epoch else ""
-
-
-def _last_change(history: History, change: ViewChange) -> str:
+    if change is None:
+        return f"new committee since {clock.at(model.history.entered[epoch])}" if epoch else ""
     if change.entered_us is None:
-        return f"a change to view {change.view} began at {clock(change.started_us, 1)} s"
-    since = f"since {clock(change.entered_us, 1)} s"
-    found = why(history, change)
+        return f"a change to view {change.view} began at {clock.at(change.started_us)}"
+    since = f"since {clock.at(change.entered_us)}"
+    found = why(model.history, change, clock)
     if found is None:
-        return f"{since}: {change.cause}"
+        return f"{since}: {with_names(change.cause)}"
     return f"{since}, {'as ' if found.verb else ''}{fault_words(change, found, past=True)}"
 
 
@@ -135,7 +172,7 @@ def _view_change(scene: Scene) -> Row:
     words = f"⟳ changing to view {wanted}: "
     count = f". {calling} want it, {committee.quorum} needed"
     count += f"; {scene.model.history.leader(committee, wanted)} would lead"
-    reason = "no cause given" if change is None else causes(scene.model.history, change)
+    reason = causes(scene.model.history, change, scene.info.clock) if change else "no cause given"
     return _answer("VIEWS", "alarm", span(words, "warn"), reason, count)
 
 
@@ -214,7 +251,7 @@ def summarise_roles(coalitions: Sequence[Coalition], present: Collection[str]) -
 def _out(scene: Scene, width: int) -> Row:
     found: dict[str, list[str]] = {}
     for node in scene.probe.nodes:
-        if labels := _fault_labels(scene, node):
+        if labels := " ".join(_faults(scene, node)):
             name = node.id if node.id in scene.committee else f"{node.id} (observer)"
             found.setdefault(labels, []).append(name)
     if not found:
@@ -233,25 +270,33 @@ def _money(scene: Scene) -> Row:
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         words += [f"{p.name} violated" for p in sorted(broken, key=lambda p: p.kind != "money")]
         return _answer("MONEY", "alarm", span("✗ NOT SAFE: " + "; ".join(words), "bad"))
-    if scene.owed.count(*BREACHES):
-        return _obligations(scene)
+    owed = scene.reading.owed
+    if owed.count(*BREACHES):
+        return _obligations(owed)
+    if owed.delayed:
+        longest_us = max((it.delayed.longest_us for it in owed.totals if it.delayed), default=0)
+        late = f"! {plural(owed.delayed, 'payment')} made up to {long_duration(longest_us)} later"
+        late += " than planned"
+        return _answer("MONEY", "warn", span(late, "warn"), "; supply equal")
     ledger = scene.ledger
     words_ = ": supply equal, no overdrafts"
     if money.dvp["proposed"]:
         words_ = f": supply equal, 0 of {money.dvp['settled']} DvPs half-settled"
     if ledger.cap_cents and ledger.series:
         tenths = ledger.cap_used_cents * 1000 // ledger.cap_cents
-        words_ += f", cap {tenths // 10}.{tenths % 10} %, {ledger.coupons_due} coupons due"
+        words_ += (
+            f", cap {tenths // 10}.{tenths % 10} %, {plural(ledger.coupons_due, 'coupon')} due"
+        )
     return _answer("MONEY", "calm", span("✓ safe", "ok"), words_)
 
 
-def _obligations(scene: Scene) -> Row:
+def _obligations(owed: Obligations) -> Row:
     """The status line on payments that are unpaid, failed or late: counts, and the worst case."""
-    owed = scene.owed
     worst = owed.totals[0]
     first, *others = (
         f"{owed.count(it):,} {wording.LABELS[it]}" for it in BREACHES if owed.count(it)
     )
+    others += [f"{owed.delayed:,} delayed"] if owed.delayed else []
     words = f" (also {', '.join(others)})" if others else ""
     words += f": {wording.money(worst)}, {wording.subject(worst)}, {wording.result(worst)}"
     if worst.outcome == "unpaid":
@@ -260,18 +305,18 @@ def _obligations(scene: Scene) -> Row:
 
 
 def _service(scene: Scene, width: int) -> Row:
-    """The status line on availability: a strip of past states, the uptime and any outage."""
+    """The status line on availability: a strip of past states, any impairment and the figures."""
     service = scene.service
     if not service.periods:
         return _answer("SERVICE", "calm", "starting")
-    states = service.worst_states(max(10, (width - LABEL) // 4), service.length_us)
+    states = service.worst_states(max(10, (width - LABEL) // 5), service.length_us)
     strip = [span(*SERVICE_MARKS[state]) for state in states if state]
-    now, longest = service.periods[-1], service.longest_outage()
-    words = f" {ppm_percent(service.availability_ppm)} up; "
-    if now.state != "serving":
-        words += f"{seconds(now.length_us)} {now}"
-    else:
-        words += f"longest outage {seconds(longest.length_us)}" if longest else "no outage"
+    now, figures = service.periods[-1], scene.figures[SERVICE]
+    space = width - LABEL - 3 - len(strip)
+    state = "" if now.state == "serving" else f"{seconds(now.length_us)} {now}; "
+    if state and len(state + _listed(figures, width)) > space:
+        state = f"{LABELS[now.state]}; "
+    words = f" {state}{_listed(figures, space - len(state))}"
     style = "alarm" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
     return _answer("SERVICE", style, *strip, words)
 
@@ -279,28 +324,29 @@ def _service(scene: Scene, width: int) -> Row:
 # Validator states
 
 
-def _fault_labels(scene: Scene, node: NodeProbe) -> str:
-    """Labels of the faults affecting a validator, worst first; empty if there are none."""
-    if not node.up:
-        return "DOWN"
-    states = {
-        "HALTED": node.halted,
-        "BYZANTINE": node.byzantine,
-        "LOSING WRITES": node.loses_fsyncs,
-        "CUT OFF": node.id in scene.cut_off,
-        "FROZEN": node.paused,
-        "DISK FULL": bool(node.unable) and not node.byzantine,
-        f"SLOW x{node.slow}": node.slow > 1,
-        f"SLOW DISK x{node.slow_disk}": node.slow_disk > 1 and node.slow <= 1,
-    }
-    return " ".join(words for words, holds in states.items() if holds)
+def _faults(scene: Scene, node: NodeProbe | None) -> dict[str, str]:
+    """Label -> consequence in a primary, for each fault that affects a validator, worst first."""
+    if node is None or not node.up:  # a party can be a committee member without running a node
+        return {"DOWN": NO_PROPOSALS}
+    late = "its proposals come late"
+    states = (
+        (node.halted, "HALTED", NO_PROPOSALS),
+        (node.paused, "FROZEN", NO_PROPOSALS),
+        (node.unable and not node.byzantine, "DISK FULL", NO_PROPOSALS),
+        (node.id in scene.cut_off, "CUT OFF", "its proposals reach no quorum"),
+        (node.loses_fsyncs, "LOSING WRITES", "if it crashes, it forgets what it signed"),
+        (node.byzantine, "BYZANTINE", "it may propose anything, or nothing"),
+        (node.slow > 1, f"SLOW x{node.slow}", late),
+        (node.slow_disk > 1 and node.slow <= 1, f"SLOW DISK x{node.slow_disk}", late),
+    )
+    return {label: consequence for holds, label, consequence in states if holds}
 
 
 def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str, str]:
     """(symbol, label, style) of a validator's state; faults take precedence over its role."""
     if not node.up:
         return "✗", "DOWN", "alarm"
-    if labels := _fault_labels(scene, node):
+    if labels := " ".join(_faults(scene, node)):
         bad = node.byzantine or node.halted or node.loses_fsyncs
         mark = "!" if bad else "≠" if node.id in scene.cut_off else "‖"
         return mark, labels, "bad" if bad else "fault"

@@ -16,8 +16,8 @@ FREE_TO_TRADE: Final = "LICENSED"
 
 def money(scene: Scene, _width: int, height: int) -> list[Row]:
     """Draws overdue obligations, supply, trades, the cap, series, licences and largest accounts."""
-    books, ledger = scene.model.money, scene.ledger
-    rows = _overdue(scene.owed, max(1, height // 8))
+    books, ledger, owed = scene.model.money, scene.ledger, scene.reading.owed
+    rows = _overdue(owed, max(1, height // 8))
     for asset in books.issued:
         balance, issued = books.total.get(asset, 0), books.issued[asset]
         equal, places = balance == issued, ledger.places(asset)
@@ -27,8 +27,8 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
             words = f" {amount(balance, places)} held, {amount(issued, places)} issued"
         rows.append(row(f" {cells(asset, 16)}", mark, words))
     rows.append(_dvp(scene))
-    if scene.owed.counts:
-        rows.append(row(f" owed: {wording.counts(scene.owed)}"))
+    if owed.counts:
+        rows.append(row(f" owed: {wording.counts(owed)}"))
     if ledger.cap_cents:
         rows.append(_cap(ledger))
     rows += [_series(each, ledger) for each in ledger.series]

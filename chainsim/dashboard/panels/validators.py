@@ -9,7 +9,7 @@ from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 
 PHASES: Final = {
-    "pre-prepare-accepted": "pre-prep.",
+    "pre-prepare-accepted": "accepted",
     "prepared": "prepared",
     "committed": "committed",
     "executed": "executed",
@@ -31,7 +31,7 @@ def validators(scene: Scene, width: int, height: int) -> list[Row]:
     head = f"   {'node':<{name}} {'role':<{role}} "
     if wide:
         head += f"{'city':<10} "
-    head += f"{'state':<16} view {'phase':<13} height  cpu disk"
+    head += f"{'state':<15} {scene.info.protocol.say('view'):>5} {'phase':<13} height  cpu disk"
     rows = [row(span(head, "head"))]
     for place in range(first, min(first + visible, len(nodes))):
         rows.append(_validator(scene, place, name, role, wide=wide))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import cache
 
 from chainsim import wall_clock
@@ -87,6 +88,12 @@ def unwatched(scenario: Scenario) -> RunResult:
 def baseline() -> RunResult:
     """The result of the small scenario without the dashboard."""
     return unwatched(small())
+
+
+def label(text: str, name: str) -> str:
+    """The status line with this label; empty if there is none."""
+    found = re.search(rf"^ {name} +(.*)$", text, re.MULTILINE)
+    return found[1] if found else ""
 
 
 def screen(app: App, width: int, height: int) -> str:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
 from chainsim.dashboard.app import App
@@ -11,7 +9,7 @@ from chainsim.dashboard.panels.headline import summarise_roles
 from chainsim.results.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
-from tests.unit.dashboard.support import live, screen, until
+from tests.unit.dashboard.support import label, live, screen, until
 
 FAST = ("consensus.signatures=fast",)
 MOMENTS = {
@@ -21,12 +19,6 @@ MOMENTS = {
     "equivocating-primary": range(1_000_000, 6_000_000, 500_000),
 }
 """Scenario -> virtual times at which the screen is read."""
-
-
-def label(text: str, name: str) -> str:
-    """The row with this label; empty if there is none."""
-    found = re.search(rf"^ {name} +(.*)$", text, re.MULTILINE)
-    return found[1] if found else ""
 
 
 def named(out: str, state: str) -> set[str]:

@@ -12,8 +12,9 @@ from chainsim.dashboard.app import KEYS, App
 from chainsim.dashboard.breakpoints import EVENTS, BadBreakpoint, parse
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.panels.footer import LEGEND
-from chainsim.dashboard.view_model import ViewModel
-from chainsim.dashboard.wording import amount, bar, clock, span, sparkline
+from chainsim.dashboard.view_causes import causes
+from chainsim.dashboard.wording import amount, bar, sparkline, stamp
+from chainsim.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached, Signed
 from scenarios.loader import load
 from tests.unit.dashboard.support import arrive, live, screen, small, until
@@ -39,7 +40,7 @@ def test_cached_panels_equal_freshly_drawn_panels() -> None:
         assert watched.frame(200, 60) == watched.frame(200, 60)
     with patch.object(watched._panels, "_draw", wraps=watched._panels._draw) as draw:
         watched.frame(200, 60)
-    assert draw.call_count == 5  # those that are cheap to draw
+    assert draw.call_count == 4  # those that are cheap to draw
 
 
 def test_rewinding_invalidates_the_panel_cache() -> None:
@@ -123,7 +124,8 @@ def test_paging_shows_every_help_and_menu_entry(
     app.press(key)
     shown: list[str] = []
     while True:
-        lines = screen(app, *size).splitlines()[6:-1]
+        top = {10: 6, 24: 7, 60: 8}[size[1]]  # the header and the status lines
+        lines = screen(app, *size).splitlines()[top:-1]
         last = re.fullmatch(r"  page (\d+) of (\d+): ↑↓ for more", lines[-1])
         shown += lines[:-1] if last else lines
         if last is None or last[1] == last[2]:
@@ -176,12 +178,8 @@ def test_invalid_breakpoint_is_rejected_with_a_hint(text: str, message: str) -> 
     assert message in str(error.value)
 
 
-def model() -> ViewModel:
-    return ViewModel(live().model.info, frozenset(NODES))
-
-
 def test_slot_tracks_votes_and_conflicting_digests_of_its_latest_view() -> None:
-    seen = model()
+    seen = live().model
     for node, kind in (("v0", "pre-prepare"), ("v1", "prepare"), ("v2", "prepare")):
         seen.on_record(Signed(1, node, kind, 0, 0, 1, b"a"))
     slot = seen.slots[1]
@@ -199,31 +197,23 @@ def test_slot_tracks_votes_and_conflicting_digests_of_its_latest_view() -> None:
 
 
 def test_view_change_records_its_first_requester_and_the_primarys_fault() -> None:
-    seen = model()
-    crash = FaultChanged(5, "", 0, "byzantine", True, ("v0",))
-    seen.on_record(crash)
-    seen.on_record(Reached(9, "v2", "view-change-started", 1, 0, b"", "too slow"))
-    seen.on_record(Reached(9, "v3", "view-change-started", 1, 0, b"", "2 others changed view"))
+    run = live()
+    seen = run.model
+    for record in (
+        FaultChanged(5, "", 0, "byzantine", True, ("v0",)),
+        Reached(9, "v2", "view-change-started", 1, 0, b"", "v3.desk waits"),
+        Reached(9, "v3", "view-change-started", 1, 0, b"", "2 others changed view"),
+    ):
+        run.simulation.recorder.record(record)
     (change,) = seen.view_changes
-    assert (change.node, change.cause, change.callers) == ("v2", "too slow", 0b1100)
-    assert change.why() == "v0 is Byzantine"
-    assert change.why(past=True) == "v0 was Byzantine"
+    assert (change.node, change.callers) == ("v2", {"v2", "v3"})
+    assert causes(seen.history, change, Clock()) == "v0 is Byzantine; v2 says: v3's client waits"
+    assert causes(seen.history, change, Clock(), past=True).startswith("v0 was Byzantine; ")
     assert seen.notable == [5, 9]
 
 
 def test_times_amounts_and_bars_are_formatted_compactly() -> None:
-    assert (clock(1_234_567), clock(1_234_567, 6), clock(90_000_000, 0)) == (
-        "1.234",
-        "1.234567",
-        "90",
-    )
-    assert [span(us) for us in (None, 7, 12_345, 234_567, 1_234_567)] == [
-        "-",
-        "7us",
-        "12.3ms",
-        "234ms",
-        "1.23s",
-    ]
+    assert [stamp(Clock(), 1_234_567, digits) for digits in (3, 6)] == ["1.234", "1.234567"]
     assert [amount(minor) for minor in (5, 123_456, 4_400_000_000_000, -250_000_000)] == [
         "0.05",
         "1,234.56",

@@ -32,7 +32,7 @@ def go(app: App, text: str) -> list[str]:
 def test_rewinding_immediately_shows_the_nearest_cached_frame() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     first, *rest = go(app, "1.4")
-    assert "as it was at 1.500 s  executing again: 0 s" in first
+    assert "as it was at 1.5 s  executing again: 0 s" in first
     assert rest == shown[1_500_000]
     arrive(app.run)
     assert "1.400" in screen(app, 100, 30).splitlines()[0]
@@ -52,7 +52,7 @@ def test_injecting_or_undoing_a_fault_drops_outdated_frames() -> None:
     app.press("c")
     until(app.run, 2_000_000)
     first, *_ = go(app, "1.5")
-    assert "as it was at 0.500 s" in first
+    assert "as it was at 500 ms" in first
     arrive(app.run)
     assert screen(app, 100, 30).splitlines()[1:] != shown[1_500_000]
     app.press("u")

@@ -172,7 +172,7 @@ def test_rewinding_returns_to_the_exact_event_or_time() -> None:
     arrive(run)
     assert run.now_us == 700_000
     assert run.model.height < height
-    assert run.model.faults == []
+    assert run.model.history.faults == []
     assert finish(run).digest == unwatched(run.scenario).digest
 
 
@@ -195,7 +195,7 @@ def test_more_than_f_live_byzantine_nodes_drop_the_safety_expectation() -> None:
     until(run, 2_500_000)
     assert "control run" not in faults.switch(ALL["silent"], "v1")
     arrive(run)
-    assert "PBFT tolerates 1; a control run" in faults.switch(ALL["silent"], "v2")
+    assert "the protocol tolerates 1; a control run" in faults.switch(ALL["silent"], "v2")
     arrive(run)
     assert run.scenario.expect.safety == "ignore"
     until(run, 3_000_000)

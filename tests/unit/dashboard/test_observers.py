@@ -7,8 +7,16 @@ import pytest
 from chainsim.dashboard.app import App
 from chainsim.dashboard.probe import take_probe
 from scenarios.loader import load
-from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
-from tests.unit.dashboard.test_answers import label
+from tests.unit.dashboard.support import (
+    arrive,
+    finish,
+    label,
+    live,
+    screen,
+    small,
+    until,
+    unwatched,
+)
 
 OBSERVERS = """
 [[observers]]
@@ -157,7 +165,7 @@ def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:
 def test_byzantine_count_warning_covers_later_committees() -> None:
     app = five_member_app()
     press(app, "down", "b", "q", "up", "up", "f", "l")  # v1, and joiner of the second committee
-    assert "2 are Byzantine, PBFT tolerates 1; a control run now" in screen(app, 120, 40)
+    assert "2 are Byzantine, the protocol tolerates 1; a control run now" in screen(app, 120, 40)
     result = finish(app.run)
     assert unwatched(app.run.scenario).digest == result.digest
 

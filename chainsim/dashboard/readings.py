@@ -1,0 +1,57 @@
+"""The run's figures and obligations at the moment shown, from the same tables as its summary."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.results.figures import measure
+from chainsim.results.measured import Measured
+from chainsim.results.obligations.totals import summarise
+from chainsim.results.service.periods import Service
+from chainsim.results.tables import Tables
+from scenarios.metrics import METRICS
+
+ROWS_PER_FRAME: Final = 1_000
+"""While a run advances, its tables are read so rarely that a frame averages this many rows."""
+SERVICE: Final = "service"
+"""The row whose figures need only the service timeline, and so are measured in every frame."""
+
+
+class Reading:
+    """The tables of a run at one moment, and the figures that declare a row."""
+
+    def __init__(self, run: LiveRun) -> None:
+        result, measurement = run.result, run.simulation.measurement
+        tables = result.measures.tables if result else measurement.tables(run.now_us)
+        self.requests: Final = tables.requests
+        self.owed: Final = summarise(tables.obligations, run.scenario.calendar.day)
+        self._figures: Final = {it: measure(it, tables) for it in METRICS if METRICS[it].row}
+        self._place: Final = _place(run)
+        size = max(len(self.requests.rows), len(self.requests.planned))
+        self._frames_left = (size + sum(self.owed.counts.values())) // ROWS_PER_FRAME
+
+    def for_frame(self, run: LiveRun, *, is_idle: bool) -> Reading:
+        """This reading if it will do for the next frame, else a new one. An idle run is exact."""
+        place = _place(run)
+        self._frames_left -= 1
+        may_lag = not is_idle and self._frames_left >= 0 and place[0] == self._place[0]
+        return self if may_lag or place == self._place else Reading(run)
+
+    def rows(self, service: Service) -> dict[str, list[Measured]]:
+        """The figures to show by row, given the present ``service`` timeline."""
+        present = Tables(requests=replace(self.requests, service=service))
+        rows: dict[str, list[Measured]] = {
+            it.row: [] for it in METRICS.values() if it.row and it.shows_zero
+        }
+        for name, read in self._figures.items():
+            figure = measure(name, present) if METRICS[name].row == SERVICE else read
+            if figure and (figure.value or figure.metric.shows_zero):
+                rows.setdefault(figure.metric.row, []).append(figure)
+        return rows
+
+
+def _place(run: LiveRun) -> tuple[int, ...]:
+    return run.executions, run.now_us, run.simulation.world.events, run.over

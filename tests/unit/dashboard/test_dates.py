@@ -1,0 +1,160 @@
+"""Dates, clock times, names and protocol terms in the dashboard."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import pytest
+
+from chainsim.cli import dashboard
+from chainsim.dashboard.app import App
+from chainsim.exit_codes import Refused
+from chainsim.runs.build import build
+from scenarios.loader import load, load_text
+from scenarios.schema import Scenario
+from tests.unit.dashboard.support import arrive, finish, label, live, screen, small, until
+
+FRIDAY: Final = """
+schema = 1
+name = "friday"
+duration = "20m"
+calendar = { start = 2021-03-05, day = "24h" }
+consensus.signatures = "fast"
+validators = [
+  { id = "mof", role = "ministry" },
+  { id = "sbp", role = "central-bank" },
+  { id = "v2" },
+  { id = "v3" },
+]
+
+[genesis]
+include = "none"
+parties = [
+  { id = "mof", role = "ministry" },
+  { id = "sbp", role = "central-bank" },
+  { id = "bank", role = "bank" },
+]
+accounts = [
+  { id = "mof/cash", owner = "mof", balance = ["1000000.00 PKR"] },
+  { id = "bank/cash", owner = "bank" },
+  { id = "bank/bonds", owner = "bank", balance = ["100000000 BOND"] },
+]
+
+[[genesis.series]]
+id = "BOND"
+isin = "PIID0531C011"
+instrument = "bond"
+issue_date = 2020-09-05
+maturity_date = 2025-09-05
+denomination = "5000.00 PKR"
+issuer_account = "mof/cash"
+coupon = 6.25
+terms = { record_days = 1 }
+
+[[workload]]
+kind = "days"
+start = "0s"
+count = 1
+
+[[workload]]
+kind = "coupons"
+start = "0s"
+declare_after = "1m"
+pay_after = "5m"
+redeem_after = "15m"
+
+[[faults]]
+kind = "crash"
+nodes = ["mof", "mof.desk", "v3"]
+at = 2021-03-05T00:04:00
+for = "10m"
+"""
+
+
+def friday() -> Scenario:
+    return load_text(FRIDAY)
+
+
+def go(app: App, text: str) -> None:
+    for key in ("g", *text, "enter"):
+        app.press(key)
+    arrive(app.run)
+
+
+def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
+    app = App(live(friday()), 1_000)
+    go(app, "2021-03-05T00:10")
+    app.press("c")
+    text = screen(app, 200, 60)
+    assert "PAUSED  2021-03-05 00:10:00.000000  height" in text
+    assert " 00:04:00.000 ! mof's client process is down" in text
+    assert "crash begins: mof, v3, mof's client" in text
+    assert "2021-03-05 00:04 to 00:14" in text
+    assert "mof boots at 2021-03-05 00:10:00.000001" in text
+    assert ".desk" not in text
+
+
+def test_money_line_reports_payments_made_later_than_planned() -> None:
+    app = App(live(friday()), 1_000)
+    until(app.run, 800_000_000)
+    assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe")
+    finish(app.run)
+    assert label(screen(app, 80, 24), "MONEY").startswith("! 1 payment made up to 9 min later")
+
+
+def test_compressed_days_show_the_date_beside_the_virtual_time() -> None:
+    app = App(live(load("sovereign-day", ["consensus.signatures=fast"])), 1_000)
+    until(app.run, 10_000_000)
+    text = screen(app, 120, 40)
+    assert "10.000 of 140 s (2021-03-03)" in text
+    assert "9 s (2021-03-03) to view 1" in text
+
+
+def test_events_of_another_day_carry_their_dates() -> None:
+    scene = App(live(friday()), 1_000).scene()
+    assert scene.stamps([1_000]) == ["00:00:00.001"]
+    assert scene.stamps([0, 86_400_000_000]) == [
+        "2021-03-05 00:00:00.000",
+        "2021-03-08 00:00:00.000",
+    ]
+
+
+def test_closed_day_is_refused_with_the_nearest_business_days() -> None:
+    nearest = "the nearest are 2021-03-05 and 2021-03-08"
+    app = App(live(friday()), 1_000)
+    go(app, "2021-03-06T10:00")
+    assert app.run.now_us == 0
+    assert nearest in " ".join(screen(app, 80, 24).split())
+    with pytest.raises(Refused, match=f"--at: 2021-03-06 is on a weekend.*{nearest}"):
+        dashboard.time_of("2021-03-06T10:00", friday(), live=True)
+
+
+@pytest.mark.parametrize("text", ["90", "1m30s", "2021-03-05T00:01:30", "2021-03-05 00:01:30"])
+def test_at_option_accepts_seconds_durations_and_date_times(text: str) -> None:
+    assert dashboard.time_of(text, friday(), live=True) == 90_000_000
+
+
+def test_date_is_refused_in_a_run_without_dates() -> None:
+    with pytest.raises(Refused, match="this run has no dates"):
+        dashboard.time_of("2021-03-05T10:00", small(), live=True)
+
+
+def test_event_lines_have_dates_and_party_names(capsys: pytest.CaptureFixture[str]) -> None:
+    simulation = build(friday())
+    dashboard.print_events(simulation)
+    simulation.run()
+    assert "2021-03-05 00:04:00.000 ! mof's client process is down\n" in capsys.readouterr().err
+
+
+def test_messages_of_a_qbft_run_do_not_use_the_terms_of_pbft() -> None:
+    app = App(live(load("quick", ["consensus.protocol=qbft"])), 1_000)
+    app.press("p")
+    assert "no earlier fault, round change or violation" in screen(app, 120, 40)
+    app.player.stop_when("round-entered round 2")
+    assert app.player.breakpoint == "round-entered round 2"
+    for key in ("b", "q", "down", "b", "q"):
+        app.press(key)
+        arrive(app.run)
+    text = screen(app, 200, 60)
+    assert "2 are Byzantine, the protocol tolerates 1" in text
+    assert "PBFT" not in text

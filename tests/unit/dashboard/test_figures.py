@@ -1,0 +1,120 @@
+"""The dashboard's figures and verdict, which must be those of the summary."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from chainsim.dashboard import readings
+from chainsim.dashboard.app import App
+from chainsim.dashboard.scene import Statement
+from chainsim.results.figures import FORMULAS
+from chainsim.runs.recorded import run_recorded
+from chainsim.terminal.layout import figure_rows
+from scenarios.loader import load, load_text
+from scenarios.metrics import METRICS, Metric
+from scenarios.schema import Scenario
+from tests.unit.dashboard.support import (
+    TEXT,
+    arrive,
+    baseline,
+    finish,
+    label,
+    live,
+    screen,
+    small,
+    until,
+)
+
+
+def outage(length: str = 'for = "12s"', expect: str = "") -> Scenario:
+    """The small scenario without a quorum from 1 s on."""
+    text = TEXT.replace('node = "v0"', 'nodes = ["v0", "v1"]').replace('for = "1s"', length)
+    return load_text(text + expect)
+
+
+def label_style(app: App, name: str) -> str:
+    rows = (one for _, _, _, one in app.frame(120, 40) if one)
+    return next(one[0][1] for one in rows if one[0][0].strip() == name)
+
+
+@pytest.mark.parametrize(
+    "scenario",
+    [small(), outage(), outage(""), load("coupon-day-partition", ["consensus.signatures=fast"])],
+    ids=["crash", "outage", "endless-outage", "coupons"],
+)
+def test_final_frame_shows_the_figures_of_the_summary(scenario: Scenario, tmp_path: Path) -> None:
+    app = App(live(scenario), 1_000)
+    for at_us in range(0, scenario.duration, scenario.duration // 7):
+        until(app.run, at_us)
+        screen(app, 200, 60)  # reading the tables early must not change them
+    finish(app.run)
+    text = screen(app, 200, 60)
+    rows = figure_rows(run_recorded(scenario, tmp_path, "off"), ", ")
+    assert {"finality", "service", "load", "users"} <= set(rows)
+    for name, words in rows.items():
+        assert f" {words}" in text.partition(f" {name.upper():<8}")[2].partition("\n")[0]
+
+
+def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:
+    app = App(live(outage()), 1_000)
+    until(app.run, 11_000_000)
+    text = screen(app, 80, 24)
+    assert "p99 at least 10 s" in label(text, "FINALITY")
+    assert "no quorum; up " in label(text, "SERVICE")
+    assert ", down 10" in label(text, "SERVICE")
+    assert re.search(r" p99   .█\S+ peak 10 s", screen(app, 200, 60))
+
+
+def test_newly_declared_figure_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(METRICS, "answer", Metric("count", "", row="novel", short="answer"))
+    monkeypatch.setitem(FORMULAS, "answer", lambda _: 42)
+    assert "NOVEL    answer 42" in screen(App(live(), 1_000), 200, 60)
+
+
+def test_large_run_reads_its_tables_rarely_but_is_exact_when_paused(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(readings, "ROWS_PER_FRAME", baseline().transactions.offered // 4)
+    app = App(live(), 1_000)
+    read_us = []
+    for at_us in range(500_000, 1_300_000, 100_000):
+        until(app.run, at_us)
+        read_us.append(app.scene().reading.requests.end_us)
+    assert read_us == [500_000] * 5 + [1_000_000] * 3
+    assert label(screen(app, 80, 24), "FINALITY").startswith("at 1 s: p50 ")
+    app.press(" ")
+    assert app.scene().reading.requests.end_us == 1_200_000
+    assert app.scene().reading is app.scene().reading
+    app.run.go_to(300_000)
+    assert app.scene().reading.requests.end_us < 300_000
+    arrive(app.run)
+
+
+@pytest.mark.parametrize(
+    ("scenario", "style", "start"),
+    [
+        (small(), "calm", "✓ everything holds, exit code 0; digest "),
+        (outage(), "warn", "! no service for 13.16 s"),
+        (outage(expect='finality_p99 = "2s"'), "alarm", "✗ an expectation fails, exit code 1"),
+    ],
+    ids=["good", "warning", "bad"],
+)
+def test_result_line_has_the_tone_and_words_of_the_outcome(
+    scenario: Scenario, style: str, start: str
+) -> None:
+    app = App(live(scenario), 1_000)
+    digest = finish(app.run).digest[:8]
+    text = screen(app, 80, 24)
+    assert label(text, "RESULT").startswith(start)
+    assert label_style(app, "RESULT") == style
+    assert digest in text
+    assert ("everything holds" in text) == (style == "calm")
+    assert ("no service for 13.16 s" in text) == (style != "calm")
+
+
+def test_replay_line_takes_its_colour_from_the_tone_and_not_from_the_text() -> None:
+    app = App(live(), 1_000, replay=lambda _: Statement("REPLAY", "bad", "equal"))
+    assert label_style(app, "REPLAY") == "alarm"
