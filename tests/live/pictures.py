@@ -85,7 +85,7 @@ SHOTS = (
         (
             (" ", ("PAUSED",)),
             ("g3\r", ("PAUSED", "3.000000 of")),
-            ("\x1b[B" * 2 + "c", ("crash of pvara from 3.000001 s on",)),
+            ("\x1b[B" * 2 + "c", ("crash of pvara from 3.000001 s (2021-03-03) on",)),
             ("g16\r", ("PAUSED", "16.000000 of")),
             ("c", ("crash of pvara ends",)),
             ("g20\r", ("PAUSED", "20.000000 of")),
