@@ -70,14 +70,14 @@ METRICS: Final[dict[str, Metric]] = {
         "count",
         "transactions with f+1 equal replies",
         label="transactions final",
-        plain="of them got a final answer",
+        plain="transactions got a final answer",
         field="transactions.final",
     ),
     "transactions_failed": Metric(
         "count",
         "final transactions that the ledger refused",
         label="transactions failed",
-        plain="of these were refused by the ledger's rules",
+        plain="transactions were refused by the ledger",
         field="transactions.failed",
     ),
     "transactions_open": Metric(
@@ -94,7 +94,7 @@ METRICS: Final[dict[str, Metric]] = {
         label="transactions never sent",
         row="users",
         short="never sent",
-        plain="were never sent, as their users' own machines stayed down",
+        plain="transactions were never sent, as their users' machines stayed down",
         shows_zero=False,
     ),
     "transactions_held": Metric(
@@ -104,6 +104,7 @@ METRICS: Final[dict[str, Metric]] = {
         label="transactions held",
         row="users",
         short="held behind an earlier step",
+        plain="planned transactions were held up by an earlier step",
         shows_zero=False,
     ),
     "finality_p50": Metric(
@@ -114,7 +115,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="finality",
         short="p50",
         column="p50",
-        plain="was enough for half of the answers",
+        plain="was the median time to a final answer",
         field="finality_us.p50",
     ),
     "finality_p99": Metric(
@@ -203,6 +204,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="service",
         short="down",
         column="down",
+        plain="was the total time without service",
     ),
     "time_slow": Metric(
         "duration",
@@ -211,7 +213,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="service",
         short="slow",
         column="slow",
-        plain="is how long it was in service, but slow",
+        plain="was the total time with slow service",
         shows_zero=False,
     ),
     "time_no_quorum": Metric(
@@ -232,7 +234,7 @@ METRICS: Final[dict[str, Metric]] = {
         label="longest outage",
         row="service",
         short="longest outage",
-        plain="was the longest time without service",
+        plain="was the longest single outage",
         field="settlement.market.longest_recovery_us",
         shows_zero=False,
     ),

@@ -511,6 +511,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
                 value = value.get(step) if isinstance(value, dict) else getattr(value, step)
             if value is not None:
                 found[name] = Measured(name, value, name in bounds)
+        if self.transactions.offered < self.transactions.submitted:  # not recorded at first
+            del found["transactions_offered"]
         return found
 
     def shown(self, place: Literal["label", "row", "plain"]) -> list[Measured]:
