@@ -82,13 +82,12 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
     from chainsim.report.figure_files import svg
     from chainsim.report.observed import NoSummary
     from chainsim.report.page import comparison
-    from chainsim.report.service import service
-    from chainsim.report.slides import charts
+    from chainsim.report.slides import charts, read_run
 
     options.refuse_unwritable(target)
     drawn, missing = [], ""
     try:
-        runs = [service(*pair) for pair in zip(folders, compared.runs, strict=True)]
+        runs = [read_run(*pair) for pair in zip(folders, compared.runs, strict=True)]
         drawn = [(chart.sentence, svg(chart.figure)) for chart in charts(runs)]
     except NoSummary as error:
         missing = str(error)

@@ -77,13 +77,12 @@ def command(run: str, target: Path | None, format_: str) -> None:
 
 
 def _slides(folder: Path, target: Path, format_: str) -> None:
-    from chainsim.report.service import service
-    from chainsim.report.slides import write
+    from chainsim.report.slides import read_run, write
 
     if target.suffix.lower() != f".{format_}":
         raise Refused(f"-o {target}: wanted a name that ends in .{format_}")
     with output.writing(target):
-        found = write([service(folder, folder.name)], target)
+        found = write([read_run(folder, folder.name)], target)
     output.write("".join(f"{path}\n" for path in found))
 
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Any, Final
 
 from chainsim.report import style
+from chainsim.report.narrative import Names
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
 from chainsim.results.history import Lead
+from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
 
 Box = tuple[str, float, float, float, float]
@@ -64,20 +66,8 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
             spans = [(-1, lowest(lanes))]
         boxes += [(fault.label, seconds(fault.from_us), until, *span) for span in spans]
     boxes = style.longest(boxes)
-    _draw(
-        main,
-        "faults",
-        boxes,
-        "fault",
-        fill_color=style.RED,
-        fill_alpha=0.05,
-        hatch_pattern="/",
-        hatch_color=style.RED,
-        hatch_alpha=0.16,
-        hatch_scale=14,
-        line_color=style.RED,
-        line_alpha=0.5,
-    )
+    look = {"hatch_alpha": 0.16, "hatch_scale": 14, "line_color": style.RED, "line_alpha": 0.5}
+    _draw(main, "faults", boxes, "fault", **style.FAULT, **look)
     style.text(
         main,
         "left",
@@ -92,10 +82,25 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
     )
 
 
+def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:
+    """Hatches the faults behind a chart, from 0 to ``top``; returns them, named in plain words."""
+    names, end_us = Names(observed.summary, observed.parties), observed.summary.virtual_time_us
+    boxes = style.longest(
+        [
+            (names.fault(it), seconds(it.from_us), seconds(it.until_us or end_us), top, 0)
+            for it in observed.summary.effective_faults
+        ]
+    )
+    if boxes:
+        source, look = style.table(COLUMNS, boxes), {"hatch_alpha": 0.12, "line_color": None}
+        drawn.quad(*COLUMNS[1:], source=source, **style.FAULT, **look, **options)
+    return boxes
+
+
 def outages(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     """Draws grey boxes for the periods in which a process is down or paused."""
     boxes = [
-        (f"{node} is {state}", seconds(from_us), seconds(until_us), y - 0.8, y + 0.8)
+        (f"{shown_node(node)} is {state}", seconds(from_us), seconds(until_us), y - 0.8, y + 0.8)
         for node, state, from_us, until_us in observed.timeline.outages(
             observed.summary.virtual_time_us
         )

@@ -1,7 +1,8 @@
-"""Figures of the chain over time: views and heights, finality, throughput."""
+"""Figures of the chain over time: waits, views and heights, finality, throughput."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from itertools import cycle
 from math import log10
 from typing import Any, Final
@@ -10,9 +11,10 @@ import numpy as np
 from bokeh.layouts import column
 from bokeh.models import Range1d, Span
 
-from chainsim.report import style
+from chainsim.report import backdrop, style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
+from chainsim.results.service.periods import LABELS, OUTAGE_STATES
 
 MAX_CURVES: Final = 12
 """More validators than this are drawn as a band between the lowest and the highest."""
@@ -24,10 +26,68 @@ MAX_DOTS: Final = 4_000
 """Limit on requests in the scatter plot, which keeps the slowest and samples the rest."""
 
 
+MAX_LABELS: Final = 3
+"""Limit on the faults that are named in the chart of waits."""
+
+MARKERS: Final = {
+    "answered": ("circle", style.BLUE),
+    "refused": ("x", style.VERMILION),
+    "no answer: at least this long": ("triangle", style.INK),
+}
+
+
+def waits(observed: Observed) -> Any:
+    """Plots each request's wait at its due time, in front of the faults and service states."""
+    requests, summary = observed.requests, observed.summary
+    rows = sorted(requests.rows, key=requests.wait_us)
+    longest_us = max(1000, requests.wait_us(rows[-1]) if rows else 0)
+    if len(rows) > MAX_DOTS:
+        rows = [*requests.rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *rows[-MAX_DOTS // 4 :]]
+    unit, unit_us = style.time_unit(longest_us)
+    top = 1.4 * longest_us / unit_us  # with room for the faults' names
+    drawn = style.timed(250, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
+    impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
+    for state, colour in style.STATES.items():
+        if spans := [(it.from_us, it.until_us) for it in impaired if it.state == state]:
+            left, right = np.array(spans).T / 1e6
+            label = ("no service: " if state in OUTAGE_STATES else "") + LABELS[state]
+            drawn.quad(left, right, top, 0, color=colour, alpha=0.2, legend_label=label)
+    faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
+    if times := [seconds(us) for it in impaired for us in (it.from_us, it.until_us)]:
+        times += [time for box in faults for time in box[1:3]]
+        _focus(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
+    for number, (text, left, right, _, _) in enumerate(faults[:MAX_LABELS]):
+        is_late = 2 * left > drawn.x_range.start + drawn.x_range.end
+        side = {"text_align": "right", "x_offset": -4} if is_late else {}
+        x, y = right if is_late else left, top * (0.95 - 0.085 * number)
+        style.text(drawn, [x], [y], 12, text=[text], **side)
+    answered, refused, unanswered = MARKERS
+    dots = defaultdict(list)
+    for row in rows:
+        label = unanswered if row.open else answered if row.code in ("OK", "REPEAT") else refused
+        dots[label].append((seconds(row.due_us), requests.wait_us(row) / unit_us))
+    for label, (marker, colour) in MARKERS.items():
+        if dots[label]:
+            x, y = np.array(dots[label]).T
+            drawn.scatter(x, y, marker=marker, size=7, color=colour, alpha=0.7, legend_label=label)
+    if drawn.legend:
+        style.legend(drawn)
+    return drawn
+
+
+def _focus(drawn: Any, times: list[float]) -> None:
+    """Narrows a time axis to the surroundings of ``times``, if they are a small part of it."""
+    shown = drawn.x_range
+    margin = max(max(times) - min(times), shown.end / 1000)
+    if 10 * margin < shown.end:
+        shown.start = max(shown.start, min(times) - margin)
+        shown.end = min(shown.end, max(times) + margin)
+        drawn.xaxis.axis_label = "the part of the run with impaired service; zoom out for the rest"
+
+
 def heights(observed: Observed) -> Any:
     """Plots each validator's executed height over time, above a chart of its views."""
-    span_s = seconds(observed.summary.virtual_time_us)
-    drawn = style.timed(240, "height", span_s, name="heights")
+    drawn = style.timed(240, "height", observed.summary, name="heights")
     if len(observed.validators) <= MAX_CURVES:
         colours, dashes = cycle(style.SERIES), cycle(style.DASHES)
         for node, points in observed.timeline.heights.items():
@@ -36,9 +96,7 @@ def heights(observed: Observed) -> Any:
         style.legend(drawn)
     else:
         _band(drawn, observed)
-    return column(
-        drawn, _views(observed, span_s, drawn.x_range), sizing_mode="stretch_width", name="views"
-    )
+    return column(drawn, _views(observed, drawn.x_range), sizing_mode="stretch_width", name="views")
 
 
 def _steps(points: list[tuple[int, int]], end_us: int) -> tuple[list[float], list[int]]:
@@ -71,7 +129,7 @@ def _band(drawn: Any, observed: Observed) -> None:
     style.legend(drawn)
 
 
-def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
+def _views(observed: Observed, x_range: Range1d) -> Any:
     """Plots each validator's view as a row of bars, hatched during a view change."""
     nodes, say = observed.validators, observed.protocol.say
     spans = list(observed.timeline.view_spans(observed.summary.virtual_time_us))
@@ -84,7 +142,7 @@ def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
     drawn = style.timed(
         min(70 + 22 * len(nodes), 600),
         say("view"),
-        span_s,
+        observed.summary,
         x_range=x_range,
         y_range=Range1d(len(nodes) - 0.4, -0.6),
     )
@@ -104,22 +162,16 @@ def _views(observed: Observed, span_s: float, x_range: Range1d) -> Any:
     )
     style.text(drawn, "left", "y", 11, text="view", source=source)
     style.name_rows(drawn, nodes)
-    style.hover(drawn, [bars], [("", "@text"), ("from", "@left{0.000} s")])
+    style.hover(drawn, [bars], [("", "@text")], since="@left")
     return drawn
 
 
 def finality(observed: Observed) -> Any:
-    """Plots finality as a histogram and over time; None if no request became final."""
-    requests = observed.requests
-    rows = [
-        (row.final_us, requests.finality_us(row) or 0, row.code == "OK")
-        for row in requests.rows
-        if row.final_us is not None
-    ]
-    figures = observed.summary.finality_us
-    if not rows or figures.p50 is None or figures.p99 is None:
+    """Plots finality as a histogram; None if no request became final."""
+    took_us, figures = observed.requests.finalities_us, observed.summary.finality_us
+    if not took_us or figures.p50 is None or figures.p99 is None:
         return None
-    took = np.array([max(latency_us, 1) for _, latency_us, _ in rows], dtype=np.float64) / 1000
+    took = np.maximum(took_us, 1) / 1000
     low, high = log10(took.min() * 0.9), log10(took.max() * 1.1)
     counts, edges = np.histogram(took, bins=np.logspace(low, high, 50))
     drawn = style.plot(
@@ -144,45 +196,13 @@ def finality(observed: Observed) -> Any:
         style.text(
             drawn, [x], [counts.max()], 12, text=[name], text_color=colour, text_baseline="top"
         )
-    return column(drawn, _requests(observed, rows), sizing_mode="stretch_width")
-
-
-def _requests(observed: Observed, rows: list[tuple[int, int, bool]]) -> Any:
-    """Plots requests, given as (when final, time to finality, whether it succeeded)."""
-    if len(rows) > MAX_DOTS:
-        slowest = sorted(rows, key=lambda row: row[1])[-MAX_DOTS // 4 :]
-        rows = [*rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *slowest]
-    drawn = style.timed(
-        230,
-        "finality (ms)",
-        seconds(observed.summary.virtual_time_us),
-        y_axis_type="log",
-        output_backend="webgl",
-    )
-    drawn.yaxis.formatter.min_exponent = 6
-    looks = ((True, "OK", "circle", style.BLUE), (False, "refused", "x", style.VERMILION))
-    for ok, label, marker, colour in looks:
-        chosen = [row for row in rows if row[2] is ok]
-        if chosen:
-            drawn.scatter(
-                np.array([at_us for at_us, _, _ in chosen], dtype=np.float64) / 1e6,
-                np.array([took for _, took, _ in chosen], dtype=np.float64) / 1e3,
-                marker=marker,
-                size=6 if ok else 9,
-                color=colour,
-                alpha=0.6,
-                legend_label=label,
-            )
-    style.legend(drawn)
     return drawn
 
 
 def throughput(observed: Observed) -> Any:
     """Plots offered, sent and final requests per second."""
     work, rows = observed.workload, observed.requests.rows
-    drawn = style.timed(
-        210, "requests/s", seconds(observed.summary.virtual_time_us), name="throughput"
-    )
+    drawn = style.timed(210, "requests/s", observed.summary, name="throughput")
     # Merge bins to a readable width, because single bins are mostly empty.
     merge = max(1, -(-work.bins // 80))
     width = seconds(work.bin_us) * merge

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.report.narrative import narrative
-from chainsim.report.plain_words import listed, within
+from chainsim.report.narrative import holdings
+from chainsim.report.plain_words import listed
+from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import RunSummary
+from scenarios.metrics import METRICS
 
 MAX_SETTINGS: Final = 2
 """Number of differing settings that are named; the rest are counted."""
+
+ALIKE_US: Final = 100_000
+"""Users don't notice smaller differences between durations."""
 
 PART: Final = re.compile(r"((?:faults|workload)\[\d+\])\..*")
 """Matches the path of a field within a fault or a workload."""
@@ -22,20 +27,25 @@ def in_words(
 ) -> str:
     """Summarises each run's outcome for users, then the differing settings. Each item of
     ``settings`` is a name followed by its value in each run."""
-    answers = [[question(summary) for question in QUESTIONS] for summary in summaries]
-    unsafe = any(not c.ok and c.kind in ("safety", "money") for s in summaries for c in s.checks)
-    differing = [
-        place
-        for place, found in enumerate(zip(*answers, strict=True))
-        if len(set(found)) > 1 or (unsafe and QUESTIONS[place] is _money)
-    ]
-    if not differing:
-        return f"Users were served alike. {_differing_settings(summaries, settings)}."
-    clauses = [
-        f"{name}: {', '.join(answer[place] for place in differing)}"
-        for name, answer in zip(names, answers, strict=True)
-    ]
-    return f"{'; '.join(clauses)}. {_differing_settings(summaries, settings)}."
+    contrasts = list(_contrasts(summaries))
+    clauses = [f"{name}: {', '.join(own)}" for name, *own in zip(names, *contrasts, strict=True)]
+    service = "; ".join(clauses) if contrasts else "Users were served alike"
+    return f"{service}. {_differing_settings(summaries, settings)}."
+
+
+def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
+    """A phrase for each run, on money and on each plain figure that all runs recorded, wherever
+    the runs differ. A violation of safety is named even if all runs have it."""
+    money = [holdings(summary) for summary in summaries]
+    if len(set(money)) > 1 or any("safety" in outcome_of(it).violated for it in summaries):
+        yield money
+    measured = [summary.measured for summary in summaries]
+    for name, metric in METRICS.items():
+        if metric.plain and all(name in own for own in measured):
+            figures = [own[name] for own in measured]
+            spread = max(it.value for it in figures) - min(it.value for it in figures)
+            if len({*map(str, figures)}) > 1 and (metric.unit != "duration" or spread >= ALIKE_US):
+                yield [f"{figure} {metric.plain}" for figure in figures]
 
 
 def _differing_settings(
@@ -58,25 +68,3 @@ def _differing_settings(
     if len({summary.version for summary in summaries}) > 1:
         return "Different versions of chainsim ran the same scenario"
     return "The same scenario was run"
-
-
-def _money(summary: RunSummary) -> str:
-    return narrative(summary).money.partition(":")[0].rstrip(".").removeprefix("So ").lower()
-
-
-def _answered(summary: RunSummary) -> str:
-    work = summary.transactions
-    offered = max(work.offered, work.submitted)
-    return f"{work.final:,} of {offered:,} transactions were answered"
-
-
-def _waited(summary: RunSummary) -> str:
-    longest_us = summary.finality_us.max
-    return (
-        "no user got an answer"
-        if longest_us is None
-        else f"users waited up to {within(longest_us)}"
-    )
-
-
-QUESTIONS: Final[tuple[Callable[[RunSummary], str], ...]] = (_money, _answered, _waited)

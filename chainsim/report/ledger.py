@@ -8,10 +8,20 @@ import msgspec
 
 from chainsim.export.chain import Unreadable, opened
 from chainsim.results import run_folder
-from scenarios.units import Amount, show_amount
+from chainsim.text.amounts import OUNCES, amount
+from nodes.ledger.currencies import CURRENCIES
+from scenarios.genesis import home_currency, merged, series_currency
+from scenarios.schema import Scenario
 
 MAX_ROWS = 300
 """Limit on the balances that the report lists."""
+
+DEFINED = (
+    "SELECT json_extract(body, '$.body.id'), json_extract(body, '$.body.metal'),"
+    " json_extract(body, '$.body.currency') FROM transactions JOIN receipts"
+    " USING (height, position) WHERE receipts.type = 'SERIES_DEFINE' AND code = 'OK'"
+)
+"""Selects the series that transactions defined."""
 
 
 class LedgerMeasures(msgspec.Struct, frozen=True):
@@ -30,8 +40,11 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
 EMPTY = LedgerMeasures((), (), (), 0)
 
 
-def measures(folder: Path) -> LedgerMeasures | None:
+def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     """Summarises the chain in a run folder; None if it is missing or unreadable."""
+    spec = merged(scenario)
+    home = home_currency(spec)
+    units = {it.id: OUNCES if it.metal else series_currency(it, home) for it in spec.series}
     try:
         with opened(folder / run_folder.CHAIN) as chain:
             receipts = chain.execute(
@@ -41,28 +54,29 @@ def measures(folder: Path) -> LedgerMeasures | None:
                 "SELECT account, asset, partition, amount FROM balances"
                 " ORDER BY account, asset, partition"
             ).fetchall()
+            for series, metal, currency in chain.execute(DEFINED):
+                units[series] = OUNCES if metal else currency
     except Unreadable:
         return None
     totals: dict[str, tuple[int, set[str]]] = {}
-    for account, asset, _, amount in rows:
+    for account, asset, _, minor in rows:
         total, accounts = totals.get(asset, (0, set()))
-        totals[asset] = total + amount, accounts | {account}
+        totals[asset] = total + minor, accounts | {account}
     return LedgerMeasures(
         receipts=tuple((type_ or "(not executed)", code, count) for type_, code, count in receipts),
         totals=tuple(
-            (asset, readable(asset, total), len(accounts))
+            (asset, readable(total, asset, units), len(accounts))
             for asset, (total, accounts) in sorted(totals.items())
         ),
         balances=tuple(
-            (account, asset, partition, readable(asset, amount))
-            for account, asset, partition, amount in rows[:MAX_ROWS]
+            (account, asset, partition, readable(minor, asset, units))
+            for account, asset, partition, minor in rows[:MAX_ROWS]
         ),
         holdings=len(rows),
     )
 
 
-def readable(asset: str, minor: int) -> str:
-    """Formats a currency as ``1,521,150,000.00``, and other assets in minor units: ``30,000``."""
-    amount = show_amount(Amount(abs(minor), asset)).removesuffix(f" {asset}")
-    whole, point, cents = amount.partition(".")
-    return f"{'-' if minor < 0 else ''}{int(whole):,}{point}{cents}"
+def readable(minor: int, asset: str, units: dict[str, str]) -> str:
+    """Formats cash or face value in major units; ``units`` has the unit of each series."""
+    text = amount(minor, asset, units.get(asset) or "")
+    return text if asset in CURRENCIES or units.get(asset) else f"{text} (in minor units)"

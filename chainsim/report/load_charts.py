@@ -80,7 +80,7 @@ def _busy(observed: Observed) -> Any:
     drawn = style.timed(
         min(80 + 22 * len(nodes), 620),
         "",
-        seconds(observed.summary.virtual_time_us),
+        observed.summary,
         y_range=Range1d(len(nodes) - 0.5, -0.5),
     )
     mapper = LinearColorMapper(palette=_shades(), low=0, high=top)
@@ -104,7 +104,7 @@ def _busy(observed: Observed) -> Any:
         major_label_text_font=style.FONT,
     )
     drawn.add_layout(bar, "right")
-    style.hover(drawn, [image], [("busy", "@image{0.0} %"), ("at", "$x{0.000} s")])
+    style.hover(drawn, [image], [("busy", "@image{0.0} %")], at="$x")
     return drawn
 
 

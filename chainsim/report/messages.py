@@ -1,13 +1,16 @@
 """Selects the messages for the space-time diagram: all of a small run, a sample of a large one.
 
-Sampling single messages would show votes without their answers. A large run therefore keeps every
-n-th slot completely, plus the messages near notable events: view changes, and faults that begin or
-end. The summary's message count determines n.
+Messages are grouped by kind. Whenever the budget is exceeded, one kind loses every other member:
+first STATUS, which is background, and then the largest kind. The messages that advance a slot form
+one kind and are sampled by slot, since single messages would show votes without their answers.
+Those that have no slot or repeat one on their link, such as heartbeats, form a kind for each type.
+Messages near a notable event (a view change, a fault that begins or ends) form kinds of their own.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
@@ -16,16 +19,14 @@ import msgspec
 from chainsim.text.foreign import harmless
 from chainsim.trace.records import MessageMoved
 from consensus.external import Packet
-from consensus.messages import Message, Request
+from consensus.messages import Message, Request, Status
 
 BUDGET: Final = 36_000
 """Limit on drawn messages, at about 30 bytes each, so that browsers redraw smoothly."""
 
 NEAR_US: Final = 400_000
-"""Messages sent within this time after a notable event are kept."""
-
 BEFORE_US: Final = 20_000
-"""Messages sent within this time before a known notable event are kept."""
+"""Messages are near an event from ``BEFORE_US`` before it, if it is known, to ``NEAR_US`` after."""
 
 DIGITS: Final = 16
 """Hexadecimal digits shown of a digest, key or signature."""
@@ -57,60 +58,68 @@ class Flight(msgspec.Struct):
     """Arrival times of duplicates."""
 
 
+class Kind(msgspec.Struct):
+    """Messages that are sampled together: those whose number is a multiple of ``every``."""
+
+    every: int = 1
+    count: int = 0
+    kept: dict[int, int] = {}
+    """The number of each kept flight: its slot or its place among the kind's, from 0."""
+
+    def halve(self) -> set[int]:
+        """Makes the sample sparser, and returns the flights that leave it."""
+        if any(self.kept.values()):
+            self.every *= 2
+            gone = {flight for flight, number in self.kept.items() if number % self.every}
+        else:  # a single slot exceeds the budget
+            gone = set(list(self.kept)[len(self.kept) // 2 :])
+        self.kept = {flight: n for flight, n in self.kept.items() if flight not in gone}
+        return gone
+
+
 class MessageLog:
     """Collects the messages to draw from ``MessageMoved`` records."""
 
-    def __init__(self, expected: int, moments_us: Iterable[int], budget: int = BUDGET) -> None:
-        """``expected`` is the run's message count; ``moments_us`` are known notable events."""
+    def __init__(self, moments_us: Iterable[int] = (), budget: int = BUDGET) -> None:
+        """``moments_us`` are the notable events that are known in advance."""
         self.flights: dict[int, Flight] = {}
         """The kept messages by flight number, in sending order."""
         self.contents: list[dict[str, Any]] = []
         """Message contents, stored once for all receivers."""
-        self.sent = 0
+        self.sent: Final[Counter[str]] = Counter()
         self._budget = budget
-        self._every = 1 if expected <= budget else -(-2 * expected // budget)
-        """Sampling interval: one slot in this many is kept."""
-        self._near = budget // 2
-        """Remaining budget for messages near notable events."""
+        self._kinds: dict[tuple[str, bool], Kind] = defaultdict(Kind)
+        """By (type, whether near an event); the type is empty for messages that advance a slot."""
+        self._slots: dict[tuple[str, str, str], tuple[int, int]] = {}
+        """The last (view, sequence) by (type, sender, receiver)."""
         self._moments = sorted({max(0, at_us - BEFORE_US) for at_us in moments_us})
         self._last_moment = -NEAR_US
         self._indices: dict[tuple[str, bytes, int], int] = {}
-        self._unslotted: dict[str, int] = {}
 
     @property
     def thinning(self) -> str:
-        """A note for the page that says how many messages are drawn, and how they were chosen."""
-        drawn = len(self.flights)
-        if drawn == self.sent:
-            return f"All {self.sent:,} messages are drawn."
+        """A note for the page that says how many messages are drawn, and which are not."""
+        missing = self.sent - Counter(flight.type for flight in self.flights.values())
+        if not missing:
+            return f"All {self.sent.total():,} messages are drawn."
         return (
-            f"Sampled: {drawn:,} of {self.sent:,} messages are drawn, so that the page stays "
-            f"small: one slot in {self._every:,} (with requests, replies and status alike), and "
-            f"what was sent just before or within {NEAR_US // 1000} ms after a fault changed or a "
-            f"view change began, as far as the limit of {BUDGET:,} allows. Every figure and every "
-            "other chart counts all of them."
+            f"Sampled: {len(self.flights):,} of {self.sent.total():,} messages are drawn, so that "
+            f"the page stays small. Only these types are incomplete: {', '.join(sorted(missing))}. "
+            "Every figure and every other chart counts all messages."
         )
 
     def keep_before(self, at_us: int) -> None:
         """Discards the messages that had neither arrived nor been lost before ``at_us``."""
-        self.flights = {
-            number: flight
-            for number, flight in self.flights.items()
-            if 0 <= flight.ended_us < at_us
-        }
+        self._drop({n for n, flight in self.flights.items() if not 0 <= flight.ended_us < at_us})
 
     def moment(self, at_us: int) -> None:
-        """Marks a notable event, so that the messages just after it are kept."""
+        """Marks a notable event, so that the messages just after it are favoured."""
         self._last_moment = at_us
 
     def on_message(self, record: MessageMoved) -> None:
         """Tracks the sending, delivery or loss of a message. Records must come in trace order."""
         if record.what == "sent":
-            self.sent += 1
-            if self._wanted(record):
-                self.flights[record.flight] = Flight(
-                    record.type, record.node, record.peer, record.at_us, self._content(record)
-                )
+            self._on_sent(record)
             return
         flight = self.flights.get(record.flight)
         if flight is None:
@@ -122,23 +131,32 @@ class MessageLog:
         if record.what == "dropped":
             flight.lost = record.cause
 
-    def _wanted(self, record: MessageMoved) -> bool:
-        if self._every == 1:
-            return True
-        if len(self.flights) >= self._budget:
-            return False
-        if self._sampled(record):
-            return True
-        if self._near and self._is_near(record.at_us):
-            self._near -= 1
-            return True
-        return False
+    def _on_sent(self, record: MessageMoved) -> None:
+        self.sent[record.type] += 1
+        link, slot = (record.type, record.node, record.peer), (record.view, record.sequence)
+        is_new = record.sequence and record.type != Status.TYPE and self._slots.get(link) != slot
+        self._slots[link] = slot
+        kind = self._kinds["" if is_new else record.type, self._is_near(record.at_us)]
+        number = record.sequence - 1 if is_new else kind.count
+        kind.count += 1
+        if number % kind.every == 0:
+            kind.kept[record.flight] = number
+            self.flights[record.flight] = Flight(
+                record.type, record.node, record.peer, record.at_us, self._content(record)
+            )
+        while len(self.flights) > self._budget:
+            background = (self._kinds[Status.TYPE, is_near] for is_near in (False, True))
+            first = next((it for it in background if it.kept), None)
+            self._drop((first or max(self._kinds.values(), key=lambda it: len(it.kept))).halve())
 
-    def _sampled(self, record: MessageMoved) -> bool:
-        number = record.sequence
-        if not number:  # a status, a view change: counted instead
-            number = self._unslotted[record.type] = self._unslotted.get(record.type, 0) + 1
-        return number % self._every == 1
+    def _drop(self, flights: set[int]) -> None:
+        """Discards flights, and the contents that no other flight has."""
+        self.flights = {n: flight for n, flight in self.flights.items() if n not in flights}
+        places: dict[int, int] = {}
+        for flight in self.flights.values():
+            flight.content = places.setdefault(flight.content, len(places))
+        self.contents = [self.contents[old] for old in places]
+        self._indices = {key: places[old] for key, old in self._indices.items() if old in places}
 
     def _is_near(self, at_us: int) -> bool:
         if at_us - self._last_moment < NEAR_US:

@@ -1,16 +1,17 @@
-"""Writes the report's opening paragraph from a ``RunSummary``, without consensus terms.
+"""Writes the report's opening from a ``RunSummary``, without consensus terms.
 
-The paragraph must not mislead when read alone: it says when something is unknown, and reports a
-failure as one even if the scenario expects it.
+The text must not mislead when read alone: it says when something is unknown, and reports a failure
+as one even if the scenario expects it.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 import msgspec
+from msgspec.structs import astuple, replace
 
 from chainsim.report.plain_words import (
     BROKEN,
@@ -22,12 +23,11 @@ from chainsim.report.plain_words import (
     STALLS,
     SUDDEN,
     listed,
-    spoken,
-    within,
 )
 from chainsim.results.obligations import wording
-from chainsim.results.summary import CheckLine, ExpectationLine, FaultLine, RunSummary
-from chainsim.text.quantities import plural
+from chainsim.results.outcome import Outcome, outcome_of
+from chainsim.results.summary import CheckLine, FaultLine, RunSummary
+from chainsim.text.quantities import plural, seconds
 from consensus.protocol import known
 from consensus.types import max_faulty
 
@@ -37,28 +37,29 @@ MAX_NAMED: Final = 3
 NOTICED_US: Final = 1_000_000
 """Shorter waits and outages aren't mentioned."""
 
-FAILED: Final = ("violated", "stalls")
+SOUND: Final = "no money was misplaced"
 
 
 class Narrative(msgspec.Struct, frozen=True, kw_only=True):
-    """A report's opening: what was tried and happened, who was affected, money, assumptions."""
+    """A report's opening: the outcome, the faults, who was affected, money, and assumptions."""
 
-    tried: str
     happened: str
+    tried: str
     affected: str
     money: str
     assumed: str
 
     def __str__(self) -> str:
-        return " ".join(filter(None, (getattr(self, name) for name in self.__struct_fields__)))
+        return " ".join(filter(None, astuple(self)))
 
 
-def narrative(summary: RunSummary) -> Narrative:
-    """The opening paragraph of a report."""
+def narrative(summary: RunSummary, parties: Mapping[str, str] | None = None) -> Narrative:
+    """The opening of a report. ``parties`` has the full names of parties, by id."""
+    names = Names(summary, parties)
     return Narrative(
-        tried=_sentences(_tried(summary)),
-        happened=_sentences(_happened(summary)),
-        affected=_sentences(_affected(summary)),
+        happened=_sentences(_happened(summary, names)),
+        tried=_sentences(_tried(summary, names)),
+        affected=_sentences(_affected(summary, names)),
         money=_sentences(_money(summary)),
         assumed=_sentences(_assumed(summary)),
     )
@@ -68,19 +69,59 @@ def _sentences(found: Iterable[str]) -> str:
     return " ".join(f"{text[0].upper()}{text[1:]}." for text in found if text)
 
 
-# Setup
+def _first(words: Iterable[str], rest: str = "{} more") -> list[str]:
+    """The first few distinct phrases, and then ``rest`` with the number of the others."""
+    found = list(dict.fromkeys(words))
+    more = len(found) - MAX_NAMED
+    return [*found[:MAX_NAMED], rest.format(more)] if more > 1 else found
 
 
-def _tried(summary: RunSummary) -> Iterator[str]:
-    size = len(summary.nodes) or len(summary.views)
-    members = "1 member" if size == 1 else f"{size} members"
-    length = spoken(summary.virtual_time_us)
-    where = "in a real trial" if summary.world == "processes" else "in this simulation"
-    yield f"{where} a network of {members} kept a common ledger for {length}"
-    acted = [fault for fault in summary.faults if fault.began and not fault.nothing]
+# Institutions and faults
+
+
+def _party(node: str) -> str:
+    """The institution that a validator, or its own client, belongs to."""
+    return node.removesuffix(".desk")
+
+
+class Names:
+    """Names a run's institutions and faults in the terms of its scenario."""
+
+    def __init__(self, summary: RunSummary, parties: Mapping[str, str] | None = None) -> None:
+        roles = Counter(node.role for node in summary.nodes)
+        self._members: Final = {node.id for node in summary.nodes}
+        self._names: Final = {
+            **{n.id: ROLES[n.role] for n in summary.nodes if n.role in ROLES and roles[n.role] < 2},
+            **(parties or {}),
+            **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
+        }
+
+    def of(self, nodes: Iterable[str], rest: str = "{} more") -> str:
+        """The institutions of these nodes: by full name, else by a unique role, else by id."""
+        names = (self._names.get(party, party) for party in map(_party, nodes))
+        return listed(_first(names, rest)) or "a participant"
+
+    def fault(self, fault: FaultLine) -> str:
+        """What a fault did to whom, such as ``Manila and Cebu were down``."""
+        if fault.kind == "partition":
+            side = min(fault.groups, key=len, default=())
+            fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)
+            if not fault.nodes or not (fault.places or self._members & {*map(_party, side)}):
+                return "connections failed between parts of the network"
+        hit = fault.places or [*dict.fromkeys(map(_party, fault.nodes))]
+        who = listed(_first(hit)) if fault.places else self.of(hit)
+        template = LASTING.get(fault.kind) or SUDDEN.get(fault.kind, "{who} had a fault ({kind})")
+        return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)
+
+
+def _tried(summary: RunSummary, names: Names) -> Iterator[str]:
+    acted = [fault for fault in summary.effective_faults if fault.began]
     idle = {fault.index for fault in summary.faults} - {fault.index for fault in acted}
     if acted:
-        yield f"faults were injected on purpose: {_describe_faults(summary, acted)}"
+        found = _grouped(acted, names).items()
+        words = (f"{text} {_when(summary, faults)}" for text, faults in found)
+        yield f"injected on purpose: {'; '.join(_first(words))}"
+    yield from (f"note: {note}" for note in _first(it.note for it in acted if it.note))
     if idle and acted:
         count = "One more was" if len(idle) == 1 else f"{len(idle)} more were"
         yield f"{count} planned and had no effect, so the run doesn't test that"
@@ -91,126 +132,69 @@ def _tried(summary: RunSummary) -> Iterator[str]:
         yield f"no faults were injected{lossy}"
 
 
-def _describe_faults(summary: RunSummary, acted: list[FaultLine]) -> str:
-    """Lists faults with their targets and durations, merging simultaneous and repeated ones."""
-    at_once: dict[tuple[str, int, int | None], FaultLine] = {}
-    for fault in acted:
-        key = (fault.kind, fault.from_us, fault.until_us)
-        before = at_once.get(key)
-        nodes = (*before.nodes, *fault.nodes) if before else fault.nodes
-        at_once[key] = msgspec.structs.replace(fault, nodes=nodes)
+def _grouped(faults: Iterable[FaultLine], names: Names) -> dict[str, list[FaultLine]]:
+    """The periods of faults by their description. Simultaneous faults of one kind are merged."""
+    at_once: dict[object, FaultLine] = {}
+    for fault in faults:
+        key = (fault.kind, fault.from_us, fault.until_us, fault.groups)
+        one = at_once.get(key) or replace(fault, nodes=(), targets=())
+        nodes, targets = one.nodes + fault.nodes, one.targets + fault.targets
+        at_once[key] = replace(one, nodes=nodes, targets=targets)
     found: dict[str, list[FaultLine]] = {}
     for fault in at_once.values():
-        found.setdefault(describe_fault(summary, fault), []).append(fault)
-    words = [f"{text}{_length(summary, faults)}" for text, faults in found.items()]
-    if len(words) > MAX_NAMED + 1:
-        words[MAX_NAMED:] = [f"and {len(words) - MAX_NAMED} others"]
-    return "; ".join(words)
+        found.setdefault(names.fault(fault), []).append(fault)
+    return found
 
 
-def describe_fault(summary: RunSummary, fault: FaultLine) -> str:
-    """Describes a fault and its targets in plain language."""
-    who, many = _institutions(summary, fault.nodes)
-    if fault.kind == "partition":
-        return f"connections failed {_between(summary, fault)}"
-    template = LASTING.get(fault.kind) or SUDDEN.get(fault.kind)
-    if template is None:
-        return f"{who} had a fault ({fault.kind.replace('-', ' ')})"
-    return template.format(who=who, was="were" if many else "was")
-
-
-def _between(summary: RunSummary, fault: FaultLine) -> str:
-    """Says whom a partition separates, naming the institutions on its smaller side if possible."""
-    known = {node.id for node in summary.nodes}
-    sides = sorted(([_party(id_) for id_ in side] for side in fault.groups), key=len)
-    plain = all(id_ in known for side in sides for id_ in side)
-    if len(sides) != 2 or len(sides[0]) == len(sides[1]) or not plain:
-        return "between parts of the network"
-    return f"between {_institutions(summary, sides[0])[0]} and the others"
-
-
-def _length(summary: RunSummary, faults: list[FaultLine]) -> str:
-    if len(faults) > 1:
-        return f" ({len(faults)} times)"
-    (fault,) = faults
-    if fault.kind in SUDDEN:
-        return ""
-    if fault.until_us is not None:
-        return f" for {spoken(fault.until_us - fault.from_us)}"
-    return " until the end" if fault.from_us else " all the time"
-
-
-# Names of institutions
-
-
-def _party(node: str) -> str:
-    """The institution that a validator, or its own client, belongs to."""
-    return node.removesuffix(".desk")
-
-
-def _institutions(summary: RunSummary, nodes: Iterable[str]) -> tuple[str, bool]:
-    """Returns (the nodes' institutions in plain language, whether the phrase is plural)."""
-    parties = list(dict.fromkeys(_party(node) for node in nodes))
-    roles = Counter(node.role for node in summary.nodes)
-    if len(parties) > MAX_NAMED:
-        members = {node.id for node in summary.nodes}.issuperset(parties)
-        return f"{len(parties)} {'members' if members else 'institutions'}", True
-    named = {n.id: ROLES[n.role] for n in summary.nodes if n.role in ROLES and roles[n.role] == 1}
-    return listed([named.get(party, party) for party in parties]) or "a participant", len(
-        parties
-    ) > 1
+def _when(summary: RunSummary, faults: Sequence[FaultLine]) -> str:
+    first, clock = faults[0], summary.clock
+    if faults[1:]:
+        return f"{len(faults)} times from {clock.at(first.from_us)}"
+    if first.kind in SUDDEN:
+        return f"at {clock.at(first.from_us)}"
+    if first.from_us or first.until_us is not None:
+        return f"from {clock.span(first.from_us, first.until_us)}"
+    return "all the time"
 
 
 # Outcome
 
 
-def _happened(summary: RunSummary) -> Iterator[str]:
+def _happened(summary: RunSummary, names: Names) -> Iterator[str]:
+    outcome = outcome_of(summary)
     if summary.ended == "interrupted":
         yield "the run was interrupted, so this report covers only the part that ran"
     elif summary.ended == "failed":
         yield "the simulator failed before the end, so this report covers only the part that ran"
-    yield from _work(summary)
-    yield from _auctions(summary)
-    broken = _broken(summary)
-    yield from broken
-    if not any(check.judged for check in summary.checks):
+    yield from _broken(summary)
+    yield from _concerns(summary, outcome, names)
+    if not outcome.judged:
         yield "nothing could be judged, so the run proves nothing"
-    yield from _expected(summary, failed=bool(broken))
-    caught = list(dict.fromkeys(line.node for line in summary.misbehaviour))
-    if caught:
-        yield f"there is proof that {_institutions(summary, caught)[0]} cheated"
+    elif outcome.tone == "good":
+        yield "no check failed, and the run meets its expectations"
+    if summary.ended != "interrupted":
+        yield from _expected(summary, outcome)
+    yield from _auctions(summary)
+    if summary.misbehaviour:
+        yield f"there is proof that {names.of(it.node for it in summary.misbehaviour)} cheated"
 
 
-def _orders(summary: RunSummary) -> tuple[int, int, int]:
-    """Counts transactions: (offered, permanently without a result, still pending)."""
-    work = summary.transactions
-    offered = max(work.offered, work.submitted, work.final)
-    lost = sum(work.without_result.values())
-    return offered, lost, offered - work.final - lost
-
-
-def _work(summary: RunSummary) -> Iterator[str]:
-    work = summary.transactions
-    offered, lost, waiting = _orders(summary)
-    if not offered:
-        yield "no transaction was requested"
-        return
-    asked = "the only transaction" if offered == 1 else f"all {offered:,} transactions"
-    if work.final == offered:
-        done = f"{asked} got a final answer"
-    else:
-        done = f"{work.final or 'none'} of {offered:,} transactions got a final answer"
-        rest = [f"{waiting:,} {'was' if waiting == 1 else 'were'} still waiting at the end"]
-        rest = rest if waiting else []
-        rest += [f"{lost:,} will never get one"] if lost else []
-        done += f"; {listed(rest)}"
-    if work.failed:
-        rule = "the ledger's rules refused"
-        done += f"; {rule} {'it' if offered == 1 else f'{work.failed:,} of them'}"
-    yield done
-    served = any(c.name == "liveness" and c.judged and c.ok for c in summary.checks)
-    if waiting and served and summary.settling_us:
-        yield f"the waiting ones were answered within another {within(summary.settling_us)}"
+def _concerns(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
+    for concern in outcome.concerns:
+        if concern == "outage":
+            outage = summary.service.longest_outage()
+            assert outage is not None
+            at_us, until_us = outage.origin.from_us, outage.until_us if outage.is_over else None
+            begun = (it for it in summary.effective_faults if it.from_us <= at_us)
+            active = (it for it in begun if it.until_us is None or at_us < it.until_us)
+            during = listed(_first(_grouped(active, names)))
+            span = summary.clock.span(outage.from_us, until_us)
+            yield f"no service for {outage.length}, from {span}" + (during and f", when {during}")
+        elif concern == "liveness-not-judged":
+            yield "whether the network serves its users in time could not be judged"
+        else:
+            count = plural(summary.obligations.count(concern), "obligation")
+            yield f"{count} {wording.LABELS[concern]}"
 
 
 def _auctions(summary: RunSummary) -> Iterator[str]:
@@ -242,107 +226,142 @@ def _stall(failed: Iterable[CheckLine]) -> str:
     return grave[0] if grave else "the network did not serve all users in time"
 
 
-def _expected(summary: RunSummary, *, failed: bool) -> Iterator[str]:
+def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     """Says whether the scenario expects a failure, and lists the unmet expectations."""
-    if summary.ended == "interrupted":
-        return
-    outcomes = [line for line in summary.expectations if line.name in ("safety", "liveness")]
-    if failed and summary.exit_code == 0:
-        wanted = any(line.asked and line.got in FAILED for line in outcomes)
+    if outcome.violated and outcome.tone != "bad":
         yield (
-            "the scenario is designed to show this failure"
-            if wanted
-            else "the scenario permits this outcome, but it is a failure"
+            "the scenario permits this outcome, but it is a failure"
+            if outcome.violated == outcome.ignored
+            else "the scenario is designed to show this failure"
         )
-    missed = [line for line in summary.expectations if not line.ok]
-    words = list(dict.fromkeys(_missed(line) for line in missed if line.got not in FAILED))
+    words = _first(
+        MISSED.get(it.subject, MISSED[None]).format(name=it.name, got=it.got, wanted=it.wanted)
+        for it in summary.expectations
+        if not it.ok and it.subject not in outcome.violated
+    )
     if words:
-        more = len(words) - MAX_NAMED
-        words = [*words[:MAX_NAMED], f"{more} more"] if more > 0 else words
         yield f"the run misses its expectations: {'; '.join(words)}"
-
-
-def _missed(line: ExpectationLine) -> str:
-    if line.name in ("safety", "liveness"):
-        return "the expected failure did not happen"
-    words = next((words for name, words in MISSED if line.name.startswith(name)), line.name)
-    return words.format(got=line.got, wanted=line.wanted).replace(" 1 times", " once")
 
 
 # Impact on users
 
 
-def _affected(summary: RunSummary) -> Iterator[str]:
-    took = summary.finality_us
-    waiting = [client for client in summary.clients if client.open]
-    if waiting:
-        who, _ = _institutions(summary, [client.id for client in waiting])
-        longest_us = max(client.longest_us for client in waiting)
-        how_long = f", for up to {spoken(longest_us)}" if longest_us >= NOTICED_US else ""
-        yield f"still waiting at the end: {who}{how_long}"
-    elif took.p50 is not None and took.max is not None and not _orders(summary)[2]:
-        yield (
-            f"half of the answers came within {within(took.p50)}, and the longest "
-            f"wait was {spoken(took.max)}{_slowest(summary)}"
-        )
+def _affected(summary: RunSummary, names: Names) -> Iterator[str]:
+    owed = summary.obligations
+    yield from wording.breaches(owed)
+    if owed.worst:
+        yield f"worst hit: {listed([*dict.fromkeys(it.creditor for it in owed.worst)][:MAX_NAMED])}"
+    yield from wording.delays(owed, summary.clock)
+    yield from _work(summary)
+    # The summary lists only the clients with the longest waits, so the others can't be counted.
+    if waiting := [client.id for client in summary.clients if client.open]:
+        yield f"still waiting at the end: {names.of(waiting, 'others')}"
+    if summary.transactions.submitted or summary.transactions.offered:
+        yield longest_wait(summary)
+    slow = [it.id for it in summary.clients if it.longest_us >= NOTICED_US]
+    if slow and slow != waiting:
+        yield f"users who waited a second or more: {names.of(slow, 'others')}"
     own = summary.load.waits_us.get("client-down")
     if own is not None and own.max >= NOTICED_US:
         count = plural(own.requests, "transaction")
-        yield f"besides, {count} waited up to {spoken(own.max)} while users' own machines were down"
-    outage_us = summary.settlement.market.get("longest_recovery_us", 0)
-    if outage_us >= NOTICED_US:
-        over = "more than " if "unrecovered" in summary.settlement.market else ""
-        yield f"the longest time without service was {over}{spoken(outage_us)}"
-    down = [node.id for node in summary.nodes if not node.up and not node.untraced]
-    if down:
-        yield f"out of service when it ended: {_institutions(summary, down)[0]}"
+        yield f"{count} waited up to {seconds(own.max)} while users' own machines were down"
+    if unsent := summary.figures.get("transactions_never_sent"):
+        yield f"never sent, as their users' machines stayed down: {plural(unsent, 'transaction')}"
+    outage = summary.measured.get("longest_recovery")
+    if outage and outage.value >= NOTICED_US and "outage" not in outcome_of(summary).concerns:
+        yield f"the longest time without service was {outage}"
+    if down := [node.id for node in summary.nodes if not node.up and not node.untraced]:
+        yield f"out of service when it ended: {names.of(down)}"
 
 
-def _slowest(summary: RunSummary) -> str:
-    """Names the institution that waited longest for a transaction, if the wait was noticeable."""
-    if not summary.clients or summary.clients[0].longest_us < NOTICED_US:
-        return ""
-    return f" (by {_institutions(summary, [summary.clients[0].id])[0]})"
+def longest_wait(summary: RunSummary) -> str:
+    """States the longest wait. Up to release 0.3.0, only the slowest answer was recorded."""
+    figures = summary.measured
+    if "longest_wait" in figures:
+        return f"the longest that a user waited was {figures['longest_wait']}"
+    if "finality_max" in figures:
+        return f"the longest time to a final answer was {figures['finality_max']}"
+    return "no waiting time was recorded"
+
+
+def _work(summary: RunSummary) -> Iterator[str]:
+    work = summary.transactions
+    offered = max(work.offered, work.submitted, work.final)
+    lost = sum(work.without_result.values())
+    waiting = offered - work.final - lost
+    if not offered:
+        yield "no transaction was requested"
+        return
+    asked = "the only transaction" if offered == 1 else f"all {offered:,} transactions"
+    if work.final == offered:
+        done = f"{asked} got a final answer"
+    else:
+        done = f"{work.final or 'none'} of {offered:,} transactions got a final answer"
+        rest = [f"{waiting:,} {'was' if waiting == 1 else 'were'} still waiting at the end"]
+        rest = rest if waiting else []
+        rest += [f"{lost:,} will never get one"] if lost else []
+        done += f"; {listed(rest)}"
+    if work.failed:
+        rule = "the ledger's rules refused"
+        done += f"; {rule} {'it' if offered == 1 else f'{work.failed:,} of them'}"
+    yield done
+    served = any(c.name == "liveness" and c.judged and c.ok for c in summary.checks)
+    is_sent = not summary.figures.get("transactions_never_sent")
+    if waiting and served and is_sent and summary.settling_us:
+        yield f"the waiting ones were answered within another {seconds(summary.settling_us)}"
 
 
 # Money
 
 
-def _money(summary: RunSummary) -> Iterator[str]:
-    money = [check for check in summary.checks if check.kind == "money" and check.judged]
-    passed = {check.name for check in money if check.ok}
-    wrong = {check.name for check in money if not check.ok}
-    so_far = " until then" if summary.ended in ("interrupted", "failed") else ""
-    owed = summary.settlement.obligations
+def holdings(summary: RunSummary) -> str:
+    """Says in one clause whether money and securities are where they belong."""
+    money = {it.name: it.ok for it in summary.checks if it.kind == "money" and it.judged}
+    wrong = {name for name, ok in money.items() if not ok}
     if wrong - FORMAL:
-        yield "so some holdings of money or securities were wrong"
-    elif any(not check.ok and check.name in DOUBTFUL for check in summary.checks):
-        yield "so ownership is uncertain"
-    elif "conservation" not in passed:
-        yield "whether holdings are correct could not be judged"
-    elif wrong:
-        yield "all holdings add up, though this rule for them was broken"
-    elif owed.count("unpaid", "failed"):
-        yield "not everything that was owed was paid"
-    else:
+        return "some holdings of money or securities were wrong"
+    if any(not check.ok and check.name in DOUBTFUL for check in summary.checks):
+        return "ownership is uncertain"
+    if "conservation" not in money:
+        return "whether holdings are correct could not be judged"
+    if wrong:
+        return "all holdings add up, though a rule for them was broken"
+    if summary.obligations.count("unpaid", "failed"):
+        return "not everything that was owed was paid"
+    return SOUND
+
+
+def _money(summary: RunSummary) -> Iterator[str]:
+    owed, state = summary.obligations, holdings(summary)
+    if state == SOUND:
+        passed = {check.name for check in summary.checks if check.judged and check.ok}
         reasons = ["all holdings add up"]
         if "delivery-versus-payment" in passed and summary.settlement.dvp.get("settled"):
             reasons.append("every delivery was paid for")
         if "entitlements" in passed and not owed.count("open"):
             reasons.append("interest went to those entitled to it")
-        yield f"no money was misplaced{so_far}: {listed(reasons)}"
-    yield from wording.breaches(owed)
+        so_far = " until then" if summary.ended in ("interrupted", "failed") else ""
+        state += f"{so_far}: {listed(reasons)}"
+    yield state
     if waiting := owed.count("open"):
         yield f"at the end, {plural(waiting, 'obligation')} had not yet reached the deadline"
-    late = summary.settlement.market.get("late_coupon_days", 0)
-    if late and not owed.counts:  # an older summary
-        yield f"interest came late, by {late} business {'day' if late == 1 else 'days'} in all"
+    late = summary.measured.get("late_coupon_days")
+    if late and late.value and not owed.counts:  # an older summary
+        yield f"interest came late, by {plural(late.value, 'business day')} in all"
 
 
 # Assumptions
 
 
 def _assumed(summary: RunSummary) -> Iterator[str]:
+    members = plural(len(summary.nodes) or len(summary.views), "member")
+    where = "in a real trial" if summary.world == "processes" else "in this simulation"
+    length = seconds(summary.virtual_time_us)
+    if summary.clock.is_real:
+        length += (
+            f" (closed days not counted), from {summary.clock.span(0, summary.virtual_time_us)}"
+        )
+    yield f"{where} a network of {members} kept a common ledger for {length}"
     byzantine = {
         _party(node)
         for fault in summary.faults

@@ -24,15 +24,16 @@ from chainsim.results.history import History
 from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.summary import RunSummary, from_json
-from chainsim.runs.replay import REAL, replay
+from chainsim.runs.replay import REAL, UNREADABLE, replay
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.status import Progress
-from chainsim.trace.recorder import Recorder
+from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import FaultChanged, MessageMoved, Reached, Record, Worked
 from consensus.declaration import Declaration
 from consensus.lazy import lazy
 from consensus.protocol import known
 from consensus.types import Committee, Member
+from scenarios.genesis import merged
 from scenarios.schema import Scenario, ledger_nodes
 
 
@@ -71,6 +72,11 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
         """The table of requests, without the scenario's plan."""
         return read_requests(self.log, self.summary.virtual_time_us, self.summary.service)
 
+    @lazy
+    def parties(self) -> dict[str, str]:
+        """The full names of the parties that have one, by id."""
+        return {party.id: party.name for party in merged(self.scenario).parties if party.name}
+
     @property
     def validators(self) -> tuple[str, ...]:
         """All validators of the run: the first committee in proposer order, then later members."""
@@ -95,6 +101,21 @@ def read_summary(folder: Path) -> RunSummary:
         ) from None
     except (OSError, msgspec.MsgspecError) as error:
         raise NoSummary(f"{folder / run_folder.SUMMARY} can't be read: {error}") from error
+
+
+def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
+    """The table of requests from a run's trace, without a replay. Raises ``NoSummary``."""
+    members = Committee(0, (Member(id_, b"") for id_ in summary.views))
+    log, recorder = RequestLog(History(members, known(summary.protocol))), Recorder()
+    recorder.seal()  # no digest is needed
+    log.history.listen(recorder)
+    log.listen(recorder)
+    try:
+        for record in read_trace(folder / run_folder.TRACE):
+            recorder.take(record)
+    except UNREADABLE as error:
+        raise NoSummary(f"{folder} has no trace that can be read: {error}") from error
+    return read_requests(log, summary.virtual_time_us, summary.service)
 
 
 def observe(
@@ -130,7 +151,7 @@ def observe(
     whole_trace = replayed.compared is not None and replayed.difference is None
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))
-    return _from_recording(observed, recording_of(trace, replayed))
+    return _from_recording(observed, recording_of(trace, replayed, summary.clock))
 
 
 def _from_recording(played: Observed, recording: Recording) -> Observed:
@@ -163,7 +184,7 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
         folder=folder,
         scenario=scenario,
         summary=summary,
-        messages=MessageLog(summary.messages.sent, moments),
+        messages=MessageLog(moments),
         timeline=Timeline(tuple(node.id for node in summary.nodes), history),
         log=RequestLog(history),
         workload=Workload(summary.virtual_time_us, world.cpu.weights, own_costs),

@@ -6,6 +6,7 @@ rest.
 
 from __future__ import annotations
 
+import datetime
 import gzip
 from base64 import b64encode
 from collections.abc import Sequence
@@ -27,15 +28,16 @@ from chainsim.report.backdrop import lanes_of
 from chainsim.report.differences import Comparison
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
-from chainsim.report.style import DASHES, Strokes
+from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES
-from chainsim.results.outcome import outcome_of
+from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_folder import SCENARIO
 from chainsim.results.service.periods import LABELS, Service, State
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, verdict
 from chainsim.text.foreign import harmless
+from chainsim.text.names import shown_node
 from chainsim.text.quantities import seconds
 from scenarios import loader
 
@@ -56,6 +58,16 @@ SCENARIO_BYTES: Final = 300_000
 
 STRIP_CELLS: Final = 600
 """The resolution of the service timeline; each cell shows its worst state."""
+
+MAX_DAYS: Final = 5_000
+"""Charts give no dates for a run with more compressed days."""
+
+TONES: Final[dict[Tone, tuple[str, str]]] = {
+    "good": ("✓", "holds"),
+    "warning": ("!", "needs attention"),
+    "bad": ("✗", "FAILS"),
+}
+"""The mark of each tone, and its words in the page's title."""
 
 TEMPLATES: Final = Environment(
     loader=PackageLoader("chainsim.report", "assets"),
@@ -78,6 +90,7 @@ def page(observed: Observed) -> str:
     timed = recording is None or recording.records > 0
     diagram = spacetime.diagram(observed)
     figures = {
+        "waits": charts.waits(observed) if timed else None,
         "diagram": diagram.model,
         "heights": charts.heights(observed) if timed else None,
         "finality": charts.finality(observed),
@@ -91,23 +104,24 @@ def page(observed: Observed) -> str:
     moments, left_out = tables.moments(observed)
     return TEMPLATES.get_template("page.html").render(
         summary=summary,
-        party_names={it.id: it.name for it in observed.scenario.genesis.parties if it.name},
-        good=summary.exit_code == 0,
-        unasked=outcome_of(summary).tone == "warning",
-        judged=outcome_of(summary).judged,
+        clock=summary.clock,
+        party_names=observed.parties,
+        tone=outcome_of(summary).tone,
+        tones=TONES,
         verdict=verdict(summary),
-        story=narrative(summary),
-        story_kind=_story_class(summary),
-        meanings=tables.meanings(summary),
-        headline=tables.headline(summary),
+        story=narrative(summary, observed.parties),
+        meanings=tables.figures(summary, "plain"),
+        headline=tables.figures(summary, "label"),
+        market=tables.market(summary),
         baseline=tables.baseline(summary),
         stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
         checks=counted(summary),
         # Script steps that went as they should are counted, not listed.
         expectations=[e for e in summary.expectations if not (e.ok and e.subject == "step")],
-        faults=tables.faults(summary),
         strip=_strip(summary.service),
         states=LABELS,
+        colours=STATES,
+        shown_node=shown_node,
         moments=moments,
         moments_left_out=left_out,
         protocol=observed.protocol,
@@ -124,11 +138,11 @@ def page(observed: Observed) -> str:
         dotted=recording is not None and bool(recording.marks()),
         thinning=" ".join((_diagram_note(observed), *notes)),
         traffic=tables.traffic(observed),
-        settlement=tables.settlement(summary.settlement),
+        settlement=tables.settlement(summary),
         wording=wording,
         breaches=BREACHES,
         figure_names=tables.figure_names,
-        ledger=ledger.measures(observed.folder) or ledger.EMPTY,
+        ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
         evidence=_evidence(observed),
         scenario=scenario[:SCENARIO_BYTES],
         scenario_cut=len(scenario) > SCENARIO_BYTES,
@@ -150,14 +164,17 @@ def _strip(service: Service) -> list[tuple[State | None, int]]:
     return [(state, len([*cells])) for state, cells in groupby(states)]
 
 
-def _story_class(summary: RunSummary) -> str:
-    """The opening paragraph's CSS class; empty if nothing was judged or a failure is expected."""
-    if summary.exit_code:
-        return "" if summary.ended == "interrupted" and all(c.ok for c in summary.checks) else "bad"
-    if summary.settlement.obligations.count(*BREACHES):
-        return "bad" if summary.settlement.obligations.count("unpaid") else ""
-    judged = [check for check in summary.checks if check.judged]
-    return "good" if judged and all(check.ok for check in judged) else ""
+def _days(summary: RunSummary) -> list[tuple[float, str]]:
+    """The opening time in seconds and the date of each business day, up to one past the end."""
+    clock, days = summary.clock, list[tuple[float, str]]()
+    if clock.first and (clock.is_real or summary.virtual_time_us < MAX_DAYS * clock.day_us):
+        day = clock.first
+        while len(days) < 2 or days[-2][0] < summary.virtual_time_us / 1e6:
+            opening_us = clock.timetable.time_on(day)
+            day = max(day, clock.timetable.date_at(opening_us))
+            days.append((opening_us / 1e6, day.isoformat()))
+            day += datetime.timedelta(days=1)
+    return days
 
 
 def _diagram_note(observed: Observed) -> str:
@@ -167,7 +184,7 @@ def _diagram_note(observed: Observed) -> str:
         return observed.messages.thinning
     words = "The recording has no messages: a dot marks what a node signed."
     if observed.messages.flights:
-        until = seconds(recording.diverges_us)
+        until = observed.summary.clock.at(recording.diverges_us)
         words += f" Lines are messages up to {until}, where the replay diverges from the recording."
     return words
 
@@ -228,7 +245,9 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
         "window": window,
         "signed": [] if observed.recording is None else list(observed.recording.marks()),
         "span": observed.summary.virtual_time_us / 1e6,
-        "nodes": list(nodes),
+        "days": _days(observed.summary),
+        "real": observed.summary.clock.is_real,
+        "nodes": [*map(shown_node, nodes)],
         "lanes": list(lanes_of(observed).values()),
         "causes": causes,
         "lost": {name: [causes.index(f.lost) for f in row] for name, row in lost.items()},

@@ -1,8 +1,10 @@
-"""Plain-language phrases for roles, faults, failures and durations, for non-technical readers."""
+"""Plain-language phrases for roles, faults and failures, for non-technical readers."""
 
 from __future__ import annotations
 
 from typing import Final
+
+from chainsim.results.summary import Subject
 
 ROLES: Final = {
     "ministry": "the finance ministry",
@@ -18,6 +20,7 @@ LASTING: Final = {
     "slow": "{who} worked slowly",
     "late-start": "{who} had not started yet",
     "isolate": "{who} {was} cut off",
+    "partition": "{who} {was} cut off from the others",
     "link": "some connections were bad",
     "clog": "some connections held everything back",
     "flapping": "some connections kept failing",
@@ -125,46 +128,23 @@ STALLS: Final = {
 }
 """Phrase for each category of liveness failure, most severe first."""
 
-MISSED: Final = (
-    ("min_height", "the ledger recorded less than it must"),
-    ("metric height", "the ledger did not record as much as it must"),
-    ("max_view_changes", "the members changed their leader {got} times ({wanted})"),
-    ("finality_p99", "answers took too long ({got}; wanted: {wanted})"),
-    ("metric finality", "answers took too long ({got}; wanted: {wanted})"),
-    ("obligations", "not every obligation was met in time"),
-    ("culprits", "caught cheating: {got}; expected: {wanted}"),
-    ("sometimes", "something that the scenario is about never happened"),
-    ("halt_alone_never", "members of one kind can stop the network by themselves"),
-    ("receipts", "the ledger answered some transactions otherwise than expected"),
-    ("workload", "the ledger answered some transactions otherwise than expected"),
-    ("balance", "an account does not hold what it must"),
-    ("metric", "a measured figure is outside its limit"),
-)
-"""(prefix of an expectation's name, phrase for its failure)"""
-
-
-def spoken(us: int) -> str:
-    """Formats a duration for prose, such as ``3 minutes``; rounded half up."""
-    if us < 100_000:
-        return "less than 0.1 seconds"
-    if us < 9_950_000:
-        whole, tenth = divmod((us + 50_000) // 100_000, 10)
-        number = f"{whole}.{tenth}" if tenth else f"{whole}"
-        return "1 second" if number == "1" else f"{number} seconds"
-    seconds = (us + 500_000) // 1_000_000
-    if seconds < 120:
-        return f"{seconds} seconds"
-    for unit, length in (("day", 86_400), ("hour", 3600), ("minute", 60)):
-        if seconds >= 2 * length:
-            return f"{(seconds + length // 2) // length} {unit}s"
-    raise AssertionError("two minutes are the least")
-
-
-def within(us: int) -> str:
-    """Formats an upper bound like ``spoken``, but rounded up, so that it remains a bound."""
-    steps = ((172_800, 86_400), (7200, 3600), (120, 60), (10, 1))  # (above, step) in seconds
-    step_us = next((step * 10**6 for above, step in steps if us > above * 10**6), 100_000)
-    return spoken(max(1, -(-us // step_us)) * step_us)
+MISSED: Final[dict[Subject | None, str]] = {
+    None: "{name} is {got} (wanted: {wanted})",
+    "safety": "the outcome is not the expected one ({got}; wanted: {wanted})",
+    "liveness": "the service did not turn out as expected ({got}; wanted: {wanted})",
+    "min_height": "the ledger recorded less than it must",
+    "max_view_changes": "the members changed their leader too often ({got}; wanted: {wanted})",
+    "finality_p99": "answers took too long ({got}; wanted: {wanted})",
+    "obligations": "not every obligation was met in time",
+    "culprits": "caught cheating: {got}; expected: {wanted}",
+    "sometimes": "something that the scenario is about never happened",
+    "halt_alone_never": "members of one kind can stop the network by themselves",
+    "receipts": "the ledger answered some transactions otherwise than expected",
+    "step": "the ledger answered some transactions otherwise than expected",
+    "refusals": "the ledger answered some transactions otherwise than expected",
+    "balance": "an account does not hold what it must",
+}
+"""Phrase for an unmet expectation, by its subject; that of None serves for all others."""
 
 
 def listed(words: list[str]) -> str:

@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.report.workload import Workload
 from chainsim.runs.replay import CHANGED, UNREADABLE, Replayed
-from chainsim.text.quantities import seconds
+from chainsim.text.moments import Clock
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import MessageMoved, Signed
 
@@ -20,7 +20,7 @@ MAX_MARKS: Final = 20_000
 """Limit on the signatures drawn in the diagram."""
 
 
-def recording_of(trace: Path, replayed: Replayed) -> Recording:
+def recording_of(trace: Path, replayed: Replayed, clock: Clock) -> Recording:
     """Opens the saved trace of a run whose replay differed, noting why and from what time."""
     why = f"{replayed.by_another or CHANGED}; a replay diverges"
     difference = replayed.difference
@@ -28,7 +28,7 @@ def recording_of(trace: Path, replayed: Replayed) -> Recording:
         return Recording(trace, why)
     where = f"milestone {difference.index:,}"
     if difference.at_us is not None:
-        where = f"{seconds(difference.at_us)} on ({where})"
+        where = f"{clock.at(difference.at_us)} on ({where})"
     return Recording(trace, f"{why} from {where}", difference.at_us or 0)
 
 
@@ -86,5 +86,5 @@ class Recording:
             return "all timelines: no trace was recorded"
         if self.traced:
             return "message contents and CPU work"
-        after = f" after {seconds(self.diverges_us)}" if self.diverges_us else ""
+        after = " from then on" if self.diverges_us else ""
         return f"single messages{after}, their sizes and losses, and CPU work"

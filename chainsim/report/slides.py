@@ -8,16 +8,18 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate, cycle
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 from matplotlib.figure import Figure
 
 from chainsim.report import figure_files
-from chainsim.report.narrative import describe_fault
-from chainsim.report.plain_words import spoken, within
-from chainsim.report.service import Service
-from chainsim.report.style import SERIES
+from chainsim.report.narrative import Names, longest_wait
+from chainsim.report.observed import read_summary, recorded_requests
+from chainsim.report.style import SERIES, time_unit
+from chainsim.results.requests import Requests
+from chainsim.results.summary import RunSummary
+from chainsim.text.moments import Clock
 
 SIZE: Final = (10, 5.6)
 """Figure size in inches, 16:9."""
@@ -28,6 +30,22 @@ MAX_SHADED: Final = 4
 MIN_WAIT_S: Final = 0.01
 """Lower end of the logarithmic time axis; shorter waits are drawn there."""
 SECOND_US: Final = 1_000_000
+CLOCK_STEPS_S: Final = (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
+MAX_TICKS: Final = 7
+
+
+class Run(NamedTuple):
+    """A recorded run, with its label in charts."""
+
+    label: str
+    summary: RunSummary
+    requests: Requests
+
+
+def read_run(folder: Path, label: str) -> Run:
+    """Raises ``NoSummary`` if the folder lacks a summary or a trace."""
+    summary = read_summary(folder)
+    return Run(label, summary, recorded_requests(folder, summary))
 
 
 class Chart(msgspec.Struct, frozen=True):
@@ -38,12 +56,12 @@ class Chart(msgspec.Struct, frozen=True):
     figure: Any
 
 
-def charts(runs: Sequence[Service]) -> list[Chart]:
+def charts(runs: Sequence[Run]) -> list[Chart]:
     """Draws the presentation charts of the runs' request rates and waiting times, with captions."""
     return [_chart(name, runs) for name in CHARTS]
 
 
-def write(runs: Sequence[Service], target: Path) -> list[Path]:
+def write(runs: Sequence[Run], target: Path) -> list[Path]:
     """Saves the charts as one PDF, or as one image file each; returns the paths."""
     drawn = charts(runs)
     for chart in drawn:
@@ -57,7 +75,7 @@ def write(runs: Sequence[Service], target: Path) -> list[Path]:
     return found
 
 
-def _chart(name: str, runs: Sequence[Service]) -> Chart:
+def _chart(name: str, runs: Sequence[Run]) -> Chart:
     draw, say = CHARTS[name]
     figure = Figure(figsize=SIZE, layout="constrained")
     axes = figure.subplots()
@@ -67,25 +85,34 @@ def _chart(name: str, runs: Sequence[Service]) -> Chart:
     axes.spines[["top", "right"]].set_visible(False)
     axes.legend(frameon=False, loc="upper left", bbox_to_anchor=(0, -0.12), ncols=2)
     if len(runs) == 1:
-        sentence = say(runs[0])
+        sentence = say(runs[0].summary)
         sentence = f"{sentence[0].upper()}{sentence[1:]}"
     else:
-        sentence = "; ".join(f"{run.label}: {say(run)}" for run in runs)
+        sentence = "; ".join(f"{run.label}: {say(run.summary)}" for run in runs)
     return Chart(name, f"{sentence}.", figure)
 
 
-def _lines(runs: Sequence[Service], alone: str) -> Iterator[tuple[Service, dict[str, Any]]]:
+def _lines(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any]]]:
     """Pairs each run with its colour, dashes and label; ``alone`` labels a single run."""
     for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
         label = run.label if len(runs) > 1 else alone
         yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
 
 
-def _over_time(axes: Any, runs: Sequence[Service]) -> int:
+def _over_time(axes: Any, runs: Sequence[Run]) -> int:
     """Sets up the time axis and shades a single run's faults; returns the bin width in µs."""
     span_us = max(run.summary.virtual_time_us for run in runs)
     axes.set_xlim(0, span_us / SECOND_US)
-    axes.set_xlabel("seconds since the beginning")
+    clock = max(runs, key=lambda run: run.summary.virtual_time_us).summary.clock
+    if clock.first and all(run.summary.clock.date(span_us) == clock.date(span_us) for run in runs):
+        axes.xaxis.set_major_formatter(lambda at_s, _: _tick(clock, round(at_s * SECOND_US)))
+        if clock.is_real:
+            least_s = span_us // (MAX_TICKS * SECOND_US) + 1
+            days_s = -(-least_s // 86_400) * 86_400
+            step_s = next((step for step in CLOCK_STEPS_S if step >= least_s), days_s)
+            axes.set_xticks(range(0, span_us // SECOND_US + 1, step_s))
+    else:
+        axes.set_xlabel("seconds since the beginning")
     if len(runs) == 1:
         summary = runs[0].summary
         for number, fault in enumerate(summary.effective_faults[:MAX_SHADED]):
@@ -95,9 +122,13 @@ def _over_time(axes: Any, runs: Sequence[Service]) -> int:
                 until_us / SECOND_US,
                 color=SERIES[(number + 1) % len(SERIES)],
                 alpha=0.15,
-                label=describe_fault(summary, fault),
+                label=Names(summary).fault(fault),
             )
     return max(1, -(-span_us // BINS))
+
+
+def _tick(clock: Clock, at_us: int) -> str:
+    return f"{clock.time(at_us)}\n{clock.date(at_us)}"
 
 
 def _step_points(bin_us: int, values: Sequence[float]) -> tuple[list[float], list[float]]:
@@ -106,14 +137,14 @@ def _step_points(bin_us: int, values: Sequence[float]) -> tuple[list[float], lis
     return times, [*values, values[-1]]
 
 
-def _rates(axes: Any, runs: Sequence[Service]) -> None:
+def _rates(axes: Any, runs: Sequence[Run]) -> None:
     bin_us = _over_time(axes, runs)
     for run, look in _lines(runs, "answered"):
         wanted, answered = [0.0] * BINS, [0.0] * BINS
-        for one in run.orders:
-            wanted[min(one.at_us // bin_us, BINS - 1)] += SECOND_US / bin_us
-            if one.answered_us is not None:
-                answered[min(one.answered_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+        for one in run.requests.rows:
+            wanted[min(one.due_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+            if one.final_us is not None:
+                answered[min(one.final_us // bin_us, BINS - 1)] += SECOND_US / bin_us
         axes.step(*_step_points(bin_us, answered), where="post", **look)
         if len(runs) == 1:
             axes.step(
@@ -122,22 +153,24 @@ def _rates(axes: Any, runs: Sequence[Service]) -> None:
     axes.set_ylabel("transactions answered per second")
 
 
-def _waits(axes: Any, runs: Sequence[Service]) -> None:
+def _waits(axes: Any, runs: Sequence[Run]) -> None:
     bin_us = _over_time(axes, runs)
+    waits_us = (run.requests.wait_us(row) for run in runs for row in run.requests.rows)
+    unit, unit_us = time_unit(max(waits_us, default=0))
     for run, look in _lines(runs, "longest wait"):
         longest = [0.0] * BINS
-        for one in run.orders:
-            place = min(one.at_us // bin_us, BINS - 1)
-            longest[place] = max(longest[place], one.waited_us / SECOND_US)
+        for row in run.requests.rows:
+            place = min(row.due_us // bin_us, BINS - 1)
+            longest[place] = max(longest[place], run.requests.wait_us(row) / unit_us)
         axes.step(*_step_points(bin_us, longest), where="post", **look)
-    axes.set_ylabel("longest wait, in seconds,\nof the requests made at this time")
+    axes.set_ylabel(f"longest wait, in {unit},\nof the requests made at this time")
 
 
-def _shares(axes: Any, runs: Sequence[Service]) -> None:
+def _shares(axes: Any, runs: Sequence[Run]) -> None:
     span_s = max(10.0, *(run.summary.virtual_time_us / SECOND_US for run in runs))
     for run, look in _lines(runs, "answered"):
-        took = sorted(one.waited_us for one in run.orders if one.answered_us is not None)
-        shares = list(accumulate(100 / len(run.orders) for _ in took))
+        took = run.requests.finalities_us
+        shares = list(accumulate(100 / len(run.requests.rows) for _ in took))
         times = [max(us / SECOND_US, MIN_WAIT_S) for us in took]
         corners = [0, *shares, *shares[-1:]]
         axes.step([MIN_WAIT_S, *times, span_s][: len(corners)], corners, where="post", **look)
@@ -150,31 +183,21 @@ def _shares(axes: Any, runs: Sequence[Service]) -> None:
     axes.set_ylabel("% of all transactions answered")
 
 
-def _say_rates(run: Service) -> str:
-    return f"{run.answered:,} of {len(run.orders):,} transactions were answered"
+def _say_rates(summary: RunSummary) -> str:
+    work = summary.transactions
+    return f"{work.final:,} of {max(work.offered, work.submitted):,} transactions were answered"
 
 
-def _say_waits(run: Service) -> str:
-    longest = max(run.orders, key=lambda one: one.waited_us, default=None)
-    if longest is None:
-        return "no transaction was requested"
-    over = "" if longest.answered_us is not None else ", and had no answer when the run ended"
-    return f"the longest that a user waited was {spoken(longest.waited_us)}{over}"
-
-
-def _say_shares(run: Service) -> str:
-    took = sorted(one.waited_us for one in run.orders if one.answered_us is not None)
-    half = -(-len(run.orders) // 2)
-    if not half or len(took) < half:
-        return "fewer than half of the transactions were answered"
-    return f"half of the transactions were answered within {within(took[half - 1])}"
+def _say_shares(summary: RunSummary) -> str:
+    median = summary.measured.get("finality_p50")
+    return f"{median} {median.metric.plain}" if median else "no transaction was answered"
 
 
 CHARTS: Final[
-    dict[str, tuple[Callable[[Any, Sequence[Service]], None], Callable[[Service], str]]]
+    dict[str, tuple[Callable[[Any, Sequence[Run]], None], Callable[[RunSummary], str]]]
 ] = {
     "answers": (_rates, _say_rates),
-    "waits": (_waits, _say_waits),
+    "waits": (_waits, longest_wait),
     "shares": (_shares, _say_shares),
 }
 """(drawing function, caption function) by chart name."""

@@ -33,6 +33,7 @@ from chainsim.report.messages import Flight
 from chainsim.report.observed import Observed
 from chainsim.report.recording import Recording
 from chainsim.report.style import Stroke, Strokes, seconds
+from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
 
 LANE: Final = 17
@@ -66,7 +67,8 @@ def diagram(observed: Observed) -> Diagram:
     span_s = seconds(observed.summary.virtual_time_us)
     lanes = lanes_of(observed)
     first, last = _window(observed)
-    main = _empty(lanes, Range1d(first, last, bounds=(-0.05, span_s + 0.05), min_interval=1e-5))
+    shown = Range1d(first, last, bounds=(-0.05, span_s + 0.05), min_interval=1e-5)
+    main = _empty(observed, lanes, shown)
     backdrop.primaries(main, observed, lanes, span_s)
     backdrop.faults(main, observed, lanes, span_s)
     backdrop.outages(main, observed, lanes)
@@ -74,18 +76,18 @@ def diagram(observed: Observed) -> Diagram:
     if observed.recording is not None and _signatures_only(observed):
         types = _signed(main, observed.protocol, observed.recording, lanes, types)
     _blocks(main, observed, lanes)
-    overview = _overview(observed, span_s, main.x_range)
+    overview = _overview(observed, shown)
     model = column(overview, main, sizing_mode="stretch_width", name="space-time")
     return Diagram(model, types, (first, last))
 
 
-def _empty(lanes: dict[str, int], x_range: Range1d) -> Any:
+def _empty(observed: Observed, lanes: dict[str, int], x_range: Range1d) -> Any:
     height = min(MAX_HEIGHT, max(MIN_HEIGHT, 70 + LANE * (lowest(lanes) + 1)))
     wheel = WheelZoomTool(dimensions="width")
     main = style.timed(
         height,
         "",
-        0,
+        observed.summary,
         x_range=x_range,
         y_range=Range1d(lowest(lanes), -1),
         tools=[PanTool(), wheel, BoxZoomTool(dimensions="width"), ResetTool(), TapTool()],
@@ -95,7 +97,7 @@ def _empty(lanes: dict[str, int], x_range: Range1d) -> Any:
     )
     step = -(-lowest(lanes) * 7 // height)
     main.yaxis.ticker = FixedTicker(ticks=list(lanes.values())[::step])
-    main.yaxis.major_label_overrides = {lane: node for node, lane in lanes.items()}
+    main.yaxis.major_label_overrides = {lane: shown_node(node) for node, lane in lanes.items()}
     main.yaxis.major_label_text_color = style.INK
     main.xgrid.grid_line_color = None
     return main
@@ -104,18 +106,16 @@ def _empty(lanes: dict[str, int], x_range: Range1d) -> Any:
 def _window(observed: Observed) -> tuple[float, float]:
     """The time range, in seconds, that the message diagram shows when it opens.
 
-    It starts just before the first violation. Without one, it uses the first view change, else the
-    first fault, else the first message.
+    It starts just before the first violation. Without one, it uses the first fault, else the
+    first view change, else the first message.
     """
     sent = [flight.sent_us for flight in observed.messages.flights.values()]
     if observed.recording is not None:
         signed = observed.recording.marks().values()
         sent = sorted([*sent, *(record.at_us for records in signed for record in records)])
     span_us = observed.summary.virtual_time_us
-    at_us = next(
-        (moment.at_us for moment in observed.timeline.moments if moment.kind == "view change"),
-        next((fault.from_us for fault in observed.summary.effective_faults), None),
-    )
+    changes = (it.at_us for it in observed.timeline.moments if it.kind == "view change")
+    at_us = next((it.from_us for it in observed.summary.effective_faults), next(changes, None))
     if observed.summary.first_violation is not None:
         at_us = observed.summary.first_violation.at_us
     if at_us is None or not sent or at_us > sent[-1]:
@@ -123,7 +123,8 @@ def _window(observed: Observed) -> tuple[float, float]:
     from_us = max(0, at_us - 15_000)
     after = [time for time in sent if time >= from_us]
     to_us = after[min(INITIAL_MESSAGES, len(after)) - 1] if after else from_us
-    to_us = min(max(to_us, from_us + 60_000), from_us + 2_000_000, max(span_us, 1000))
+    latest_us = max([from_us + 2_000_000, *after[: INITIAL_MESSAGES // 10]])  # if they are sparse
+    to_us = min(max(to_us, from_us + 60_000), latest_us, max(span_us, 1000))
     return seconds(from_us), seconds(to_us)
 
 
@@ -175,7 +176,7 @@ def _signed(
             "t", "y", source=source, size=6, color=colour, alpha=0.8, name=f"signed/{kind}"
         )
         what = f"{say('view')} @view, {say('sequence')} @sequence, digest @digest"
-        style.hover(main, [dots], [(f"signed {kind}", what), ("at", "@t{0.000000} s")])
+        style.hover(main, [dots], [(f"signed {kind}", what)], at="@t")
     if recording.diverges_us:
         end = seconds(recording.diverges_us)
         main.add_layout(
@@ -272,7 +273,7 @@ def _blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
         nonselection_alpha=0.8,
         name="blocks",
     )
-    style.hover(main, [marks], [("block executed", "@height"), ("at", "@t{0.000000} s")])
+    style.hover(main, [marks], [("block executed", "@height")], at="@t")
 
 
 def _signatures_only(observed: Observed) -> bool:
@@ -280,13 +281,12 @@ def _signatures_only(observed: Observed) -> bool:
     return observed.recording is not None and not observed.recording.traced
 
 
-def _overview(observed: Observed, span_s: float, shown: Range1d) -> Any:
+def _overview(observed: Observed, shown: Range1d) -> Any:
     """Plots message or signature counts over the run, with a draggable time window."""
     work = observed.workload
     sent = [sum(bins[at] for bins in work.sent.values()) for at in range(work.bins)]
-    overview = style.timed(
-        110, "signed" if _signatures_only(observed) else "sent", span_s, tools="", name="overview"
-    )
+    label = "signed" if _signatures_only(observed) else "sent"
+    overview = style.timed(110, label, observed.summary, tools="", name="overview")
     overview.yaxis.ticker.desired_num_ticks = 2
     width = seconds(work.bin_us)
     starts = [at * width for at in range(work.bins)]
@@ -301,20 +301,7 @@ def _overview(observed: Observed, span_s: float, shown: Range1d) -> Any:
     )
     top = max([*sent, 1])
     overview.y_range = Range1d(0, top * 1.1)
-    for fault in observed.summary.effective_faults:
-        until = span_s if fault.until_us is None else seconds(fault.until_us)
-        overview.quad(
-            left=[seconds(fault.from_us)],
-            right=[until],
-            bottom=0,
-            top=top * 1.1,
-            fill_color=style.RED,
-            fill_alpha=0.05,
-            hatch_pattern="/",
-            hatch_color=style.RED,
-            hatch_alpha=0.2,
-            line_color=None,
-        )
+    backdrop.hatch_faults(overview, observed, top * 1.1)
     tool = RangeTool(x_range=shown)
     tool.overlay.fill_color = style.INK
     tool.overlay.fill_alpha = 0.12

@@ -6,9 +6,20 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from bokeh.core.properties import value
-from bokeh.models import ColumnDataSource, FixedTicker, HoverTool, Range1d
+from bokeh.models import (
+    AdaptiveTicker,
+    ColumnDataSource,
+    CompositeTicker,
+    CustomJSHover,
+    CustomJSTickFormatter,
+    FixedTicker,
+    HoverTool,
+    Range1d,
+)
 from bokeh.plotting import figure
 
+from chainsim.results.service.periods import State
+from chainsim.results.summary import RunSummary
 from consensus.declaration import Declaration
 
 INK: Final = "#1f2933"
@@ -34,6 +45,16 @@ DASHES: Final = {
     "dashdot": "6 3 2 3",
 }
 """The SVG dash array for each Bokeh dash name."""
+
+STATES: Final[dict[State, str]] = {
+    "serving": "#bfe3cf",
+    "unknown": "#cbd2d9",
+    "saturated": "#f0e442",
+    "stalled": "#56b4e9",
+    "changing-leader": "#e08a00",
+    "no-quorum": "#a8001d",
+}
+FAULT: Final = {"fill_color": RED, "fill_alpha": 0.05, "hatch_pattern": "/", "hatch_color": RED}
 
 FONT: Final = "system-ui, sans-serif"
 
@@ -102,16 +123,33 @@ def plot(height: int, label: str, **options: Any) -> Any:
     return drawn
 
 
-def timed(height: int, label: str, span_s: float, **options: Any) -> Any:
-    """A figure over virtual time, which ends where the run does."""
+def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
+    """A figure over the seconds of a run's virtual time. These skip closed days, so the axis is not
+    one of datetimes: ``page.js`` labels it with the run's dates."""
     if "x_range" not in options:
-        span_s = max(span_s, 0.001)
-        margin = span_s * 0.01
-        bounds = (-margin, span_s + margin)
+        span_s = max(seconds(summary.virtual_time_us), 0.001)
+        bounds = (-0.01 * span_s, 1.01 * span_s)
         options["x_range"] = Range1d(*bounds, bounds=bounds, min_interval=1e-5)
-    drawn = plot(height, label, x_axis_label="virtual time (s)", **options)
-    drawn.xaxis.formatter.use_scientific = False
+    drawn = plot(height, label, **options)
+    drawn.xaxis.formatter = CustomJSTickFormatter(code="return runClock.tick(index, ticks)")
+    if summary.clock.is_real:
+        drawn.xaxis.ticker = CompositeTicker(
+            tickers=[
+                AdaptiveTicker(max_interval=0.5),
+                AdaptiveTicker(
+                    base=60, mantissas=[1, 5, 15, 30], min_interval=1, max_interval=1800
+                ),
+                AdaptiveTicker(base=24, mantissas=[1, 3, 6], min_interval=3600, max_interval=21600),
+                AdaptiveTicker(min_interval=86400),
+            ]
+        )
     return drawn
+
+
+def time_unit(us: float) -> tuple[str, int]:
+    """The name and the microseconds of the unit for an axis of durations up to ``us``."""
+    units = (("hours", 3_600_000_000), ("minutes", 60_000_000), ("seconds", 1_000_000))
+    return next((unit for unit in units if us >= 3 * unit[1]), ("ms", 1000))
 
 
 def legend(drawn: Any) -> None:
@@ -164,9 +202,13 @@ def name_rows(drawn: Any, nodes: Sequence[str]) -> None:
     drawn.grid.grid_line_color = None
 
 
-def hover(drawn: Any, renderers: list[Any], tooltips: list[tuple[str, str]]) -> None:
-    """Adds tooltips to the given renderers."""
-    drawn.add_tools(HoverTool(renderers=renderers, tooltips=tooltips, point_policy="follow_mouse"))
+def hover(drawn: Any, renderers: list[Any], tooltips: list[tuple[str, str]], **times: str) -> None:
+    """Adds tooltips to the given renderers; ``times`` maps labels to fields with points in time."""
+    tooltips = tooltips + [(label, f"{field}{{custom}}") for label, field in times.items()]
+    tool = HoverTool(renderers=renderers, tooltips=tooltips, point_policy="follow_mouse")
+    time = CustomJSHover(code="return runClock.exact(value)")
+    tool.formatters = dict.fromkeys(times.values(), time)
+    drawn.add_tools(tool)
 
 
 def seconds(us: int) -> float:

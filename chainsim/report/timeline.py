@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.history import History
+from chainsim.text.names import shown_node
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Accused,
@@ -101,7 +102,7 @@ class Timeline:
 
     def _on_fault(self, record: FaultChanged) -> None:
         words = "begins" if record.active else "ends"
-        whom = f" ({', '.join(record.nodes)})" if record.nodes else ""
+        whom = f" ({', '.join(map(shown_node, record.nodes))})" if record.nodes else ""
         self._note(record.at_us, "fault", "", f"{record.kind} {words}{whom}")
 
     def _on_accused(self, record: Accused) -> None:

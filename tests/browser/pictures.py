@@ -29,6 +29,7 @@ def top(visit: Visit) -> None:
 
 def messages(visit: Visit) -> None:
     """Shows a view change in the diagram, and selects the new primary's proposal."""
+    visit.page.locator("#events tr", has_text="wants view 1").first.locator("button").click()
     visit.page.evaluate("document.getElementById('space-time').scrollIntoView()")
     visit.page.click("#filters summary")
     visit.page.click("button[data-only=validators]")

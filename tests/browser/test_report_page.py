@@ -6,6 +6,7 @@ Needs Chromium (Debian's package ``chromium``) and Playwright (the extra ``brows
 from __future__ import annotations
 
 import json
+import re
 import struct
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,9 +14,9 @@ from pathlib import Path
 import pytest
 
 from chainsim.report.observed import observe
-from scenarios.loader import load
+from scenarios.loader import load, load_text
 from tests.browser.visit import CHROMIUM, INSIDE, NAMED, Visit, chromium
-from tests.unit.report.conftest import recorded
+from tests.unit.report.conftest import HOLIDAY, recorded
 
 pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
 pytest.importorskip(
@@ -157,13 +158,39 @@ def test_the_save_link_downloads_the_recorded_scenario(
 )
 def test_the_page_fits_the_window_and_shows_all_figures(visit: Visit) -> None:
     shown = visit.page.locator("#answer .story")
-    assert shown.inner_text().startswith("In this simulation a network of")
+    assert shown.inner_text().startswith("✗ The run misses its expectations")
     assert shown.bounding_box()["y"] < 200
+    chart = visit.page.locator("#figure-waits").bounding_box()
+    assert chart["y"] + chart["height"] < 800, "the chart is in the first screen"
     verdict = visit.page.locator("#verdict .verdict")
     assert verdict.inner_text().startswith("✗ an expectation fails")
     wide = visit.page.evaluate("document.documentElement.scrollWidth - innerWidth")
     assert wide <= 0, "nothing sticks out to the right"
-    for name in ("diagram", "heights", "finality", "throughput", "traffic", "cpu"):
+    for name in ("waits", "diagram", "heights", "finality", "throughput", "traffic", "cpu"):
         box = visit.page.locator(f"#figure-{name}").bounding_box()
         assert box["height"] > 150, name
         assert box["width"] > 700, name
+
+
+def test_axes_and_the_message_panel_show_clock_times_past_closed_days(
+    tab: Visit, tmp_path: Path
+) -> None:
+    from chainsim.report.page import page
+
+    scenario = load_text(HOLIDAY)
+    observed = observe(scenario, recorded(tmp_path, scenario))
+    (tmp_path / "report.html").write_text(page(observed), encoding="utf-8")
+    visit = Visit(tab.page.context.new_page(), f"file://{tmp_path}/report.html")
+    for at_us in (0, 86_399_999_999, 86_400_000_000, 87_300_000_001):
+        shown = visit.page.evaluate("s => runClock.exact(s)", at_us / 1e6)
+        assert shown == observed.summary.clock.at(at_us, exact=True)
+    labels = visit.page.evaluate(
+        f"{NAMED}('waits').below[0].formatter.doFormat([85800, 86400, 87300, 87310.5], {{}})"
+    )
+    assert labels == ["23:50\n2027-03-26", "00:00\n2027-03-29", "00:15", "00:15:10.5"]
+    visit.page.click("button[data-step='1']")
+    visit.page.wait_for_selector("#message-text dl")
+    text = visit.page.locator("#message-text dl").inner_text()
+    assert re.search(r"sent\s+2027-03-29 00:\d\d:\d\d\.\d{6}", text)
+    assert visit.errors == []
+    visit.page.close()

@@ -12,6 +12,28 @@
 
   const named = (name) => bokeh.get_model_by_name(name);
 
+  // Virtual time skips closed days. This is Clock of chainsim/text/moments.py, for the figures.
+  function moment(s) {
+    const day = Math.max(0, data.days.slice(0, -1).findLastIndex(([opening]) => opening <= s + 5e-7));
+    const [opening, date] = data.days[day] ?? [0, ""];
+    if (!data.real) return [date, `${s.toFixed(6)} s`];
+    const us = Math.round(Math.max(0, s - opening) * 864e8 / (data.days[day + 1][0] - opening));
+    const clock = new Date(Math.floor(us / 1e6) * 1000).toISOString().slice(11, 19);
+    return [date, `${clock}.${String(us % 1e6).padStart(6, "0")}`];
+  }
+
+  function time(s) {
+    const [date, at] = moment(s);
+    return data.real ? `${date} ${at}` : date ? `${at} (${date})` : at;
+  }
+
+  function tick(index, ticks) {
+    const [date, at] = moment(ticks[index]);
+    const short = at.replace(/\.?0*( s)?$/, "$1").replace(/^(\d+:\d+):00$/, "$1");
+    return date && (index === 0 || moment(ticks[index - 1])[0] !== date) ? `${short}\n${date}` : short;
+  }
+  window.runClock = {exact: time, tick};
+
   // Contents are packed: unpacked when the first message is read.
   async function unpacked() {
     if (contents === null) {
@@ -86,8 +108,6 @@
   }
 
   // One message
-
-  const time = (s) => `${s.toFixed(6)} s`;
 
   function row(list, term, text) {
     list.append(Object.assign(document.createElement("dt"), {textContent: term}));
@@ -201,7 +221,7 @@
       if (how) move(how);
       if (by) step(Number(by));
       if (at) {
-        const width = Math.max(data.window[1] - data.window[0], 0.05);
+        const width = Math.min(Math.max(data.window[1] - data.window[0], 0.05), 0.3);
         show(at / 1e6 - width * 0.2, at / 1e6 + width * 0.8);
         $("#space-time").scrollIntoView();
       }

@@ -171,18 +171,18 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     labels = ("--label", "calm", "--label", "shaky")
     summary = Path(runs[2]) / "summary.json"
     changed = json.loads(summary.read_text())
-    changed["finality_us"]["max"] = 7_000_000
+    changed["figures"]["longest_wait"] = 7_000_000
     summary.write_text(json.dumps(changed))
     done = chainsim("compare", runs[0], runs[2], *labels, COLUMNS="200")
     assert re.match(
-        r"calm: users waited up to [\d.]+ seconds; shaky: users waited up to 7 seconds\. "
+        r"calm: [\d.]+ ms was the longest that a user waited; "
+        r"shaky: 7 s was the longest that a user waited\. "
         r"The runs differ in network\.jitter \(0\.1 / 0\.3\)\.\n",
         done.stdout,
     )
     assert chainsim("compare", runs[0], runs[1], *labels).stdout.startswith("equal: ")
-    changed["finality_us"]["max"] = json.loads((Path(runs[0]) / "summary.json").read_text())[
-        "finality_us"
-    ]["max"]
+    calm = json.loads((Path(runs[0]) / "summary.json").read_text())
+    changed["figures"]["longest_wait"] = calm["figures"]["longest_wait"] + 50_000
     summary.write_text(json.dumps(changed))
     done = chainsim("compare", runs[0], runs[2])
     assert done.stdout.startswith("Users were served alike. The runs differ in network.jitter")

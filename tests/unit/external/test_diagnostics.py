@@ -72,7 +72,7 @@ def test_reply_waits_for_two_fsyncs_of_one_to_two_times_the_setting() -> None:
 def test_trace_and_report_show_the_data_of_packets() -> None:
     Path("s.toml").write_text(SCENARIO)
     assert cli("run", "s.toml", "--exec", command(), "--trace", "messages") == 0
-    log = MessageLog(0, ())
+    log = MessageLog()
     for record in read_trace(next(Path("runs").glob("*/trace.jsonl.gz"))):
         if isinstance(record, MessageMoved):
             log.on_message(record)

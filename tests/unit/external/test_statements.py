@@ -11,8 +11,10 @@ from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
 from chainsim.external import commands
 from chainsim.report.timeline import Timeline
+from chainsim.results.history import History
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
+from consensus.types import Committee, Member
 from scenarios.faults.byzantine import ON_OPAQUE
 from scenarios.schema import declared
 from tests.simulation import test_fault_models as raft
@@ -84,12 +86,12 @@ def test_dashboard_offers_only_behaviours_that_work_on_opaque_messages() -> None
 def test_report_timeline_ends_with_each_validator_in_its_final_term() -> None:
     crash = raft.scenario('kind = "crash"; node = "primary"; at = "2s"; for = "1s"')
     names, recorder = ("v0", "v1", "v2"), Recorder()
-    timeline = Timeline(names, names, declared(crash))
-    for kind in timeline.subscribes:
-        recorder.subscribe(kind, timeline.on_record)
+    committee = Committee(0, (Member(name, b"") for name in names))
+    timeline = Timeline(names, History(committee, declared(crash)))
+    timeline.listen(recorder)
     nodes = build(crash, recorder).run().end.nodes
     assert nodes["v0"].view >= 2
-    assert [timeline.views[it][-1][1] for it in names] == [nodes[it].view for it in names]
+    assert [timeline.history.views[it][-1][1] for it in names] == [nodes[it].view for it in names]
 
 
 @pytest.mark.slow

@@ -54,6 +54,43 @@ beside = "undisturbed"
 """
 """``min_height`` fails, so that the report has a failure to show."""
 
+HOLIDAY = """
+schema = 1
+name = "holiday"
+duration = "25h"
+calendar = { start = 2027-03-26, day = "24h" }
+consensus.signatures = "fast"
+validators = [
+  { id = "bsp", name = "Bangko <b>Sentral</b>", role = "central-bank", city = "karachi" },
+  { id = "v1", city = "karachi" },
+  { id = "v2", city = "dubai" },
+  { id = "v3", city = "dubai" },
+]
+observers = [{ id = "audit", city = "dubai" }]
+
+[genesis]
+include = "none"
+currencies = ["PHP"]
+parties = [{ id = "bsp", role = "central-bank" }, { id = "b", role = "bank", city = "dubai" }]
+accounts = [
+  { id = "bsp/cash", owner = "bsp", balance = ["1000000.00 PHP"] },
+  { id = "b/cash", owner = "b", balance = ["1000000.00 PHP"] },
+]
+
+[[workload]]
+kind = "transfers"
+rate = "2/m"
+start = "24h10m"
+stop = "24h25m"
+
+[[faults]]
+kind = "crash"
+node = "city:karachi"
+at = "24h15m"
+for = "5m"
+"""
+"""Real days from a Friday, with an outage on Monday from 00:15 to 00:20."""
+
 
 def scenario_text() -> str:
     """The TOML text of the shared scenario."""

@@ -21,11 +21,12 @@ def changing(tmp_path_factory: pytest.TempPathFactory) -> Observed:
 
 
 def test_timeline_views_restart_at_zero_in_each_epoch(changing: Observed) -> None:
-    leads = [(lead.epoch, lead.view, lead.node) for lead in changing.timeline.leads]
+    leads = [(lead.epoch, lead.view, lead.node) for lead in changing.timeline.history.leads]
     assert leads == [(0, 0, "v0"), (1, 0, "v0"), (1, 1, "v1"), (2, 0, "v0")]
     assert changing.validators == ("v0", "v1", "v2", "v3", "exchange-b")
     for node in changing.summary.nodes:
-        assert changing.timeline.views[node.id][-1][1:] == (node.view, node.active)
+        *_, last = changing.timeline.history.view_spans(node.id, changing.summary.virtual_time_us)
+        assert last[2:] == (node.view, node.active)
 
 
 def test_the_diagram_highlights_the_lane_of_the_current_proposer_across_epochs(

@@ -2,27 +2,37 @@
 
 from __future__ import annotations
 
-from chainsim.report.messages import BEFORE_US, BUDGET, NEAR_US, MessageLog, shown
+from collections import Counter
+
+import pytest
+
+from chainsim.report.messages import BEFORE_US, NEAR_US, MessageLog, shown
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Batch, Commit, CommitCertificate, Prepare, PrePrepare, Request
 
 VOTE = Prepare(b"chain", 0, "a", 0, 1, b"d" * 32)
 
 
-def sent(flight: int, sequence: int, at_us: int = 0, kind: str = "prepare") -> MessageMoved:
+def sent(
+    flight: int, sequence: int, at_us: int = 0, kind: str = "prepare", to: str = "b"
+) -> MessageMoved:
     message = Prepare(b"chain", 0, "a", 0, sequence, b"d" * 32)
-    return MessageMoved(at_us, "a", "sent", kind, "b", 0, sequence, 100, "", flight, message)
+    return MessageMoved(at_us, "a", "sent", kind, to, 0, sequence, 100, "", flight, message)
 
 
 def slots(log: MessageLog, count: int, each: int, step_us: int = 1000) -> None:
     """``count`` slots of ``each`` messages."""
     for number in range(count * each):
         slot = number // each + 1
-        log.on_message(sent(number + 1, slot, slot * step_us))
+        log.on_message(sent(number + 1, slot, slot * step_us, to=f"n{number % each}"))
+
+
+def drawn(log: MessageLog) -> Counter[str]:
+    return Counter(flight.type for flight in log.flights.values())
 
 
 def test_all_messages_of_a_small_run_are_drawn() -> None:
-    log = MessageLog(60, [])
+    log = MessageLog()
     slots(log, 10, 6)
     assert len(log.flights) == 60
     assert log.thinning == "All 60 messages are drawn."
@@ -30,7 +40,7 @@ def test_all_messages_of_a_small_run_are_drawn() -> None:
 
 
 def test_a_large_run_keeps_complete_slots_and_messages_near_notable_events() -> None:
-    log = MessageLog(60_000, [5_000_000], budget=600)
+    log = MessageLog([5_000_000], budget=600)
     slots(log, 10_000, 6)
     kept: dict[int, list[int]] = {}
     for number, flight in log.flights.items():
@@ -38,37 +48,52 @@ def test_a_large_run_keeps_complete_slots_and_messages_near_notable_events() -> 
     assert len(log.flights) <= 600
     near = [slot for slot, times in kept.items() if -BEFORE_US <= times[0] - 5_000_000 < NEAR_US]
     far = [slot for slot in kept if slot not in near and slot < 4_980]
-    assert len(near) > 45
-    assert len(far) > 20
-    assert all(len(kept[slot]) == 6 for slot in far)
+    assert len(near) > 20, "a tenth of that if they were sampled like the others"
+    assert len(far) >= 20
+    assert all(len(kept[slot]) == 6 for slot in kept)
+    assert all(log.contents[log.flights[slot * 6].content]["sequence"] == slot for slot in kept)
+    assert len(log.contents) == len(kept)
     assert "Sampled: " in log.thinning
     assert f"{len(log.flights):,} of 60,000 messages" in log.thinning
 
 
 def test_messages_just_after_an_unplanned_event_are_kept() -> None:
-    log = MessageLog(60_000, [], budget=600)
+    log = MessageLog(budget=60)
+    slots(log, 100, 6)
     log.moment(3_000_000)
-    before = len(log.flights)
-    log.on_message(sent(1, 2, 3_000_000))
-    log.on_message(sent(2, 2, 3_000_000 + NEAR_US))
-    assert len(log.flights) == before + 1
+    log.on_message(sent(1001, 102, 3_000_000))
+    log.on_message(sent(1002, 104, 3_000_000 + NEAR_US))
+    assert log.flights.keys() & {1001, 1002} == {1001}
 
 
-def test_messages_without_a_slot_are_sampled_by_count() -> None:
-    log = MessageLog(600_000, [], budget=600)
-    for number in range(6_000):
-        log.on_message(sent(number + 1, 0, kind="status"))
-    assert 2 <= len(log.flights) <= 6
+@pytest.mark.parametrize(
+    ("kind", "sequence", "blocks"),
+    [("status", None, 95), ("status", 1, 95), ("packet", 0, 30), ("packet", 1, 30)],
+    ids=["advancing status", "idle status", "heartbeat without a slot", "heartbeat of one slot"],
+)
+def test_background_messages_are_dropped_before_those_of_blocks(
+    kind: str, sequence: int | None, blocks: int
+) -> None:
+    log = MessageLog(budget=100)
+    for number in range(1, 2001):
+        log.on_message(sent(number, number if sequence is None else sequence, number, kind))
+        if number % 20 == 0 and number // 20 <= blocks:
+            log.on_message(sent(-number, number // 20, number))
+    assert drawn(log)["prepare"] == blocks
+    assert 0 < drawn(log)[kind] <= 100 - blocks
+    assert max(log.flights) > 1000, "the sample covers the whole run"
+    assert f"Only these types are incomplete: {kind}." in log.thinning
 
 
-def test_drawn_messages_never_exceed_the_budget() -> None:
-    log = MessageLog(BUDGET * 3, [0], budget=90)
-    slots(log, 30, 40, step_us=1)
-    assert len(log.flights) <= 90
+@pytest.mark.parametrize(("count", "each"), [(30, 40), (1, 400)])
+def test_drawn_messages_never_exceed_the_budget(count: int, each: int) -> None:
+    log = MessageLog([0], budget=90)
+    slots(log, count, each, step_us=1)
+    assert 40 <= len(log.flights) <= 90
 
 
 def test_a_flight_records_its_first_arrival_duplicates_and_loss() -> None:
-    log = MessageLog(2, [])
+    log = MessageLog()
     log.on_message(sent(7, 1, 10))
     for at_us in (30, 45):
         log.on_message(MessageMoved(at_us, "b", "delivered", "prepare", "a", 0, 1, 100, "", 7))

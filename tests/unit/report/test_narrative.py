@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.checks import CHECKS, ELECTIONS, ON_REQUEST
 from chainsim.report.narrative import narrative
-from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN, spoken, within
+from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN
 from chainsim.results.summary import (
     CheckLine,
     ClientLine,
@@ -21,6 +21,7 @@ from chainsim.results.summary import (
     NodeLine,
     RunSummary,
     Settlement,
+    Subject,
     Transactions,
 )
 from scenarios.faults import FAULTS
@@ -40,8 +41,10 @@ def check(name: str, kind: str, *, ok: bool = True, judged: bool = True) -> Chec
     return CheckLine(name=name, kind=kind, ok=ok, detail="a digest", judged=judged)
 
 
-def outcome(name: str, wanted: str, got: str) -> ExpectationLine:
-    return ExpectationLine(name=name, ok=wanted in (got, "ignore"), wanted=wanted, got=got)
+def outcome(name: Subject, wanted: str, got: str) -> ExpectationLine:
+    return ExpectationLine(
+        name=name, ok=wanted in (got, "ignore"), wanted=wanted, got=got, subject=name
+    )
 
 
 PASSED = (
@@ -78,6 +81,7 @@ QUIET = RunSummary(
         member("exchange-b"),
     ),
     clients=(ClientLine(id="exchange-a", offered=40, open=0, longest_us=240_000),),
+    figures={"longest_wait": 240_000},
 )
 STUCK = replace(
     QUIET,
@@ -95,6 +99,8 @@ STUCK = replace(
     nodes=(member("mof", "ministry", up=False), *QUIET.nodes[1:]),
     clients=(ClientLine(id="sbp.desk", offered=40, open=28, longest_us=50_000_000),),
     settlement=Settlement(market={"longest_recovery_us": 48_000_000, "unrecovered": 1}),
+    figures={"longest_wait": 50_000_000},
+    at_least=("longest_wait",),
 )
 FORKED = replace(
     QUIET,
@@ -121,18 +127,18 @@ FORKED = replace(
 
 def test_narrative_of_a_passing_run_reports_answers_waits_and_correct_money() -> None:
     assert str(narrative(QUIET)) == (
-        "In this simulation a network of 4 members kept a common ledger for 61 seconds. No "
-        "faults were injected. All 40 transactions got a final answer. Half of the answers came "
-        "within 0.2 seconds, and the longest wait was 0.2 seconds. No money was misplaced: all "
-        "holdings add up and every delivery was paid for. The speeds of machines and connections "
-        "are assumptions, and other random delays may give another result."
+        "No check failed, and the run meets its expectations. No faults were injected. All 40 "
+        "transactions got a final answer. The longest that a user waited was 240 ms. No money was "
+        "misplaced: all holdings add up and every delivery was paid for. In this simulation a "
+        "network of 4 members kept a common ledger for 61 s. The speeds of machines and "
+        "connections are assumptions, and other random delays may give another result."
     )
 
 
 def test_narrative_calls_a_run_of_processes_a_real_trial() -> None:
     story = narrative(replace(QUIET, world="processes"))
-    assert story.tried.startswith("In a real trial a network of 4 members kept a common ledger")
-    assert "assumed" not in story.assumed
+    assert story.assumed.startswith("In a real trial a network of 4 members kept a common ledger")
+    assert "assumptions" not in story.assumed
     assert "connections that were used" in story.assumed.lower()
 
 
@@ -143,31 +149,29 @@ def test_narrative_mentions_message_loss_without_injected_faults() -> None:
 
 def test_narrative_of_a_stall_names_the_cause_and_the_waiting_users() -> None:
     story = narrative(STUCK)
-    assert "the finance ministry and the central bank were down until the end" in story.tried
-    assert "12 of 40 transactions got a final answer; 28 were still waiting" in story.happened
+    assert "the finance ministry and the central bank were down from 5 s to the end" in story.tried
     assert "stood still, as too few members could work together" in story.happened
     assert story.affected == (
-        "Still waiting at the end: the central bank, for up to 50 seconds. The longest time "
-        "without service was more than 48 seconds. Out of service when it ended: "
-        "the finance ministry."
+        "12 of 40 transactions got a final answer; 28 were still waiting at the end. Still waiting "
+        "at the end: the central bank. The longest that a user waited was at least 50 s. The "
+        "longest time without service was at least 48 s. Out of service when it ended: the finance "
+        "ministry."
     )
 
 
-def test_narrative_gives_no_latency_if_nothing_became_final() -> None:
+def test_narrative_gives_a_lower_bound_if_nothing_became_final() -> None:
     nothing = Transactions(submitted=40, offered=40, open=40, final=0, failed=0, by_code={})
     story = str(narrative(replace(STUCK, transactions=nothing, finality_us=Finality())))
     assert "None of 40 transactions got a final answer; 40 were still waiting" in story
-    assert "answers came within" not in story
+    assert "waited was at least 50 s" in story
 
 
 def test_narrative_of_a_fork_calls_ownership_uncertain() -> None:
     story = narrative(FORKED)
     assert "exchange-a and exchange-b cheated all the time" in story.tried
     assert "there are two ledgers now. There is proof that exchange-a cheated." in story.happened
-    assert story.money == "So ownership is uncertain."
-    assert story.assumed.startswith(
-        "Of 4 members such a network tolerates 1 acting against its rules; here it was 2."
-    )
+    assert story.money == "Ownership is uncertain."
+    assert "tolerates 1 acting against its rules; here it was 2." in story.assumed
 
 
 @pytest.mark.parametrize(
@@ -191,13 +195,15 @@ def test_narrative_reports_a_failure_even_if_the_scenario_allows_it(
 
 def test_narrative_reports_an_expected_failure_that_did_not_occur() -> None:
     tame = replace(QUIET, exit_code=1, expectations=(outcome("safety", "violated", "holds"),))
-    assert "the expected failure did not happen" in narrative(tame).happened
+    assert "not the expected one (holds; wanted: violated)" in narrative(tame).happened
 
 
 def test_narrative_explains_an_unmet_expectation() -> None:
-    late = ExpectationLine(name="finality_p99", ok=False, wanted="at most 1s", got="2.4 s")
+    late = ExpectationLine(
+        name="finality_p99", ok=False, wanted="at most 1s", got="2.4 s", subject="finality_p99"
+    )
     story = narrative(replace(QUIET, exit_code=1, expectations=(late,)))
-    assert "All 40 transactions got a final answer." in story.happened
+    assert "All 40 transactions got a final answer." in story.affected
     assert "misses its expectations: answers took too long (2.4 s; wanted: at most 1s)" in (
         story.happened
     )
@@ -213,7 +219,9 @@ def test_narrative_claims_nothing_if_no_check_was_judged() -> None:
         expectations=(),
     )
     story = str(narrative(idle))
-    assert "No transaction was requested. Nothing could be judged" in story
+    assert story.startswith("Whether the network serves its users in time could not be judged.")
+    assert "Nothing could be judged, so the run proves nothing." in story
+    assert "No transaction was requested." in story
     assert "Whether holdings are correct could not be judged." in story
     assert "No money was misplaced" not in story
 
@@ -226,7 +234,7 @@ def test_narrative_does_not_present_ineffective_faults_as_survived() -> None:
     assert "down" not in story
     acted = replace(fault, index=2, nothing="", until_us=10_000_001)
     story = narrative(replace(QUIET, faults=(fault, acted))).tried
-    assert "the finance ministry was down for 10 seconds" in story
+    assert "the finance ministry was down from 1 us to 10 s" in story
     assert "One more was planned and had no effect" in story
 
 
@@ -235,8 +243,10 @@ def test_narrative_names_the_client_with_the_longest_wait() -> None:
         QUIET,
         finality_us=Finality(p50=120_000, p99=9_000_000, max=14_200_000),
         clients=(ClientLine(id="exchange-b", offered=9, open=0, longest_us=14_200_000),),
+        figures={"longest_wait": 14_200_000},
     )
-    assert "the longest wait was 14 seconds (by exchange-b)" in narrative(slow).affected
+    affected = narrative(slow, {"exchange-b": "Exchange B"}).affected
+    assert "waited was 14.2 s. Users who waited a second or more: Exchange B." in affected
 
 
 def test_narrative_reports_wrong_holdings_if_a_money_check_fails() -> None:
@@ -245,7 +255,7 @@ def test_narrative_reports_wrong_holdings_if_a_money_check_fails() -> None:
     )
     story = narrative(broken)
     assert "A party delivered or paid and did not get the other side." in story.happened
-    assert story.money == "So some holdings of money or securities were wrong."
+    assert story.money == "Some holdings of money or securities were wrong."
 
 
 def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None:
@@ -258,7 +268,7 @@ def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None
     )
     story = narrative(cut)
     assert story.happened.startswith("The run was interrupted")
-    assert "39 of 40 transactions got a final answer; 1 was still waiting" in story.happened
+    assert "39 of 40 transactions got a final answer; 1 was still waiting" in story.affected
     assert "expectations" not in story.happened
     assert story.money.startswith("No money was misplaced until then")
 
@@ -270,54 +280,39 @@ def test_narrative_of_an_older_summary_omits_unrecorded_figures() -> None:
         checks=(*PASSED[:3], replace(PASSED[3], ok=False)),
         clients=(),
         nodes=(),
+        figures={},
         views={"a": 0, "b": 0},
     )
     story = str(narrative(bare))
     assert "a network of 2 members" in story
-    assert "28 were still waiting at the end. The network did not serve all users in time" in story
-    assert "answers came within" not in story
+    assert "28 were still waiting at the end" in story
+    assert "The network did not serve all users in time" in story
+    assert "The longest time to a final answer was 240 ms" in story
+    assert "a user waited" not in story
+    assert "transactions_offered" not in bare.measured
+
+
+@pytest.mark.parametrize(
+    ("groups", "words"),
+    [
+        ((("mof", "a", "b"), ("sbp", "sbp.desk")), "the central bank was cut off from the others"),
+        ((("city:Cebu",),), "Cebu was cut off from the others"),
+        ((("mof",), ("sbp",), ("a",)), "connections failed between parts of the network"),
+    ],
+)
+def test_narrative_names_the_smaller_side_of_a_partition(
+    groups: tuple[tuple[str, ...], ...], words: str
+) -> None:
+    fault = FaultLine(kind="partition", nodes=(), from_us=0, groups=groups, note="it stays so")
+    tried = narrative(replace(QUIET, faults=(fault,))).tried
+    assert tried == f"Injected on purpose: {words} all the time. Note: it stays so."
 
 
 def test_every_fault_and_check_has_a_phrase_without_jargon() -> None:
-    assert FAULTS.keys() == LASTING.keys() | SUDDEN.keys() | {"partition"}
+    assert FAULTS.keys() == LASTING.keys() | SUDDEN.keys()
     by_category = {"liveness", "participation", "no-needless-view-change", "sometimes"}
     assert CHECKS.keys() | ELECTIONS.keys() | ON_REQUEST.keys() == BROKEN.keys() | by_category
     words = [*LASTING.values(), *SUDDEN.values(), *BROKEN.values(), *STALLS.values()]
-    words += [text for _, text in MISSED]
+    words += MISSED.values()
     words += [str(narrative(run)) for run in (QUIET, STUCK, FORKED)]
     assert [text for text in words if JARGON.search(text)] == []
-
-
-@pytest.mark.parametrize(
-    ("us", "words"),
-    [
-        (99_999, "less than 0.1 seconds"),
-        (100_000, "0.1 seconds"),
-        (999_999, "1 second"),
-        (9_949_999, "9.9 seconds"),
-        (9_950_000, "10 seconds"),
-        (119_499_999, "119 seconds"),
-        (119_500_000, "2 minutes"),
-        (7_200_000_000, "2 hours"),
-        (172_800_000_000, "2 days"),
-    ],
-)
-def test_spoken_durations_round_half_up_to_a_readable_unit(us: int, words: str) -> None:
-    assert spoken(us) == words
-
-
-@pytest.mark.parametrize(
-    ("us", "words"),
-    [
-        (0, "0.1 seconds"),
-        (100_001, "0.2 seconds"),
-        (9_900_001, "10 seconds"),
-        (10_000_001, "11 seconds"),
-        (120_000_000, "2 minutes"),
-        (149_000_000, "3 minutes"),
-        (7_200_000_001, "3 hours"),
-        (172_800_000_001, "3 days"),
-    ],
-)
-def test_an_upper_bound_is_never_rounded_down(us: int, words: str) -> None:
-    assert within(us) == words

@@ -17,12 +17,12 @@ from chainsim.runs.recorded import run_recorded
 from chainsim.simulation.status import Progress
 from chainsim.trace.records import Worked
 from scenarios.loader import load, load_text
-from tests.unit.report.conftest import scenario_text
+from tests.unit.report.conftest import recorded, scenario_text
 
 
 def test_collected_message_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     messages = summary["messages"]
-    assert observed.messages.sent == len(observed.messages.flights) == messages["sent"]
+    assert observed.messages.sent.total() == len(observed.messages.flights) == messages["sent"]
     by_type = {kind: sum(bins) for kind, bins in observed.workload.sent.items()}
     assert by_type == messages["by_type"]
     assert sum(observed.workload.lost.values()) == messages["dropped"]
@@ -43,9 +43,10 @@ def test_a_long_cpu_task_is_spread_over_its_time_bins() -> None:
 
 def test_collected_request_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     work = summary["transactions"]
-    assert sum(observed.workload.submitted) == work["submitted"]
-    assert sum(observed.workload.final) == work["final"] == len(observed.workload.finality)
-    assert max(took for _, took, _ in observed.workload.finality) == summary["finality_us"]["max"]
+    rows, took = observed.requests.rows, observed.requests.finalities_us
+    assert sum(observed.workload.counted(row.sent_us for row in rows)) == work["submitted"]
+    assert sum(observed.workload.counted(row.final_us for row in rows)) == work["final"]
+    assert (len(took), max(took)) == (work["final"], summary["finality_us"]["max"])
 
 
 def test_timeline_ends_at_the_final_height_and_view_of_each_validator(
@@ -53,7 +54,7 @@ def test_timeline_ends_at_the_final_height_and_view_of_each_validator(
 ) -> None:
     for node in summary["nodes"]:
         assert observed.timeline.heights[node["id"]][-1][1] == node["height"]
-        view, active = observed.timeline.views[node["id"]][-1][1:]
+        *_, (_, _, view, active) = observed.timeline.history.view_spans(node["id"], 10**9)
         assert (view, active) == (node["view"], node["active"])
 
 
@@ -63,8 +64,7 @@ def test_timeline_lists_faults_outages_view_changes_and_evidence(observed: Obser
     assert ("process", "v0", "went down") in events
     assert any(kind == "view change" and "wants view 1" in text for kind, _, text in events)
     assert any(kind == "evidence" and "against v1" in text for kind, _, text in events)
-    (outage,) = observed.timeline.outages
-    assert (outage.node, outage.from_us, outage.until_us) == ("v0", 1_000_000, 3_000_000)
+    assert [*observed.timeline.outages(10**9)] == [("v0", "down", 1_000_000, 3_000_000)]
 
 
 def test_cpu_time_by_kind_adds_up_to_busy_time(observed: Observed) -> None:
@@ -77,7 +77,7 @@ def test_cpu_time_by_kind_adds_up_to_busy_time(observed: Observed) -> None:
 def test_ledger_measures_cover_the_receipts_in_the_summary(
     observed: Observed, summary: Any
 ) -> None:
-    found = ledger.measures(observed.folder)
+    found = ledger.measures(observed.folder, observed.scenario)
     assert found is not None
     codes: dict[str, int] = {}
     for type_, code, count in found.receipts:
@@ -85,15 +85,28 @@ def test_ledger_measures_cover_the_receipts_in_the_summary(
             codes[code] = codes.get(code, 0) + count
     assert codes["OK"] >= summary["transactions"]["by_code"]["OK"]
     assert found.totals
-    assert ledger.measures(observed.folder / "nowhere") is None
+    assert ledger.measures(observed.folder / "nowhere", observed.scenario) is None
 
 
 @pytest.mark.parametrize(
     ("asset", "minor", "text"),
-    [("PKR", 152_115_000_000, "1,521,150,000.00"), ("PKR", -5, "-0.05"), ("PIB", 1234, "1,234")],
+    [
+        ("PKR", 152_115_000_000, "1,521,150,000.00 PKR"),
+        ("PKR", -5, "-0.05 PKR"),
+        ("PIB", 1234, "12.34 PKR of PIB"),
+        ("NEW", 1234, "1,234 NEW (in minor units)"),
+    ],
 )
 def test_amounts_are_formatted_without_rounding(asset: str, minor: int, text: str) -> None:
-    assert ledger.readable(asset, minor) == text
+    assert ledger.readable(minor, asset, {"PIB": "PKR"}) == text
+
+
+def test_a_series_that_a_transaction_defines_is_shown_in_major_units(tmp_path: Path) -> None:
+    scenario = load("wrong-allotment")
+    found = ledger.measures(recorded(tmp_path, scenario), scenario)
+    assert found is not None
+    assert any(type_ == "SERIES_DEFINE" for type_, _, _ in found.receipts)
+    assert [text for _, text, _ in found.totals if "minor units" in text] == []
 
 
 def test_observe_refuses_a_summary_with_a_wrong_digest(folder: Path, tmp_path: Path) -> None:

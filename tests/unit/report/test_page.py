@@ -20,6 +20,7 @@ from chainsim.report.observed import Observed, observe
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Commit
 from scenarios.loader import load_text, resolved_toml
+from scenarios.metrics import METRICS, Metric
 from tests.unit.report.conftest import recorded, scenario_text
 
 
@@ -97,6 +98,30 @@ def test_every_number_on_the_page_equals_its_summary_value(reader: Reader, summa
     assert by_type <= reader.numbers.keys()
 
 
+def test_the_page_shows_each_declared_figure_under_its_labels(
+    reader: Reader, observed: Observed
+) -> None:
+    for place, section in (("plain", "answer"), ("label", "verdict")):
+        for figure in observed.summary.shown(place):
+            assert f"{getattr(figure.metric, place)}{figure}" in reader.ids[section]
+    assert reader.numbers["figures.longest_wait"]
+    assert len(reader.numbers["settlement.market.availability_ppm"]) == 1
+    assert "_ppm" not in reader.ids["ledger"]
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_a_new_figure_needs_only_its_declaration(
+    observed: Observed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from chainsim.report.page import page
+
+    monkeypatch.setitem(METRICS, "nap", Metric("duration", "", label="nap", plain="was a nap"))
+    summary = msgspec.structs.replace(observed.summary, figures={"nap": 10**6}, at_least=("nap",))
+    numbers = Reader(page(msgspec.structs.replace(observed, summary=summary))).numbers
+    assert numbers["figures.nap"] == [("1000000", "at least 1 s")] * 2
+    assert "figures.longest_wait" not in numbers
+
+
 def test_the_page_shows_counts_without_rounding(reader: Reader, summary: Any) -> None:
     ((_, text),) = reader.numbers["messages.sent"]
     assert text.replace(",", "") == str(summary["messages"]["sent"])
@@ -116,10 +141,16 @@ def test_the_page_shows_the_verdict_of_every_check_and_expectation(
 
 def test_the_page_opens_with_a_narrative_without_jargon(reader: Reader, observed: Observed) -> None:
     opening = reader.ids["answer"]
-    assert narrative(observed.summary).happened in opening
-    for term in ("digest", "height", "view", "p50", "✗", observed.summary.digest[:8]):
+    assert f"✗ {narrative(observed.summary).happened}" in opening
+    for term in ("digest", "height", "view", "p50", observed.summary.digest[:8]):
         assert term not in opening
     assert "transactions.final" in reader.numbers
+
+
+def test_the_diagram_opens_at_the_first_fault_and_not_at_a_view_change(observed: Observed) -> None:
+    spacetime = pytest.importorskip("chainsim.report.spacetime", reason="Bokeh draws the report")
+    start, end = spacetime.diagram(observed).window
+    assert 0.45 < start < observed.summary.faults[0].from_us / 1e6 < end
 
 
 def test_the_embedded_scenario_loads_as_the_one_that_ran(
@@ -154,7 +185,7 @@ def test_html_in_a_scenario_title_is_escaped(html: str) -> None:
 
 def test_every_figure_has_an_accessible_label(reader: Reader) -> None:
     assert reader.unlabelled == []
-    for name in ("diagram", "heights", "finality", "throughput", "traffic", "cpu"):
+    for name in ("waits", "diagram", "heights", "finality", "throughput", "traffic", "cpu"):
         assert f"figure-{name}" in reader.ids
 
 
@@ -169,7 +200,7 @@ def test_a_report_page_with_the_maximum_number_of_messages_stays_below_5_mb(
     """Uses the maximum number of messages, all distinct and incompressible."""
     from chainsim.report.page import page
 
-    log = MessageLog(BUDGET, [])
+    log = MessageLog()
     for number in range(BUDGET):
         noise = sha256(b"%d" % number).digest()
         vote = Commit(b"chain", 0, "v1", number, number, noise, noise * 2)

@@ -4,47 +4,46 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import msgspec
 import pytest
+from msgspec.structs import replace
 
 from chainsim.report import slides
-from chainsim.report.plain_words import spoken, within
-from chainsim.report.service import Order, Service, service
+from chainsim.report.slides import Run, read_run
+from chainsim.results.summary import Finality
+from chainsim.text.quantities import seconds
 
 
 @pytest.fixture(scope="module")
-def run(folder: Path) -> Service:
-    return service(folder, "small")
+def run(folder: Path) -> Run:
+    return read_run(folder, "small")
 
 
-def test_slide_captions_match_the_summary(run: Service) -> None:
+def test_slide_captions_match_the_summary(run: Run) -> None:
     work, took = run.summary.transactions, run.summary.finality_us
-    assert (len(run.orders), run.answered) == (work.offered, work.final)
-    assert max(one.waited_us for one in run.orders) == took.max
+    longest_us = max(map(run.requests.wait_us, run.requests.rows))
+    assert (len(run.requests.rows), len(run.requests.waits_us)) == (work.offered, work.final)
+    assert longest_us == run.summary.figures["longest_wait"]
     answers, waits, shares = slides.charts([run])
     assert answers.sentence == f"{work.final} of {work.offered} transactions were answered."
-    assert took.max is not None
-    assert took.p50 is not None
-    assert waits.sentence == f"The longest that a user waited was {spoken(took.max)}."
-    half = within(took.p50)
-    assert shares.sentence == f"Half of the transactions were answered within {half}."
+    assert waits.sentence == f"The longest that a user waited was {seconds(longest_us)}."
+    assert shares.sentence == f"{seconds(took.p50)} was the median time to a final answer."
     labels = {text.get_text() for text in answers.figure.axes[0].get_legend().get_texts()}
     assert {"v0 was down", "v1 cheated", "answered", "requested"} <= labels
 
 
-def test_slide_captions_account_for_unanswered_transactions(run: Service) -> None:
-    orders = tuple(Order(at_us, 5_000_000, None) for at_us in range(3)) + run.orders[:1]
-    waits, shares = slides.charts([msgspec.structs.replace(run, orders=orders)])[1:]
-    assert "5 seconds, and had no answer when the run ended" in waits.sentence
-    assert shares.sentence == "Fewer than half of the transactions were answered."
-    nothing = slides.charts([msgspec.structs.replace(run, orders=())])
-    assert nothing[1].sentence == "No transaction was requested."
+def test_slide_captions_account_for_unanswered_transactions(run: Run) -> None:
+    bounds = replace(run.summary, at_least=("longest_wait", "finality_p50"))
+    waits, shares = slides.charts([run._replace(summary=bounds)])[1:]
+    assert waits.sentence.startswith("The longest that a user waited was at least ")
+    assert shares.sentence.startswith("At least ")
+    idle = replace(run.summary, figures={}, finality_us=Finality())
+    waits, shares = slides.charts([Run("", idle, replace(run.requests, rows=()))])[1:]
+    assert waits.sentence == "No waiting time was recorded."
+    assert shares.sentence == "No transaction was answered."
 
 
 @pytest.mark.slow
-def test_slides_are_saved_as_one_pdf_or_as_reproducible_images(
-    run: Service, tmp_path: Path
-) -> None:
+def test_slides_are_saved_as_one_pdf_or_as_reproducible_images(run: Run, tmp_path: Path) -> None:
     assert slides.write([run], tmp_path / "a.pdf") == [tmp_path / "a.pdf"]
     assert (tmp_path / "a.pdf").read_bytes().count(b"/Type /Page ") == 3
     for kind, start in (("png", b"\x89PNG"), ("svg", b"<?xml")):
