@@ -29,10 +29,10 @@ from chainsim.api.varying import MAX_SEED, measure_all
 from chainsim.api.workers import require_importable, workers
 from chainsim.exit_codes import Refused
 from chainsim.external import commands
+from chainsim.planning.variation import grid
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.runs.recorded import RunFailed, record
-from chainsim.runs.variation import grid
 from chainsim.trace.recorder import Level
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary

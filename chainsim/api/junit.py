@@ -14,10 +14,10 @@ from xml.etree import ElementTree
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.outcome import PROPERTY_KINDS
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
+from chainsim.planning.variation import Row
 from chainsim.results.expectations import tolerated
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.results.verdict import verdict
-from chainsim.runs.variation import Row
 from chainsim.text.foreign import harmless
 from scenarios.expect_spec import Expect
 

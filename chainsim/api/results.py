@@ -12,13 +12,13 @@ from chainsim.api.table import Table, as_html, without_math
 from chainsim.api.varying import cells
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
+from chainsim.planning.variation import Row
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, verdict
-from chainsim.runs.variation import Row
 from chainsim.terminal.layout import UNICODE
 from chainsim.text.foreign import harmless
 from scenarios.files.summary import FileSummary

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from chainsim.exit_codes import Refused
-from chainsim.runs.variation import Point, Row, measure, require_small_grid
+from chainsim.planning.variation import Point, Row, measure, require_small_grid
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 

@@ -7,9 +7,9 @@ from decimal import Decimal
 from itertools import groupby
 from typing import TYPE_CHECKING, Final
 
-from chainsim.runs.capacity import Capacity, Trial
-from chainsim.runs.steady_load import LENGTHENING, MAX_REQUESTS
-from chainsim.runs.variation import Limit
+from chainsim.planning.capacity import Capacity, Trial
+from chainsim.planning.steady_load import LENGTHENING, MAX_REQUESTS
+from chainsim.planning.variation import Limit
 from chainsim.terminal.layout import grid
 from chainsim.text.quantities import long_duration, per_second, seconds
 from scenarios.metrics import DURATION, METRICS, shown

@@ -14,7 +14,7 @@ from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
-    from chainsim.runs.trades import Kind
+    from chainsim.planning.trades import Kind
 
 TRADES: Final = re.compile(r"([0-9]{1,15})/(day|hour)")
 HOURS: Final = {"day": 24, "hour": 1}
@@ -47,8 +47,8 @@ def command(
     argument, source = _resolve(scenario, has_trades=trades is not None)
     loaded = load(argument, overrides, to_run=True)
     from chainsim.cli.costs_report import show
-    from chainsim.runs.costs import measure, measure_trades
-    from chainsim.runs.trades import Trades
+    from chainsim.planning.costs import measure, measure_trades
+    from chainsim.planning.trades import Trades
 
     if per_hour is None:
         costs = measure(loaded)

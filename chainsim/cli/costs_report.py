@@ -8,7 +8,7 @@ from typing import Final
 from rich.table import Table
 
 from chainsim.cli import output
-from chainsim.runs.costs import DAY_US, YEAR_DAYS, Costs
+from chainsim.planning.costs import DAY_US, YEAR_DAYS, Costs
 from chainsim.terminal.layout import grid, section
 from chainsim.text.quantities import byte_count, long_duration, percent, plural
 from scenarios.schema import Scenario

@@ -176,7 +176,7 @@ def seed_range(text: str) -> tuple[int, int]:
 
 def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
     """Expand ``--vary`` options into every combination of values, the last changing fastest."""
-    from chainsim.runs.variation import require_small_grid
+    from chainsim.planning.variation import require_small_grid
 
     choices: dict[str, list[str]] = {}
     for option in vary:

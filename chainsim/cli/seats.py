@@ -53,7 +53,7 @@ def command(
         sets["changed"] = changed
     reports: dict[str, Downtime] = {}
     if loaded.reliability is not None:
-        from chainsim.runs.failover import yearly_downtime
+        from chainsim.planning.failover import yearly_downtime
 
         for name, members in sets.items():
             reports[name] = yearly_downtime(loaded, members, loaded.reliability)

@@ -10,8 +10,8 @@ import msgspec
 
 from chainsim.api.varying import cells
 from chainsim.cli.capacity_answer import Answer
-from chainsim.runs.capacity import Capacity
-from chainsim.runs.variation import Row
+from chainsim.planning.capacity import Capacity
+from chainsim.planning.variation import Row
 
 
 def as_csv(rows: Sequence[Row], answer: Answer | None) -> str:

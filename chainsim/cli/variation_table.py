@@ -13,8 +13,8 @@ from typing import Final, get_args
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.runs.setting_labels import headings, labels
-from chainsim.runs.variation import Point, Row, Verdict
+from chainsim.planning.setting_labels import headings, labels
+from chainsim.planning.variation import Point, Row, Verdict
 from scenarios.metrics import METRICS
 
 VERDICTS: Final = get_args(Verdict)

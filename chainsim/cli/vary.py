@@ -21,8 +21,8 @@ from chainsim.cli.scenario_argument import load
 from chainsim.cli.variation_table import NOTE, tables
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.explore.sweep.runner import executor_for
-from chainsim.runs.capacity import Capacity, CapacitySearch
-from chainsim.runs.variation import Limit, Point, Row, Search, grid, parse_limit
+from chainsim.planning.capacity import Capacity, CapacitySearch
+from chainsim.planning.variation import Limit, Point, Row, Search, grid, parse_limit
 from scenarios.schema import Scenario
 
 RANGE: Final = ".."

@@ -13,7 +13,7 @@ from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
-    from chainsim.runs.evidence import EvidenceFile
+    from chainsim.results.evidence import EvidenceFile
     from consensus.crypto import Scheme
     from consensus.evidence import Verdict
     from consensus.types import Member
@@ -40,7 +40,7 @@ def command(evidence: Path, run: str | None, as_json: bool) -> int:
     EVIDENCE is a file in a run's evidence/ folder, or a copy of one. Exits with 0 if the proof is
     valid, with 1 if it is not, and with 2 if the file is damaged, incomplete or can't be checked.
     """
-    from chainsim.runs.evidence import read_evidence
+    from chainsim.results.evidence import read_evidence
 
     scenario = _scenario(evidence, run)
     protocol = [scenario.consensus.protocol] if scenario is not None else []
@@ -52,7 +52,7 @@ def command(evidence: Path, run: str | None, as_json: bool) -> int:
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
     """Verifies evidence, against its run if known; returns the verdict and the keys' source."""
-    from chainsim.runs.evidence import judge
+    from chainsim.results.evidence import judge
 
     scheme, key_source = _scheme(content, scenario)
     verdict = _run_mismatch(content, scenario) if scenario is not None else None

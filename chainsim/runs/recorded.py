@@ -14,6 +14,7 @@ from chainsim import __version__, wall_clock
 from chainsim.exit_codes import Interrupted
 from chainsim.export.sqlite import write_chain, write_table
 from chainsim.results import run_folder, seats
+from chainsim.results.evidence import Origin, write_evidence
 from chainsim.results.fault_lines import fault_lines
 from chainsim.results.log_table import log_lines
 from chainsim.results.outcome import outcome_of
@@ -29,7 +30,6 @@ from chainsim.results.summary import (
     to_json,
 )
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.evidence import Origin, write_evidence
 from chainsim.runs.memory import require_memory
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress

@@ -14,8 +14,8 @@ import msgspec
 
 from chainsim.explore.generate.drawing import Draw, draw_faults
 from chainsim.explore.generate.model import FaultModel, cast_of, resized
-from chainsim.runs.evidence import evidence_file, judge
-from chainsim.runs.forensics import investigate_scenario
+from chainsim.forensics import investigate_scenario
+from chainsim.results.evidence import evidence_file, judge
 from consensus.types import max_faulty, quorum_size
 from scenarios.faults import FAULTS, Fault
 from scenarios.loader import load_text

@@ -8,10 +8,10 @@ from contextlib import AbstractContextManager
 import pytest
 from msgspec.structs import replace
 
+from chainsim.forensics import investigate_scenario
+from chainsim.results.evidence import evidence_file, judge
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
-from chainsim.runs.evidence import evidence_file, judge
-from chainsim.runs.forensics import investigate_scenario
 from chainsim.runs.recorded import origin_of
 from scenarios.loader import load
 from tests.mutants.client_and_disk import one_reply

@@ -8,10 +8,10 @@ from functools import partial
 import pytest
 from msgspec.structs import replace
 
-from chainsim.runs import capacity
-from chainsim.runs.capacity import Capacity, CapacitySearch
-from chainsim.runs.steady_load import Backlog, SteadyLoad, steady_load
-from chainsim.runs.variation import Point, Row, Search, measure, parse_limit
+from chainsim.planning import capacity
+from chainsim.planning.capacity import Capacity, CapacitySearch
+from chainsim.planning.steady_load import Backlog, SteadyLoad, steady_load
+from chainsim.planning.variation import Point, Row, Search, measure, parse_limit
 from scenarios.schema import Scenario
 from tests.simulation.capacity_cases import CASES, LIMIT_US, RATE, network, p99_us, search
 
@@ -24,9 +24,9 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A coarse search with short runs; ``tests.acceptance.capacity`` has the full one."""
-    monkeypatch.setattr("chainsim.runs.variation.MAX_RUNS", 0)
-    monkeypatch.setattr("chainsim.runs.steady_load.MIN_REQUESTS", 500)
-    monkeypatch.setattr("chainsim.runs.steady_load.MIN_BLOCKS", 20)
+    monkeypatch.setattr("chainsim.planning.variation.MAX_RUNS", 0)
+    monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 500)
+    monkeypatch.setattr("chainsim.planning.steady_load.MIN_BLOCKS", 20)
     case = CASES[name]
     settings = (*case.settings, "workload[0].stop=3s")
     ends = [f"{case.capacity * share:.3g}/s" for share in (0.9, 1.1)]
@@ -108,7 +108,7 @@ def test_long_run_extends_concurrent_loads_and_outlasts_the_faults() -> None:
 @pytest.mark.slow
 def test_backlog_that_settles_slowly_is_no_overload(monkeypatch: pytest.MonkeyPatch) -> None:
     """With large blocks at 84 % load, each block is longer than the last, for many seconds."""
-    monkeypatch.setattr("chainsim.runs.steady_load.MIN_REQUESTS", 100)
+    monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 100)
     settings = ("cpu.execute=30ms", "consensus.block_max_txs=200", "consensus.protocol=qbft")
     settings += ("consensus.block_interval=100ms", "network.latency.value=50ms")
     found = search((*settings, "workload[0].stop=2s"), "27.5/s", "28/s")

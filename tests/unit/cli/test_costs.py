@@ -9,10 +9,10 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.cli.costs_report import _traffic
+from chainsim.planning.costs import DAY_US, measure, measure_trades
+from chainsim.planning.disk_use import State, peak, stored_size
+from chainsim.planning.trades import Kind, Trades
 from chainsim.runs.build import build
-from chainsim.runs.costs import DAY_US, measure, measure_trades
-from chainsim.runs.disk_use import State, peak, stored_size
-from chainsim.runs.trades import Kind, Trades
 from consensus.encoding import encode
 from nodes import wal
 from nodes.snapshots import Snapshot

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 from rich.console import Console
 
 from chainsim.cli.variation_table import COSTS, tables
+from chainsim.planning.setting_labels import headings, labels
+from chainsim.planning.variation import Search, grid, measure, parse_limit
 from chainsim.report.variation_chart import draw
 from chainsim.runs.build import build
-from chainsim.runs.setting_labels import headings, labels
-from chainsim.runs.variation import Search, grid, measure, parse_limit
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
 from scenarios.metrics import METRICS
@@ -243,7 +243,7 @@ def test_search_tries_fractions_for_probabilities_and_durations(low, high, middl
 def test_limit_reports_bottleneck_load_and_seeds_in_every_format(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("chainsim.runs.steady_load.MIN_REQUESTS", 40)
+    monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 40)
     search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 2s")
     search += ("--vary", "workload[0].rate=8/s..11/s")
     text = " ".join(chainsim(*search, "--seeds", "2").stdout.split())

@@ -6,9 +6,9 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckContext
 from chainsim.results.equivocation import Equivocations
+from chainsim.results.evidence import evidence_file
 from chainsim.results.history import History
 from chainsim.runs.build import build
-from chainsim.runs.evidence import evidence_file
 from chainsim.runs.recorded import origin_of
 from chainsim.trace.records import Proposed
 from consensus.messages import PrePrepare

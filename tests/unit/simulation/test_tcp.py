@@ -9,9 +9,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.runs.bottleneck import identify
+from chainsim.planning.bottleneck import identify
+from chainsim.planning.utilisation import Utilisation
 from chainsim.runs.build import build
-from chainsim.runs.utilisation import Utilisation
 from chainsim.selftest.bench.network import steady
 from chainsim.simulation.latency import constant
 from chainsim.simulation.settings import NetworkSettings

@@ -13,9 +13,9 @@ from typing import Final
 
 import msgspec
 
-from chainsim.runs.bottleneck import Bottleneck
-from chainsim.runs.steady_load import SteadyLoad, steady_load
-from chainsim.runs.variation import Limit, Point, Row, Search, measure
+from chainsim.planning.bottleneck import Bottleneck
+from chainsim.planning.steady_load import SteadyLoad, steady_load
+from chainsim.planning.variation import Limit, Point, Row, Search, measure
 from scenarios.schema import Scenario
 
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")

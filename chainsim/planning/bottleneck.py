@@ -13,8 +13,8 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.planning.utilisation import Use, Utilisation
 from chainsim.results.spans import NEVER_US
-from chainsim.runs.utilisation import Use, Utilisation
 from chainsim.text.quantities import per_second, percent, seconds
 from consensus.limits import BATCH_BYTES
 from consensus.types import NodeId

@@ -12,14 +12,14 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.planning.bottleneck import Bottleneck, identify
+from chainsim.planning.disk_use import NEVER_COMPACT, DiskUse, State, peak, stored_size
+from chainsim.planning.steady_load import SteadyLoad, steady_load
+from chainsim.planning.trades import Kind, Trades
+from chainsim.planning.usage import Meter, Work
+from chainsim.planning.utilisation import Utilisation
 from chainsim.results.requests import Requests
-from chainsim.runs.bottleneck import Bottleneck, identify
 from chainsim.runs.build import build
-from chainsim.runs.disk_use import NEVER_COMPACT, DiskUse, State, peak, stored_size
-from chainsim.runs.steady_load import SteadyLoad, steady_load
-from chainsim.runs.trades import Kind, Trades
-from chainsim.runs.usage import Meter, Work
-from chainsim.runs.utilisation import Utilisation
 from chainsim.trace.records import Executed
 from consensus.encoding import encode
 from consensus.types import NodeId

@@ -18,15 +18,15 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.exit_codes import Refused
+from chainsim.planning.bottleneck import Bottleneck, identify
+from chainsim.planning.steady_load import Backlog, SteadyLoad, steady_load
+from chainsim.planning.usage import Meter
+from chainsim.planning.utilisation import Utilisation
 from chainsim.results.complaints import complaints
 from chainsim.results.measured import Measured
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.summary import FaultLine
-from chainsim.runs.bottleneck import Bottleneck, identify
 from chainsim.runs.build import build
-from chainsim.runs.steady_load import Backlog, SteadyLoad, steady_load
-from chainsim.runs.usage import Meter
-from chainsim.runs.utilisation import Utilisation
 from scenarios.metrics import METRICS, comparable, shown
 from scenarios.schema import Scenario
 

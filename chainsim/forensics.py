@@ -16,10 +16,10 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.results import run_folder
+from chainsim.results.evidence import Origin
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import MisbehaviourLine, from_json
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.evidence import Origin
 from chainsim.runs.recorded import origin_of, play
 from chainsim.runs.replay import (
     CHANGED,

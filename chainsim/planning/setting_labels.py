@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from scenarios.syntax.overrides import parse_value
 
 if TYPE_CHECKING:
-    from chainsim.runs.variation import Point
+    from chainsim.planning.variation import Point
 
 
 def headings(point: Point) -> list[str]:

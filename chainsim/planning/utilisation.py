@@ -8,8 +8,8 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.planning.usage import is_withdrawn
 from chainsim.runs.build import Simulation
-from chainsim.runs.usage import is_withdrawn
 from chainsim.trace.records import MessageMoved, Worked
 from consensus.messages import Request
 from consensus.messages.common import Proposal

@@ -1,0 +1,1 @@
+"""Answers planning questions by running scenarios: variations, capacity, costs and failover."""
