@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from matplotlib.figure import Figure
 
+from chainsim.planning.setting_labels import labels
+from chainsim.planning.variation import Row
 from chainsim.report.figure_files import write
-from chainsim.runs.setting_labels import labels
-from chainsim.runs.variation import Row
 from scenarios.metrics import METRICS
 
 SIZE: Final = (8, 6)
