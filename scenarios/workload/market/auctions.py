@@ -18,7 +18,7 @@ from nodes.ledger.issuance.allotment import (
 )
 from nodes.ledger.issuance.sealed_bids import commitment_to
 from nodes.ledger.records import MAX_RATE_E4, Series
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade, transfer
 from scenarios.workload.market.servicing import service
@@ -261,3 +261,15 @@ class _Auction:
             cycle.wrong(self._sbp, [body])
         cycle.wait_for_day(self._due)
         cycle.send(self._sbp, body, affects=[lot.holder for lot in self.lots])
+
+
+FEATURES: Final = {
+    "auctions": Feature(
+        auctions,
+        "ASSET_REGISTER SERIES_DEFINE AUCTION_OPEN BID BID_COMMIT BID_REVEAL AUCTION_CLOSE "
+        "AUCTION_ALLOT AUCTION_SETTLE RATE_FIX",
+        22,
+        (*ISSUER, "a dealer"),
+        4,
+    )
+}

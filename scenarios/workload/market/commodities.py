@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.orders import freeze
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.payments import trade, transfer
@@ -68,3 +70,14 @@ def _attest(cycle: Cycle, series: Series, vault: str, units: int) -> tx.VaultAtt
     cycle.add(vault, attestation)
     cycle.wait()
     return attestation
+
+
+FEATURES: Final = {
+    "commodities": Feature(
+        commodities,
+        "PRICE_FIX VAULT_ATTEST COMMODITY_MINT COMMODITY_REDEEM",
+        14,
+        (*ISSUER, "a vault"),
+        2,
+    )
+}

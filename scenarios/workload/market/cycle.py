@@ -1,10 +1,12 @@
-"""The cursor with which a generator writes one life cycle into the plan, round by round."""
+"""The declaration of a generator, and the cursor with which it writes a life cycle into a plan."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import date
 from typing import Final
+
+import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
@@ -14,6 +16,24 @@ from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
 
 MAX_UNITS: Final = 5
 """The largest ordinary lot, in units of the denomination."""
+
+TRADERS: Final = ("two traders",)
+ISSUER: Final = (*TRADERS, "a ministry")
+"""The usual values of ``Feature.needs``."""
+
+
+class Feature(msgspec.Struct, frozen=True):
+    """A generator of one kind of market activity, such as auctions, and its prerequisites."""
+
+    draw: Callable[[Cycle], None]
+    kinds: str
+    """The transaction kinds for which it is responsible, separated by spaces."""
+    rounds: int
+    """The usual length of a life cycle; it starts early enough to finish."""
+    needs: tuple[str, ...] = ()
+    """The keys of ``features.NEEDS`` that genesis must satisfy."""
+    weight: int = 1
+    """The relative frequency among a seed's features."""
 
 
 class Cycle:

@@ -1,7 +1,8 @@
 """The registry of life-cycle generators, and the transaction kinds that each one sends.
 
-To generate a new kind of transaction, send it from a life cycle and list it under that feature. It
-then gets the variations of ``near_misses`` too. A new instrument needs an entry in ``terms.TERMS``.
+To generate a new kind of transaction, send it from a life cycle and list it in the ``FEATURES`` of
+that module. It then gets the variations of ``near_misses`` too. A new instrument needs an entry in
+``terms.TERMS``.
 """
 
 from __future__ import annotations
@@ -9,33 +10,24 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.currencies import USD
-from scenarios.workload.market import governance, offers, orders, parties, payments, queues
-from scenarios.workload.market.auctions import auctions
-from scenarios.workload.market.commodities import commodities
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market import (
+    auctions,
+    commodities,
+    governance,
+    offers,
+    orders,
+    parties,
+    payments,
+    queues,
+    servicing,
+)
+from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.participants import Participants
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, UNKNOWN, Plan
-from scenarios.workload.market.servicing import buybacks, servicing
-
-
-class Feature(msgspec.Struct, frozen=True):
-    """A generator of one kind of market activity, such as auctions, and its prerequisites."""
-
-    draw: Callable[[Cycle], None]
-    kinds: str
-    """The transaction kinds for which it is responsible, separated by spaces."""
-    rounds: int
-    """The usual length of a life cycle; it starts early enough to finish."""
-    needs: tuple[str, ...] = ()
-    """The keys of ``NEEDS`` that genesis must satisfy."""
-    weight: int = 1
-    """The relative frequency among a seed's features."""
-
 
 NEEDS: Final[dict[str, Callable[[Participants], object]]] = {
     "two traders": lambda p: len(p.traders) > 1,
@@ -52,64 +44,18 @@ NEEDS: Final[dict[str, Callable[[Participants], object]]] = {
 }
 """Conditions on genesis. Traders, dealers, custodians and the ministry must have an account."""
 
-_TRADERS: Final = ("two traders",)
-_ISSUER: Final = (*_TRADERS, "a ministry")
-
 FEATURES: Final[dict[str, Feature]] = {
-    "holidays": Feature(governance.holidays, "HOLIDAYS_ADD", 12),
-    "pauses": Feature(orders.pauses, "PAUSE UNPAUSE", 4),
-    "payments": Feature(payments.payments, "CASH_MINT CASH_BURN", 9, _TRADERS, 2),
-    "transfers": Feature(payments.transfers, "TRANSFER", 4, _TRADERS, 2),
-    "trades": Feature(
-        payments.trades, "DVP_PROPOSE DVP_ACCEPT DVP_SETTLE DVP_CANCEL", 10, _TRADERS, 4
-    ),
-    "queues": Feature(queues.queued_payments, "PAYMENT_QUEUE PAYMENT_CANCEL", 12, _TRADERS, 3),
-    "fails": Feature(queues.fails, "DVP_MATCH", 12, _TRADERS, 3),
-    "auctions": Feature(
-        auctions,
-        "ASSET_REGISTER SERIES_DEFINE AUCTION_OPEN BID BID_COMMIT BID_REVEAL AUCTION_CLOSE "
-        "AUCTION_ALLOT AUCTION_SETTLE RATE_FIX",
-        22,
-        (*_ISSUER, "a dealer"),
-        4,
-    ),
-    "servicing": Feature(servicing, "COUPON_DECLARE COUPON_PAY REDEEM", 22, _ISSUER, 4),
-    "buybacks": Feature(buybacks, "SECURITIES_CANCEL", 12, _ISSUER),
-    "subscriptions": Feature(
-        offers.subscriptions,
-        "OFFER_OPEN SUBSCRIBE OFFER_CLOSE OFFER_SETTLE",
-        20,
-        (*_ISSUER, "a client of an exchange"),
-        3,
-    ),
-    "tenders": Feature(offers.tenders, "TENDER", 18, _ISSUER, 2),
-    "tokens": Feature(offers.tokens, "MINTER_AUTHORISE MINTER_REVOKE", 8, ("a custodian",)),
-    "commodities": Feature(
-        commodities,
-        "PRICE_FIX VAULT_ATTEST COMMODITY_MINT COMMODITY_REDEEM",
-        14,
-        (*_ISSUER, "a vault"),
-        2,
-    ),
-    "freezes": Feature(orders.freezes, "FREEZE UNFREEZE FORCED_TRANSFER", 12, _TRADERS, 3),
-    "sanctions": Feature(orders.sanctions, "PARTY_BAR PARTY_READMIT", 6, _TRADERS, 2),
-    "onboarding": Feature(
-        parties.onboarding,
-        "PARTY_REGISTER ACCOUNT_OPEN CLAIM_ADD CLAIM_REVOKE",
-        12,
-        ("a custodian",),
-    ),
-    "licences": Feature(
-        parties.licences,
-        "REGULATIONS_COMMENCE LICENCE_SET GOAML_ATTEST SECP_INCORPORATE",
-        12,
-        ("a ministry", "a licensor", "a registrar"),
-    ),
-    "recoveries": Feature(parties.recoveries, "KEY_RECOVER", 6, ("a licensor",)),
-    "rotations": Feature(parties.rotations, "KEY_ROTATE", 2, ("an investor without an account",)),
-    "validators": Feature(governance.validators, "VALIDATOR_UPDATE", 1),
-    "upgrades": Feature(governance.upgrades, "RULES_UPGRADE", 2),
-    "accusations": Feature(governance.accusations, "EVIDENCE", 1),
+    "holidays": governance.FEATURES["holidays"],
+    "pauses": orders.FEATURES["pauses"],
+    **payments.FEATURES,
+    **queues.FEATURES,
+    **auctions.FEATURES,
+    **servicing.FEATURES,
+    **offers.FEATURES,
+    **commodities.FEATURES,
+    **orders.FEATURES,
+    **parties.FEATURES,
+    **governance.FEATURES,
 }
 """The features by name. Cycles are planned in this order: holidays and a pause first, as others
 avoid them."""

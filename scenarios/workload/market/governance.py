@@ -7,6 +7,7 @@ fault budget. The ``evidence`` workload sends real proofs.
 from __future__ import annotations
 
 from datetime import date, timedelta
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -16,7 +17,7 @@ from consensus.misbehaviour import Misbehaviour
 from nodes.ledger import transactions as tx
 from nodes.ledger.versions import LATEST_RULES, RULES_V2
 from scenarios.workload.evidence import EvidenceDesk
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.plan import UNKNOWN
 from scenarios.workload.transfers import Transfers
 
@@ -90,3 +91,11 @@ def accusations(cycle: Cycle) -> None:
     proof = encode(Misbehaviour("conflicting-checkpoint", accused, first, second))
     for content in (proof, proof[:-1]):
         cycle.add(plan.participants.sbp, tx.Evidence(misbehaviour=content))
+
+
+FEATURES: Final = {
+    "holidays": Feature(holidays, "HOLIDAYS_ADD", 12),
+    "validators": Feature(validators, "VALIDATOR_UPDATE", 1),
+    "upgrades": Feature(upgrades, "RULES_UPGRADE", 2),
+    "accusations": Feature(accusations, "EVIDENCE", 1),
+}

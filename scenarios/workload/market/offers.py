@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
 from scenarios.workload.market.orders import freeze, seize
 from scenarios.workload.market.participants import Lot
@@ -137,3 +139,16 @@ def tokens(cycle: Cycle) -> None:
     cycle.send(sbp, revocation)
     cycle.wrong(sbp, [revocation])
     cycle.wrong(minter.id, [minting])
+
+
+FEATURES: Final = {
+    "subscriptions": Feature(
+        subscriptions,
+        "OFFER_OPEN SUBSCRIBE OFFER_CLOSE OFFER_SETTLE",
+        20,
+        (*ISSUER, "a client of an exchange"),
+        3,
+    ),
+    "tenders": Feature(tenders, "TENDER", 18, ISSUER, 2),
+    "tokens": Feature(tokens, "MINTER_AUTHORISE MINTER_REVOKE", 8, ("a custodian",)),
+}

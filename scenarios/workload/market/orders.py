@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import MAX_PAYMENT, TRAVEL_HASH, Trade, funded_account
@@ -181,3 +183,10 @@ def pauses(cycle: Cycle) -> None:
     cycle.wait()
     cycle.wrong(sender, [tx.Unpause()], cosigner)
     plan.paused.update(range(first, cycle.round))
+
+
+FEATURES: Final = {
+    "pauses": Feature(pauses, "PAUSE UNPAUSE", 4),
+    "freezes": Feature(freezes, "FREEZE UNFREEZE FORCED_TRANSFER", 12, TRADERS, 3),
+    "sanctions": Feature(sanctions, "PARTY_BAR PARTY_READMIT", 6, TRADERS, 2),
+}

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Licence, Role
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.payments import trusted_issuer
 from scenarios.workload.market.plan import UNKNOWN
 
@@ -158,3 +158,21 @@ def rotations(cycle: Cycle) -> None:
         rotation = tx.KeyRotate(new_public_key=plan.context.keys.successor(party).public_key)
         cycle.wrong_first(party, [rotation], *plan.pick((), (plan.participants.sbp,)))
         cycle.add(party, rotation, party)
+
+
+FEATURES: Final = {
+    "onboarding": Feature(
+        onboarding,
+        "PARTY_REGISTER ACCOUNT_OPEN CLAIM_ADD CLAIM_REVOKE",
+        12,
+        ("a custodian",),
+    ),
+    "licences": Feature(
+        licences,
+        "REGULATIONS_COMMENCE LICENCE_SET GOAML_ATTEST SECP_INCORPORATE",
+        12,
+        ("a ministry", "a licensor", "a registrar"),
+    ),
+    "recoveries": Feature(recoveries, "KEY_RECOVER", 6, ("a licensor",)),
+    "rotations": Feature(rotations, "KEY_ROTATE", 2, ("an investor without an account",)),
+}

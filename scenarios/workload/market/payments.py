@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import MAX_AMOUNT, Series
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY
 
@@ -233,3 +233,10 @@ def trade(cycle: Cycle, lot: Lot) -> None:
         deal.cancel(cycle)
     deal.settle(cycle)
     cycle.wrong(deal.counterparty.id, [tx.DvpCancel(id=deal.id), tx.DvpAccept(id=deal.id)])
+
+
+FEATURES: Final = {
+    "payments": Feature(payments, "CASH_MINT CASH_BURN", 9, TRADERS, 2),
+    "transfers": Feature(transfers, "TRANSFER", 4, TRADERS, 2),
+    "trades": Feature(trades, "DVP_PROPOSE DVP_ACCEPT DVP_SETTLE DVP_CANCEL", 10, TRADERS, 4),
+}

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import MAX_PAYMENT, TRAVEL_HASH, Trade, funded_account
@@ -91,3 +92,9 @@ def _fund(cycle: Cycle, account: str, amount: int, affected: Sequence[Trader]) -
     if restriction:
         plan.add(cycle.round, restriction[1])
         cycle.wait()
+
+
+FEATURES: Final = {
+    "queues": Feature(queued_payments, "PAYMENT_QUEUE PAYMENT_CANCEL", 12, TRADERS, 3),
+    "fails": Feature(fails, "DVP_MATCH", 12, TRADERS, 3),
+}

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
+from typing import Final
 
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.schedule import redemption_day, schedule
 from nodes.ledger.records import MAX_AMOUNT, Series
-from scenarios.workload.market.cycle import Cycle
+from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.orders import freeze, seize, spend, unfreeze
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.payments import Trade, transfer
@@ -169,3 +170,9 @@ def buybacks(cycle: Cycle) -> None:
     cycle.wrong_first(participants.mof, wrong, participants.sbp)
     cycle.wait(plan.pick(0, 0, 2 * ROUNDS_PER_DAY))
     cycle.send(participants.mof, body, participants.sbp)
+
+
+FEATURES: Final = {
+    "servicing": Feature(servicing, "COUPON_DECLARE COUPON_PAY REDEEM", 22, ISSUER, 4),
+    "buybacks": Feature(buybacks, "SECURITIES_CANCEL", 12, ISSUER),
+}
