@@ -1,7 +1,8 @@
 """The ledger: a deterministic state machine for cash and securities. Start at ``execution``.
 
-``request_execution`` dispatches each transaction to a handler in one of five subjects. Each subject
-uses only those after it: ``issuance``, ``servicing``, ``settlement``, ``compliance`` and
+``request_execution`` checks ``access``, then calls the transaction's handler. Each type's body
+and handler share a module in one of five subjects, and ``transactions`` collects the bodies. Each
+subject uses only those after it: ``issuance``, ``servicing``, ``settlement``, ``compliance`` and
 ``governance``. Handlers reach the ``state`` through a ``context.TxContext``. Below them are values
-and pure functions: ``transactions``, ``records``, ``genesis`` and ``instruments``.
+and pure functions: ``bodies``, ``records``, ``genesis`` and ``instruments``.
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -9,7 +10,7 @@ import msgspec
 
 from consensus.encoding import encode
 from consensus.messages import Request
-from nodes.ledger import approvals, references
+from nodes.ledger import access, approvals, references, units
 from nodes.ledger.codes import (
     E_CHAIN,
     E_EXPIRED,
@@ -20,85 +21,36 @@ from nodes.ledger.codes import (
     OK,
     Refused,
 )
-from nodes.ledger.compliance import access, claims, licensing, minters, parties, units
+from nodes.ledger.compliance import parties
 from nodes.ledger.context import BlockScope, TxContext
-from nodes.ledger.governance import evidence, upgrade, validators
-from nodes.ledger.issuance import (
-    auction,
-    auction_outcome,
-    commodity,
-    offer_settlement,
-    offers,
-    sealed_bids,
-    series,
-)
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
-from nodes.ledger.servicing import coupons, days, holidays, redemption
-from nodes.ledger.settlement import dvp, matching, payments, queue, restraint
-from nodes.ledger.transactions import KeyRotate, RulesUpgrade, Transaction, decode, decode_under
+from nodes.ledger.transactions import (
+    BODIES,
+    Body,
+    KeyRotate,
+    RulesUpgrade,
+    Transaction,
+    decode,
+    decode_under,
+)
 
-HANDLERS: Final[dict[str, Callable[[TxContext, Any], None]]] = {
-    "PARTY_REGISTER": parties.register,
-    "KEY_ROTATE": parties.rotate_key,
-    "REGULATIONS_COMMENCE": licensing.commence_regulations,
-    "LICENCE_SET": licensing.set_licence,
-    "GOAML_ATTEST": licensing.attest_goaml,
-    "SECP_INCORPORATE": licensing.incorporate,
-    "ACCOUNT_OPEN": parties.open_account,
-    "SERIES_DEFINE": series.define_series,
-    "FX_FIX": days.fix_fx,
-    "AUCTION_OPEN": auction.open_auction,
-    "BID": auction.take_bid,
-    "AUCTION_CLOSE": auction.close,
-    "AUCTION_ALLOT": auction_outcome.allot,
-    "AUCTION_SETTLE": auction_outcome.settle,
-    "OFFER_OPEN": offers.open_offer,
-    "SUBSCRIBE": offers.subscribe,
-    "TENDER": offers.tender,
-    "OFFER_CLOSE": offers.close,
-    "OFFER_SETTLE": offer_settlement.settle,
-    "MINTER_AUTHORISE": minters.authorise,
-    "MINTER_REVOKE": minters.revoke,
-    "CASH_MINT": payments.mint_cash,
-    "CASH_BURN": payments.burn_cash,
-    "TRANSFER": payments.transfer,
-    "DVP_PROPOSE": dvp.propose,
-    "DVP_ACCEPT": dvp.accept,
-    "DVP_SETTLE": dvp.settle,
-    "DVP_CANCEL": dvp.cancel,
-    "DVP_MATCH": matching.match,
-    "PAYMENT_QUEUE": queue.enqueue,
-    "PAYMENT_CANCEL": queue.cancel,
-    "FREEZE": restraint.freeze,
-    "UNFREEZE": restraint.unfreeze,
-    "PAUSE": restraint.pause,
-    "UNPAUSE": restraint.unpause,
-    "DAY_OPEN": days.open_day,
-    "COUPON_DECLARE": coupons.declare,
-    "COUPON_PAY": coupons.pay,
-    "REDEEM": redemption.redeem,
-    "CLAIM_ADD": claims.add,
-    "CLAIM_REVOKE": claims.revoke,
-    "FORCED_TRANSFER": restraint.forced_transfer,
-    "VALIDATOR_UPDATE": validators.update,
-    "ASSET_REGISTER": series.register_asset,
-    "BID_COMMIT": sealed_bids.commit,
-    "BID_REVEAL": sealed_bids.reveal,
-    "EVIDENCE": evidence.submit,
-    "RATE_FIX": coupons.fix_rate,
-    "PRICE_FIX": days.fix_price,
-    "VAULT_ATTEST": commodity.attest,
-    "COMMODITY_MINT": commodity.mint,
-    "COMMODITY_REDEEM": commodity.redeem,
-    "KEY_RECOVER": parties.recover_key,
-    "PARTY_BAR": parties.bar,
-    "PARTY_READMIT": parties.readmit,
-    "SECURITIES_CANCEL": redemption.cancel,
-    "RULES_UPGRADE": upgrade.upgrade,
-    "HOLIDAYS_ADD": holidays.add,
-}
+
+def handler_of(body: type[Body]) -> Callable[[TxContext, Any], None]:
+    """The public function in the module of ``body`` whose parameters are ``ctx`` and that body."""
+    found = [
+        function
+        for name, function in inspect.getmembers(inspect.getmodule(body), inspect.isfunction)
+        if not name.startswith("_")
+        and list(function.__annotations__) == ["ctx", "body", "return"]
+        and function.__annotations__["body"] in (body, body.__name__)
+    ]
+    assert len(found) == 1, f"{body.__module__} needs one handler (ctx, body: {body.__name__})"
+    return found[0]
+
+
+HANDLERS: Final = {name: handler_of(body) for name, body in BODIES.items()}
 """The handler of each transaction type, called after the access check."""
 
 MALFORMED: Final = "?"

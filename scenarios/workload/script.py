@@ -70,7 +70,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 step.at,
                 step.from_,
                 step.tx,
-                Transaction(body, step.expiry_height, units).encode(),  # type: ignore[arg-type]
+                Transaction(body, step.expiry_height, units).encode(),
                 step.cosigners,
                 step.expect_code or "",
                 f"steps[{index}]",

@@ -27,7 +27,7 @@ from consensus.records import HaltedRecord
 from nodes import durable, wal
 from nodes.byzantine import BEHAVIOURS, Attacker, Twins
 from nodes.hostile_clients import ClientAttacker
-from nodes.ledger.compliance import access
+from nodes.ledger import access
 from nodes.ledger.transactions import BODIES
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from msgspec import inspect
 
-from nodes.ledger.compliance import access
+from nodes.ledger import access
 from nodes.ledger.terms import Terms
 from nodes.ledger.transactions import BODIES, Money
 from scenarios.workload.bodies import KEY_OWNERS, _core, _fields_of

@@ -19,7 +19,7 @@ from tests.properties.naive_ledger import NaiveLedger, next_day
 from tests.unit.ledger.support import BILL, GENESIS, MILLION, PIB, Desk, key, money
 
 ROOT = Path(__file__).parents[2]
-ROLES_CSV = ROOT / "scenarios" / "data" / "roles.csv"
+ROLES_CSV = ROOT / "nodes" / "ledger" / "roles.csv"
 FIRST = datetime.date(2021, 3, 3)
 BOND = replace(PIB, issue_date=datetime.date(2019, 3, 5), maturity_date=datetime.date(2022, 3, 5))
 """Coupons on 5 March (Friday) and 5 September 2021."""

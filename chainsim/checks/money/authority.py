@@ -65,7 +65,7 @@ class _Permission(NamedTuple):
 @cache
 def _permissions() -> dict[tuple[str, str], _Permission]:
     """The rows of roles.csv by (transaction type, initiator)."""
-    text = resources.files("scenarios").joinpath("data", "roles.csv").read_text(encoding="utf-8")
+    text = resources.files("nodes.ledger").joinpath("roles.csv").read_text(encoding="utf-8")
     return {
         (row["transaction"], initiator): _Permission(
             row["co_signers"],

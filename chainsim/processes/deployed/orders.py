@@ -182,7 +182,7 @@ def _encode(
     if read is None:
         raise Unusable("; ".join(wrong))
     units = stated_units(type_name, fields, rules_version) or msgspec.UNSET
-    operation = Transaction(read, units=units).encode()  # type: ignore[arg-type]
+    operation = Transaction(read, units=units).encode()
     if len(operation) > MAX_OPERATION_BYTES:
         raise Unusable(f"--body: {len(operation):,} bytes, and {MAX_OPERATION_BYTES:,} are allowed")
     return operation

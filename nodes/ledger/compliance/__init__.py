@@ -1,4 +1,4 @@
-"""Access control, parties, licences, claims, holder restrictions and the programme cap."""
+"""Parties, licences, claims, holder restrictions and the programme cap."""
 
 from consensus.module_aliases import forward_attributes
 

@@ -15,16 +15,34 @@ from __future__ import annotations
 from datetime import date
 from typing import Final
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Amount, Body, Name
 from nodes.ledger.codes import E_DATE, E_ISSUER, E_TOPIC, E_UNVERIFIED, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.records import Claim, Claims, Day, Party
 from nodes.ledger.state import DAY, Key
-from nodes.ledger.transactions import ClaimAdd, ClaimRevoke
+
+__all__ = ["ClaimAdd", "ClaimRevoke"]
 
 IDENTITY: Final = "identity"
 APPROVAL: Final = "approval"
+
+
+class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
+    """Adds a claim about a party, like a verified identity or accreditation."""
+
+    subject: Name
+    topic: Name
+    scope: Name = ""
+    """For an approval: the series to which it applies."""
+    amount: Amount | None = None
+    """For an approval: the largest transfer that it permits."""
+    expires: date | None = None
+    """The last business date on which the claim is valid; None: until it is revoked."""
+    buyer: Name | msgspec.UnsetType = msgspec.UNSET
+    """For an approval: the only permitted recipient of the transfer."""
 
 
 def add(ctx: TxContext, body: ClaimAdd) -> None:
@@ -47,6 +65,14 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
         issuer=ctx.sender.id, expires=body.expires, amount=body.amount or 0, buyer=body.buyer
     )
     ctx.put(key, Claims((*others, claim)))
+
+
+class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
+    """Revokes a claim that the sender made."""
+
+    subject: Name
+    topic: Name
+    scope: Name = ""
 
 
 def revoke(ctx: TxContext, body: ClaimRevoke) -> None:

@@ -12,6 +12,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Name
 from nodes.ledger.codes import (
     E_DUP,
     E_EDGE,
@@ -24,12 +25,8 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.governance import validators
 from nodes.ledger.records import Flag, Licence, Party
 from nodes.ledger.state import REGULATIONS
-from nodes.ledger.transactions import (
-    GoamlAttest,
-    LicenceSet,
-    RegulationsCommence,
-    SecpIncorporate,
-)
+
+__all__ = ["GoamlAttest", "LicenceSet", "RegulationsCommence", "SecpIncorporate"]
 
 EDGES: Final[dict[Licence, tuple[Licence, ...]]] = {
     "NONE": ("NOC_GRANTED",),
@@ -42,11 +39,25 @@ EDGES: Final[dict[Licence, tuple[Licence, ...]]] = {
 }
 
 
+class RegulationsCommence(Body, frozen=True, kw_only=True, tag="REGULATIONS_COMMENCE"):
+    """Puts the regulations in force, so that exchanges can apply for licences."""
+
+
 def commence_regulations(ctx: TxContext, body: RegulationsCommence) -> None:
     """REGULATIONS_COMMENCE: put the regulations in force; E_DUP if they already are."""
     if ctx.get(REGULATIONS) is not None:
         raise Refused(E_DUP, "regulations are in force already")
     ctx.put(REGULATIONS, Flag(by=(ctx.sender.id, *(party.id for party in ctx.cosigners))))
+
+
+class LicenceSet(Body, frozen=True, kw_only=True, tag="LICENCE_SET"):
+    """Sets an exchange's licence state, for example from LICENSED to SUSPENDED.
+
+    The ledger refuses a transition that the licensing rules don't allow.
+    """
+
+    party: Name
+    state: Licence
 
 
 def set_licence(ctx: TxContext, body: LicenceSet) -> None:
@@ -73,9 +84,21 @@ def set_licence(ctx: TxContext, body: LicenceSet) -> None:
         ctx.note("seat", "removal queued")
 
 
+class GoamlAttest(Body, frozen=True, kw_only=True, tag="GOAML_ATTEST"):
+    """Attests that an exchange is registered with goAML, the reporting system of the FMU."""
+
+    party: Name
+
+
 def attest_goaml(ctx: TxContext, body: GoamlAttest) -> None:
     """GOAML_ATTEST: record the goAML registration of a firm with a no-objection certificate."""
     ctx.put(("party", body.party), replace(_noc_holder(ctx, body.party), goaml=True))
+
+
+class SecpIncorporate(Body, frozen=True, kw_only=True, tag="SECP_INCORPORATE"):
+    """Records that an exchange has incorporated its subsidiary."""
+
+    party: Name
 
 
 def incorporate(ctx: TxContext, body: SecpIncorporate) -> None:

@@ -8,15 +8,28 @@ from __future__ import annotations
 
 import msgspec
 
+from nodes.ledger.bodies import Body, Money, Name
 from nodes.ledger.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.transactions import MinterAuthorise, MinterRevoke
+from nodes.ledger.versions import RULES_V2
+
+__all__ = ["MinterAuthorise", "MinterRevoke"]
 
 
 class Minter(msgspec.Struct, frozen=True, array_like=True):
     """The (token, largest supply) pairs of one authorised issuer, sorted by token."""
 
     limits: tuple[tuple[str, int], ...]
+
+
+class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
+    """Lets an exchange or dealer mint and burn a cash token, or changes its limit."""
+
+    SINCE = RULES_V2
+
+    party: Name
+    limit: Money
+    """The token, and the total supply up to which the party may mint it."""
 
 
 def authorise(ctx: TxContext, body: MinterAuthorise) -> None:
@@ -27,6 +40,15 @@ def authorise(ctx: TxContext, body: MinterAuthorise) -> None:
     if body.limit.asset not in ctx.genesis.currencies:
         raise Refused(E_TERMS, f"{body.limit.asset} is not a currency of this chain")
     _store(ctx, party.id, limits_of(ctx, party.id) | {body.limit.asset: body.limit.amount})
+
+
+class MinterRevoke(Body, frozen=True, kw_only=True, tag="MINTER_REVOKE"):
+    """Ends a party's authority over a cash token. Tokens in circulation stay valid."""
+
+    SINCE = RULES_V2
+
+    party: Name
+    currency: Name
 
 
 def revoke(ctx: TxContext, body: MinterRevoke) -> None:

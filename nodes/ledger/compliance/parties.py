@@ -5,10 +5,12 @@ PARTY_REGISTER, PARTY_BAR, PARTY_READMIT, KEY_ROTATE, KEY_RECOVER, ACCOUNT_OPEN.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Annotated, Final
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Name, NewName, PublicKey, Text
 from nodes.ledger.codes import (
     E_CUSTODY,
     E_DUP,
@@ -23,20 +25,26 @@ from nodes.ledger.codes import (
 from nodes.ledger.compliance.claims import is_verified
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.identifiers import valid_lei
-from nodes.ledger.records import Account, Party
-from nodes.ledger.transactions import (
-    AccountOpen,
-    KeyRecover,
-    KeyRotate,
-    PartyBar,
-    PartyReadmit,
-    PartyRegister,
-)
+from nodes.ledger.records import Account, Party, Role
+
+__all__ = ["AccountOpen", "KeyRecover", "KeyRotate", "PartyBar", "PartyReadmit", "PartyRegister"]
 
 CUSTODIANS: Final = ("vasp", "dealer")
 """Roles that register investors and keep their accounts."""
 SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
 """Roles that are never barred: the market runs through their accounts."""
+
+
+class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
+    """Registers a party. Custodians register investors; PVARA or SBP register all others."""
+
+    id: NewName
+    role: Role
+    public_key: PublicKey
+    lei: Text = ""
+    name: Text = ""
+    country: Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$")] = "PK"
+    verified: bool = True
 
 
 def register(ctx: TxContext, body: PartyRegister) -> None:
@@ -68,9 +76,22 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
         ctx.put(entity, body.id)
 
 
+class KeyRotate(Body, frozen=True, kw_only=True, tag="KEY_ROTATE"):
+    """Replaces the sender's key; the new key co-signs."""
+
+    new_public_key: PublicKey
+
+
 def rotate_key(ctx: TxContext, body: KeyRotate) -> None:
     """KEY_ROTATE: replace the sender's key. The old key signs and the new key co-signs."""
     _change_key(ctx, ctx.sender, body.new_public_key)
+
+
+class KeyRecover(Body, frozen=True, kw_only=True, tag="KEY_RECOVER"):
+    """Replaces a party's lost or stolen key; its custodian and PVARA sign, or two authorities."""
+
+    party: Name
+    public_key: PublicKey
 
 
 def recover_key(ctx: TxContext, body: KeyRecover) -> None:
@@ -107,6 +128,14 @@ def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
     return scope.get(("numbers", party)) or party
 
 
+class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
+    """Bars a party from the market, whatever claims others have made about it."""
+
+    party: Name
+    order: Text
+    """Opaque reference of the authority's decision."""
+
+
 def bar(ctx: TxContext, body: PartyBar) -> None:
     """PARTY_BAR: treat the party as unverified, regardless of its claims."""
     party = _known(ctx, body.party)
@@ -117,6 +146,13 @@ def bar(ctx: TxContext, body: PartyBar) -> None:
     if ctx.get(("barred", party.id)) is not None:
         raise Refused(E_DUP, f"{party.id} is barred")
     ctx.put(("barred", party.id), body.order)
+
+
+class PartyReadmit(Body, frozen=True, kw_only=True, tag="PARTY_READMIT"):
+    """Lifts a bar."""
+
+    party: Name
+    order: Text
 
 
 def readmit(ctx: TxContext, body: PartyReadmit) -> None:
@@ -133,6 +169,13 @@ def _known(ctx: TxContext, id_: str) -> Party:
     if party is None:
         raise Refused(E_UNVERIFIED, f"no party {id_}")
     return party
+
+
+class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):
+    """Opens an account for the sender or for one of its clients."""
+
+    id: NewName
+    owner: Name
 
 
 def open_account(ctx: TxContext, body: AccountOpen) -> None:

@@ -8,7 +8,7 @@ removal itself takes a VALIDATOR_UPDATE, like any change of the committee.
 from __future__ import annotations
 
 from functools import cache
-from typing import Any
+from typing import Annotated, Any
 
 import msgspec
 
@@ -16,10 +16,20 @@ from consensus.declaration import Declaration
 from consensus.evidence import public_rules, verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee
+from nodes.ledger.bodies import Body
 from nodes.ledger.codes import E_DUP, E_EVIDENCE, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.records import Configuration, Flagged
-from nodes.ledger.transactions import Evidence
+
+__all__ = ["Evidence"]
+
+
+class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
+    """Submits proof of a validator's misbehaviour: messages that it signed."""
+
+    misbehaviour: Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
+    """Encoded ``consensus.misbehaviour.Misbehaviour``."""
+    propose_removal: bool = False
 
 
 def submit(ctx: TxContext, body: Evidence) -> None:

@@ -2,9 +2,25 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
+import msgspec
+
+from nodes.ledger.bodies import Body
 from nodes.ledger.context import TxContext
 from nodes.ledger.state import RULES_VERSION
-from nodes.ledger.transactions import RulesUpgrade
+from nodes.ledger.versions import LATEST_RULES, RULES_V2
+
+__all__ = ["RulesUpgrade"]
+
+
+class RulesUpgrade(Body, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
+    """Puts a later version of the ledger's rules in force; a quorum of validators signs."""
+
+    version: Annotated[int, msgspec.Meta(ge=RULES_V2, le=LATEST_RULES)]
+
+    def rules_needed(self) -> int:
+        return self.version
 
 
 def upgrade(ctx: TxContext, body: RulesUpgrade) -> None:

@@ -11,12 +11,13 @@ the same block, that goes first.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, Literal
 
 from msgspec.structs import replace
 
 from consensus.configurations import boundary_after
 from consensus.types import Member, ScheduledChange, quorum_size
+from nodes.ledger.bodies import Body, Name, PublicKey
 from nodes.ledger.codes import (
     E_DUP,
     E_KEY,
@@ -30,7 +31,8 @@ from nodes.ledger.codes import (
 from nodes.ledger.context import TxContext
 from nodes.ledger.records import Configuration, Removals
 from nodes.ledger.state import CONFIGURATION, REMOVALS
-from nodes.ledger.transactions import Body, ValidatorUpdate
+
+__all__ = ["ValidatorUpdate"]
 
 FEWEST: Final = 4
 """A smaller committee tolerates no Byzantine member (PBFT rule 28)."""
@@ -55,6 +57,15 @@ def check_quorum(ctx: TxContext, body: Body) -> None:
     wanted = quorum_size(len(configuration(ctx).members))
     if len(signers) < wanted:
         raise Refused(E_QUORUM, f"{len(signers)} validators signed, {wanted} are needed")
+
+
+class ValidatorUpdate(Body, frozen=True, kw_only=True, tag="VALIDATOR_UPDATE"):
+    """Adds a validator (last in proposer order), removes one, or gives one a new key."""
+
+    change: Literal["add", "remove", "rotate"]
+    validator: Name
+    public_key: PublicKey | None = None
+    """The new voting key, for ``add`` and ``rotate``."""
 
 
 def update(ctx: TxContext, body: ValidatorUpdate) -> None:

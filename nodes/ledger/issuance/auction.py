@@ -12,11 +12,12 @@ Receipts contain what ``auction_report`` needs, so a report can be made from blo
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Annotated, Final
 
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Amount, Body, Name, NewName, Price, TimeUs
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import (
     E_CAP,
@@ -38,6 +39,7 @@ from nodes.ledger.instruments.registry import auction_rules, instrument_of
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.issuance.allotment import non_competitive_ceiling
 from nodes.ledger.issuance.auction_book import (
+    BidTerms,
     Quotes,
     bid_key,
     bids_of,
@@ -51,12 +53,24 @@ from nodes.ledger.issuance.auction_book import (
 )
 from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
-from nodes.ledger.records import Series
-from nodes.ledger.transactions import AuctionClose, AuctionOpen, Bid, BidReveal
+from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.versions import RULES_V2
+
+__all__ = ["AuctionClose", "AuctionOpen", "Bid"]
 
 BIDDERS_BY_PROXY: Final = ("investor", "vasp")
 """Roles for which a dealer may make a non-competitive bid; banks aren't among them."""
+
+
+class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
+    """Opens an auction that takes bids today and settles on the next business day (T+1)."""
+
+    id: NewName
+    series: Name
+    target: Amount
+    """Face value, minor units."""
+    closes_at_us: TimeUs | None = None
+    """Block time after which bids are late; None: bids are accepted until AUCTION_CLOSE."""
 
 
 def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
@@ -97,6 +111,10 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
         note(ctx, terms=msgspec.json.encode(series.terms).decode(), ex_coupons=basis.ex_coupons)
 
 
+class Bid(BidTerms, frozen=True, kw_only=True, tag="BID"):
+    """Bids for a face value. A bid without a price is non-competitive, on behalf of an investor."""
+
+
 def take_bid(ctx: TxContext, body: Bid) -> None:
     """BID: enter a dealer's competitive bid or, without price or rate, a bid for its client."""
     auction = for_bids(ctx, body.auction, sealed=False)
@@ -125,7 +143,7 @@ def check_window(ctx: TxContext, auction: Auction) -> None:
         raise Refused(E_LATE, "bids are no longer taken")
 
 
-def enter_bid(ctx: TxContext, auction: Auction, body: Bid | BidReveal) -> None:
+def enter_bid(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
     """Check a bid and put it into the book."""
     named = ("bid-reference", auction.id, ctx.sender.id, str(body.reference))
     if ctx.get(named) is not None:
@@ -156,7 +174,7 @@ def enter_bid(ctx: TxContext, auction: Auction, body: Bid | BidReveal) -> None:
         note(ctx, rate_e4=bid.rate_e4)
 
 
-def _bidder(ctx: TxContext, body: Bid | BidReveal) -> str:
+def _bidder(ctx: TxContext, body: BidTerms) -> str:
     """The bidder: the owner of both accounts, which is the dealer or its client."""
     cash = verified_account(ctx, body.cash_account)
     securities = verified_account(ctx, body.securities_account)
@@ -183,7 +201,7 @@ def _check_non_competitive(ctx: TxContext, auction: Auction, investor: str, amou
     ctx.put(key, str(int(ctx.get(key) or "0") + 1))
 
 
-def _check_price(ctx: TxContext, auction: Auction, body: Bid | BidReveal) -> None:
+def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
     series = series_of(ctx, auction)
     by_yield, quotes = auction_rules(series).by_yield, Quotes(series, auction)
     if (body.rate_e4 is not None) != auction.by_rate or (body.price_e4 is None) != auction.by_rate:
@@ -206,6 +224,16 @@ def _check_price(ctx: TxContext, auction: Auction, body: Bid | BidReveal) -> Non
 def _check_yield(series: Series, auction: Auction, yield_e4: int) -> None:
     if yield_e4 > MAX_COUPON_E4 or Quotes(series, auction).price_e4(yield_e4) <= 0:
         raise Refused(E_PRICE, "a yield is at most 100 % and gives a price above zero")
+
+
+class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
+    """Closes an auction with SBP's decision: the cut-off, and the amount that is accepted."""
+
+    auction: Name
+    cutoff_e4: Price
+    """The cut-off price, or the cut-off rate if bids are rates; in 10^-4."""
+    amount: Annotated[int, msgspec.Meta(ge=0, le=MAX_AMOUNT)]
+    """Face value accepted from competitive bids, minor units; 0 rejects all bids."""
 
 
 def close(ctx: TxContext, body: AuctionClose) -> None:

@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Amount, Body, Index, Name, Price
 from nodes.ledger.codes import E_STATE, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments import bonds
@@ -16,7 +17,6 @@ from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import Offer
 from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
 from nodes.ledger.records import Series
-from nodes.ledger.transactions import Bid, BidReveal
 
 
 def find(ctx: TxContext, id_: str) -> Auction | None:
@@ -44,7 +44,22 @@ def bids_of(ctx: TxContext, auction: Auction) -> list[BidEntry]:
     return [ctx.get(bid_key(auction, number)) for number in range(1, auction.bids + 1)]
 
 
-def is_competitive(bid: Bid | BidReveal | BidEntry) -> bool:
+class BidTerms(Body, frozen=True, kw_only=True):
+    """The fields that an open bid and a revealed one share."""
+
+    auction: Name
+    reference: Index
+    """The dealer's own bid number; (dealer, reference) identifies the bid."""
+    amount: Amount
+    cash_account: Name
+    securities_account: Name
+    price_e4: Price | None = None
+    """Clean, per 100 of face, 10^-4."""
+    rate_e4: Price | None = None
+    """In place of a price: the yield, or the coupon rate of a new sukuk, in percent, 10^-4."""
+
+
+def is_competitive(bid: BidTerms | BidEntry) -> bool:
     """Whether a bid names its price or rate."""
     return bid.price_e4 is not None or bid.rate_e4 is not None
 

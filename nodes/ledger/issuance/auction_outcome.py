@@ -5,8 +5,10 @@ from __future__ import annotations
 from decimal import Decimal, localcontext
 from fractions import Fraction
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Amount, Body, Index, Name
 from nodes.ledger.codes import E_ALLOT_MISMATCH, E_DATE, E_FUNDS, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
@@ -46,8 +48,24 @@ from nodes.ledger.market_records import Auction, BidEntry
 from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import current_fx
 from nodes.ledger.settlement.entitlement import owe_since
-from nodes.ledger.transactions import AuctionAllot, AuctionSettle
 from nodes.ledger.versions import RULES_V2
+
+__all__ = ["Allotment", "AuctionAllot", "AuctionSettle"]
+
+
+class Allotment(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Face value that a bid gets, minor units."""
+
+    dealer: Name
+    reference: Index
+    amount: Amount
+
+
+class AuctionAllot(Body, frozen=True, kw_only=True, tag="AUCTION_ALLOT"):
+    """Allots an auction as its close demands, in any order; bids that get nothing are left out."""
+
+    auction: Name
+    allotments: tuple[Allotment, ...]
 
 
 def allot(ctx: TxContext, body: AuctionAllot) -> None:
@@ -137,6 +155,14 @@ def _price(auction: Auction, series: Series, bid: BidEntry) -> Fraction | int:
     if is_competitive(bid):
         return Quotes(series, auction).price_e4(abs(worth(bid)))
     return auction.ncb_price_e4
+
+
+class AuctionSettle(Body, frozen=True, kw_only=True, tag="AUCTION_SETTLE"):
+    """Settles an auction: mints securities against cash, atomically per bid."""
+
+    TRAITS = ("meets obligations",)
+
+    auction: Name
 
 
 def settle(ctx: TxContext, body: AuctionSettle) -> None:

@@ -9,8 +9,10 @@ the day, from the programme.
 
 from __future__ import annotations
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Amount, Body, Name
 from nodes.ledger.calendar import business_days_before
 from nodes.ledger.codes import (
     E_BACKING,
@@ -32,7 +34,24 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.metals import value_cents
 from nodes.ledger.records import Attestation, Series
 from nodes.ledger.servicing.days import current_fx, current_price
-from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest
+
+__all__ = ["Bar", "CommodityMint", "CommodityRedeem", "VaultAttest"]
+
+
+class Bar(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A bar in the vault; fine weight in 0.001 ounce."""
+
+    serial: Name
+    fine_units: Amount
+    encumbered: bool = False
+    """Whether a third party has a claim on the bar; if so, the bar backs no tokens."""
+
+
+class VaultAttest(Body, frozen=True, kw_only=True, tag="VAULT_ATTEST"):
+    """Attests all bars that the vault keeps for a commodity series today."""
+
+    series: Name
+    bars: tuple[Bar, ...]
 
 
 def attest(ctx: TxContext, body: VaultAttest) -> None:
@@ -64,6 +83,16 @@ def attest(ctx: TxContext, body: VaultAttest) -> None:
     ctx.note("fine_units", weight)
 
 
+class CommodityMint(Body, frozen=True, kw_only=True, tag="COMMODITY_MINT"):
+    """Creates units of 0.001 fine ounce against attested metal."""
+
+    TRAITS = ("payment",)
+
+    series: Name
+    account: Name
+    amount: Amount
+
+
 def mint(ctx: TxContext, body: CommodityMint) -> None:
     """COMMODITY_MINT: mint against attested metal, within the supply limit and programme cap."""
     series = _commodity(ctx, body.series)
@@ -80,6 +109,16 @@ def mint(ctx: TxContext, body: CommodityMint) -> None:
     ctx.note("price_e4", price.price_e4)
     ctx.note("fx_e4", fix.rate_e4)
     reserve(ctx, cents)
+
+
+class CommodityRedeem(Body, frozen=True, kw_only=True, tag="COMMODITY_REDEEM"):
+    """Takes metal out of the vault, which co-signs."""
+
+    TRAITS = ("payment",)
+
+    series: Name
+    account: Name
+    amount: Amount
 
 
 def redeem(ctx: TxContext, body: CommodityRedeem) -> None:

@@ -10,9 +10,12 @@ An order that can't settle lapses and is refunded; its share is not given to oth
 from __future__ import annotations
 
 from itertools import islice
+from typing import Annotated
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Name
 from nodes.ledger.codes import E_DATE, E_DUP, E_FUNDS, E_LATE, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
@@ -32,7 +35,20 @@ from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import current_fx
 from nodes.ledger.settlement.entitlement import owe_since
 from nodes.ledger.settlement.offer_book import Offer, Placement
-from nodes.ledger.transactions import OfferSettle
+from nodes.ledger.versions import RULES_V2
+
+__all__ = ["OfferSettle"]
+
+
+class OfferSettle(Body, frozen=True, kw_only=True, tag="OFFER_SETTLE"):
+    """Allots and settles the orders of a closed offer, and refunds what they didn't get."""
+
+    TRAITS = ("meets obligations",)
+    SINCE = RULES_V2
+
+    offer: Name
+    limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None
+    """Maximum number of orders to settle, in order of account id; None: all remaining orders."""
 
 
 def settle(ctx: TxContext, body: OfferSettle) -> None:

@@ -9,9 +9,12 @@ from __future__ import annotations
 
 from datetime import date
 from fractions import Fraction
+from typing import Annotated
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Money, Name, NewName
 from nodes.ledger.codes import (
     E_CUSTODY,
     E_DUP,
@@ -41,7 +44,26 @@ from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.records import MAX_SUPPLY, Account, Series
 from nodes.ledger.settlement.entitlement import is_issuers
 from nodes.ledger.settlement.offer_book import Offer, Placement
-from nodes.ledger.transactions import OfferClose, OfferOpen, Subscribe, Tender
+from nodes.ledger.versions import RULES_V2
+
+__all__ = ["OfferClose", "OfferOpen", "Subscribe", "Tender"]
+
+
+class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
+    """Offers to sell a series at a fixed price, or to buy it back."""
+
+    SINCE = RULES_V2
+
+    id: NewName
+    amount: Money
+    """The series, and the largest face value that the issuer sells or buys."""
+    price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**9)]
+    """Clean, per 100 of face, 10^-4."""
+    settlement_date: date
+    """Orders are taken before this day, and settle from it on."""
+    buyback: bool = False
+    exchanges: Annotated[tuple[Name, ...], msgspec.Meta(max_length=64)] = ()
+    """The exchanges through which orders may come; empty: no restriction."""
 
 
 def open_offer(ctx: TxContext, body: OfferOpen) -> None:
@@ -79,6 +101,22 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
     ctx.put(("live-offer", offer.id), series.id)
 
 
+class _Order(Body, frozen=True, kw_only=True):
+    """An order in an offer. The owner of both accounts sends it, or their custodian."""
+
+    SINCE = RULES_V2
+
+    offer: Name
+    amount: Money
+    """The series and the face value."""
+    cash_account: Name
+    securities_account: Name
+
+
+class Subscribe(_Order, frozen=True, kw_only=True, tag="SUBSCRIBE"):
+    """Orders securities through a licensed exchange, and reserves their cost."""
+
+
 def subscribe(ctx: TxContext, body: Subscribe) -> None:
     """SUBSCRIBE: reserve the cost of an order, with interest accrued to the settlement date."""
     offer, series, cash, securities = _check_order(ctx, body, buyback=False)
@@ -92,6 +130,10 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
     reserved = cost(offer, series, face)
     check_covered(ctx, cash.id, series.currency, reserved, E_FUNDS)
     _place(ctx, offer, cash.id, Placement(face, series.currency, reserved, securities.id))
+
+
+class Tender(_Order, frozen=True, kw_only=True, tag="TENDER"):
+    """Offers securities to the issuer in a buy-back, and reserves them."""
 
 
 def tender(ctx: TxContext, body: Tender) -> None:
@@ -136,6 +178,16 @@ def _place(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> 
     ctx.move(placement.asset, placement.reserved, (account, "free"), (account, "reserved"))
     ctx.put(key, placement)
     ctx.put(("offer", offer.id), replace(offer, demand=offer.demand + placement.amount))
+
+
+class OfferClose(Body, frozen=True, kw_only=True, tag="OFFER_CLOSE"):
+    """Ends the taking of orders, which fixes the demand by which they are scaled."""
+
+    SINCE = RULES_V2
+
+    offer: Name
+    cancel: bool = False
+    """Whether all unsettled orders get nothing; a closed offer can still be cancelled."""
 
 
 def close(ctx: TxContext, body: OfferClose) -> None:

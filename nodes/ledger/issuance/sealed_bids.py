@@ -7,15 +7,20 @@ From then until AUCTION_CLOSE, dealers reveal them. A bid that isn't revealed is
 from __future__ import annotations
 
 from hashlib import sha256
+from typing import Annotated
+
+import msgspec
 
 from consensus.encoding import encode
+from nodes.ledger.bodies import Body, Digest, Index, Name
 from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.issuance.auction import check_window, enter_bid, for_bids
-from nodes.ledger.issuance.auction_book import note
+from nodes.ledger.issuance.auction_book import BidTerms, note
 from nodes.ledger.market_records import Auction
 from nodes.ledger.state import Key
-from nodes.ledger.transactions import BidCommit, BidReveal
+
+__all__ = ["BidCommit", "BidReveal"]
 
 DOMAIN = "chainsim sealed bid"
 
@@ -24,6 +29,14 @@ def commitment_to(dealer: str, body: BidReveal) -> bytes:
     """The hash that a dealer sends: SHA-256 over its name and everything that it will reveal."""
     fields = (getattr(body, name) for name in body.__struct_fields__)
     return sha256(encode((DOMAIN, dealer, *fields))).digest()
+
+
+class BidCommit(Body, frozen=True, kw_only=True, tag="BID_COMMIT"):
+    """Submits a sealed bid: the hash of its later BID_REVEAL (``sealed_bids.commitment_to``)."""
+
+    auction: Name
+    reference: Index
+    commitment: Digest
 
 
 def commit(ctx: TxContext, body: BidCommit) -> None:
@@ -35,6 +48,13 @@ def commit(ctx: TxContext, body: BidCommit) -> None:
         raise Refused(E_DUP, f"bid {body.reference} of {ctx.sender.id} exists")
     ctx.put(key, body.commitment.hex())
     note(ctx, auction=auction.id, reference=body.reference)
+
+
+class BidReveal(BidTerms, frozen=True, kw_only=True, tag="BID_REVEAL"):
+    """Reveals a sealed bid; its fields are those of BID."""
+
+    salt: Annotated[bytes, msgspec.Meta(min_length=16, max_length=32)]
+    """At least 128 secret bits, so that the bid cannot be guessed from its hash."""
 
 
 def reveal(ctx: TxContext, body: BidReveal) -> None:

@@ -3,19 +3,61 @@
 from __future__ import annotations
 
 from datetime import date
+from typing import Annotated
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Amount, Body, Money, Name, NewName, Price, Text
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import E_BACKING, E_DUP, E_TERMS, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.currencies import PKR
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.instruments.schedule import upcoming
-from nodes.ledger.records import Day, FederalAsset, Series
+from nodes.ledger.records import (
+    NO_RULES,
+    OPEN_ENDED,
+    Day,
+    FederalAsset,
+    InstrumentName,
+    Rules,
+    Series,
+)
 from nodes.ledger.state import DAY
-from nodes.ledger.transactions import AssetRegister, SeriesDefine
-from nodes.ledger.versions import RULES_V1
+from nodes.ledger.terms import Terms
+from nodes.ledger.versions import RULES_V1, RULES_V2
+
+__all__ = ["AssetRegister", "SeriesDefine"]
+
+
+class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
+    """Defines a security; its fields are those of ``records.Series``."""
+
+    id: NewName
+    instrument: InstrumentName
+    issue_date: date
+    maturity_date: date = OPEN_ENDED
+    denomination: Amount
+    issuer_account: Name
+    currency: Name = "PKR"
+    coupon_e4: Price = 0
+    isin: Text = ""
+    name: Text = ""
+    rules: Rules = NO_RULES
+    """Restrictions on holders and transfers."""
+    underlying: Name = ""
+    """For a sukuk: the registered asset that backs it exclusively."""
+    sealed: bool = False
+    """Bids are sealed: auctions first take only their hashes."""
+    metal: Name = ""
+    """For a commodity: the metal whose price PRICE_FIX sets."""
+    terms: Terms | msgspec.UnsetType = msgspec.UNSET
+    """The conventions that differ from the instrument's."""
+
+    def rules_needed(self) -> int:
+        is_new = self.terms is not msgspec.UNSET or self.instrument in ("bond", "bill")
+        return RULES_V2 if is_new else self.SINCE
 
 
 def define_series(ctx: TxContext, body: SeriesDefine) -> None:
@@ -55,6 +97,15 @@ def _first_payment(ctx: TxContext) -> date:
     if today is None:
         return ctx.genesis.first_business_day
     return next_business_day(today.date, ctx.closed)
+
+
+class AssetRegister(Body, frozen=True, kw_only=True, tag="ASSET_REGISTER"):
+    """Registers a federal asset that may back one sukuk."""
+
+    id: NewName
+    title: Annotated[str, msgspec.Meta(min_length=1, max_length=256)]
+    """Opaque reference of the title document."""
+    value: Money
 
 
 def register_asset(ctx: TxContext, body: AssetRegister) -> None:

@@ -9,10 +9,12 @@ from __future__ import annotations
 
 from datetime import date
 from itertools import islice
-from typing import Final
+from typing import Annotated, Final
 
+import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Name
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import E_DATE, E_DUP, E_FUNDS, E_LATE, E_NOT_DUE, E_TERMS, Refused
 from nodes.ledger.compliance.conditions import check_covered
@@ -24,11 +26,23 @@ from nodes.ledger.market_records import Coupon, Upcoming
 from nodes.ledger.records import Order, Series
 from nodes.ledger.settlement.entitlement import Income
 from nodes.ledger.settlement.restraint import adjust_freeze
-from nodes.ledger.terms import Fixing
-from nodes.ledger.transactions import CouponDeclare, CouponPay, RateFixing
+from nodes.ledger.terms import CouponNumber, Fixing, SignedRate
+from nodes.ledger.versions import RULES_V2
+
+__all__ = ["CouponDeclare", "CouponPay", "RateFixing"]
 
 MAX_FIXING_LEAD_DAYS: Final = 31
 """A floating coupon is fixed at most this long before its period starts."""
+
+
+class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
+    """Sets the reference rate of a floating coupon, in percent, before the series' spread."""
+
+    SINCE = RULES_V2
+
+    series: Name
+    number: CouponNumber
+    rate_e4: SignedRate
 
 
 def fix_rate(ctx: TxContext, body: RateFixing) -> None:
@@ -50,6 +64,13 @@ def fix_rate(ctx: TxContext, body: RateFixing) -> None:
     series = replace(series, terms=replace(series.terms, fixings=tuple(added)))
     ctx.put(("series", series.id), series)
     ctx.note("coupon_e4", rate_e4(series, body.number))
+
+
+class CouponDeclare(Body, frozen=True, kw_only=True, tag="COUPON_DECLARE"):
+    """Declares coupon ``number`` (from 1) of a series, and fixes what each account is due."""
+
+    series: Name
+    number: Annotated[int, msgspec.Meta(gt=0, lt=1000)]
 
 
 def declare(ctx: TxContext, body: CouponDeclare) -> None:
@@ -76,6 +97,17 @@ def declare(ctx: TxContext, body: CouponDeclare) -> None:
     ctx.note("record_date", coupon.record_date)
     ctx.note("holders", coupon.holders)
     ctx.note("total", coupon.total)
+
+
+class CouponPay(Body, frozen=True, kw_only=True, tag="COUPON_PAY"):
+    """Pays a declared coupon, to all accounts or to the next ``limit``."""
+
+    TRAITS = ("meets obligations",)
+
+    series: Name
+    number: Annotated[int, msgspec.Meta(gt=0, lt=1000)]
+    limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None
+    """Maximum number of accounts to pay, in id order; None: all remaining accounts."""
 
 
 def pay(ctx: TxContext, body: CouponPay) -> None:

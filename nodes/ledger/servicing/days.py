@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import date
+import datetime
+from typing import Annotated
 
+import msgspec
+
+from nodes.ledger.bodies import Body, NewName
 from nodes.ledger.calendar import (
     business_days_before,
     next_business_day,
@@ -13,11 +17,18 @@ from nodes.ledger.codes import E_CALENDAR, E_DATE, E_DUP, E_FX_STALE, E_LATE, E_
 from nodes.ledger.context import TxContext
 from nodes.ledger.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.records import Day, FxFix, PriceFix
+from nodes.ledger.records import MAX_RATE_E4, Day, FxFix, PriceFix
 from nodes.ledger.settlement.entitlement import close_day
 from nodes.ledger.state import DAY, latest_fx_key
-from nodes.ledger.transactions import DayOpen, FxFixing, PriceFixing
 from nodes.ledger.versions import RULES_V2
+
+__all__ = ["DayOpen", "FxFixing", "PriceFixing"]
+
+
+class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
+    """Opens the next business day; the ledger has no other source of dates."""
+
+    date: datetime.date
 
 
 def open_day(ctx: TxContext, body: DayOpen) -> None:
@@ -40,6 +51,18 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
     ctx.put(DAY, Day(wanted))
 
 
+class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
+    """Sets the exchange rate of the current business day: units of a currency per USD, 10^-4."""
+
+    date: datetime.date
+    rate_e4: Annotated[int, msgspec.Meta(gt=0, le=MAX_RATE_E4)]
+    currency: NewName | msgspec.UnsetType = msgspec.UNSET
+    """Left out: the home currency."""
+
+    def rules_needed(self) -> int:
+        return self.SINCE if self.currency is msgspec.UNSET else RULES_V2
+
+
 def fix_fx(ctx: TxContext, body: FxFixing) -> None:
     """FX_FIX: set today's exchange rate of a currency; E_DUP if it is already set."""
     currency = body.currency or ctx.genesis.currency
@@ -54,6 +77,14 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
     ctx.put(latest, fix)
 
 
+class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
+    """Sets a metal's price on the current business day: home currency per fine ounce, 10^-4."""
+
+    date: datetime.date
+    metal: NewName
+    price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**13)]
+
+
 def fix_price(ctx: TxContext, body: PriceFixing) -> None:
     """PRICE_FIX: set today's price of a metal; E_DUP if it is already set."""
     key = ("price", body.metal, _date_of_fixing(ctx, body.date))
@@ -64,7 +95,7 @@ def fix_price(ctx: TxContext, body: PriceFixing) -> None:
     ctx.put(("price", body.metal), fix)
 
 
-def _date_of_fixing(ctx: TxContext, day: date) -> str:
+def _date_of_fixing(ctx: TxContext, day: datetime.date) -> str:
     """``day`` in ISO format; E_LATE or E_DATE unless it is the current business date."""
     today = ctx.today()
     if day < today:
@@ -99,7 +130,7 @@ def current_price(ctx: TxContext, metal: str) -> PriceFix:
     return fix
 
 
-def _oldest(ctx: TxContext) -> date:
+def _oldest(ctx: TxContext) -> datetime.date:
     """The earliest date whose exchange rate or metal price is still recent enough to use."""
     days = ctx.genesis.policies.fx_max_age_business_days
     return business_days_before(ctx.today(), days, ctx.closed)

@@ -7,7 +7,11 @@ amounts and claims to coupons (``entitlement.is_cum_coupon``), and settle on the
 from __future__ import annotations
 
 from datetime import date
+from typing import Annotated
 
+import msgspec
+
+from nodes.ledger.bodies import Body
 from nodes.ledger.codes import E_DATE, E_DUP, E_LATE, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.registry import LATEST_YEAR
@@ -15,7 +19,17 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.market_records import Upcoming
 from nodes.ledger.records import Day, Holidays
 from nodes.ledger.state import DAY, HOLIDAYS
-from nodes.ledger.transactions import HolidaysAdd
+from nodes.ledger.versions import RULES_V2
+
+__all__ = ["HolidaysAdd"]
+
+
+class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
+    """Adds future bank holidays to the calendar, which then covers their years."""
+
+    SINCE = RULES_V2
+
+    dates: Annotated[tuple[date, ...], msgspec.Meta(min_length=1, max_length=1000)]
 
 
 def add(ctx: TxContext, body: HolidaysAdd) -> None:

@@ -9,7 +9,11 @@ releases its share of the programme cap.
 from __future__ import annotations
 
 from itertools import islice
+from typing import Annotated
 
+import msgspec
+
+from nodes.ledger.bodies import Body, Money, Name
 from nodes.ledger.codes import (
     E_DUP,
     E_FREE_BAL,
@@ -30,7 +34,18 @@ from nodes.ledger.settlement.dvp import deliver_proceeds, end_proposals
 from nodes.ledger.settlement.entitlement import is_issuers
 from nodes.ledger.settlement.offer_book import live_offers
 from nodes.ledger.settlement.restraint import adjust_freeze, orders_on
-from nodes.ledger.transactions import Redeem, SecuritiesCancel
+
+__all__ = ["Redeem", "SecuritiesCancel"]
+
+
+class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
+    """Redeems a series: the issuer pays the face value, and the securities are destroyed."""
+
+    TRAITS = ("meets obligations", "cancels trades")
+
+    series: Name
+    limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None
+    """Maximum number of accounts to redeem; None: all remaining accounts."""
 
 
 def redeem(ctx: TxContext, body: Redeem) -> None:
@@ -54,6 +69,14 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
         pays = redemption_day(series, ctx.closed)
         ctx.note("payment_date", pays)
         ctx.note("days_late", days_late(pays, ctx.today(), ctx.closed))
+
+
+class SecuritiesCancel(Body, frozen=True, kw_only=True, tag="SECURITIES_CANCEL"):
+    """Destroys securities that the ministry holds itself; supply and programme fall."""
+
+    account: Name
+    """The ministry's account that holds the securities."""
+    amount: Money
 
 
 def cancel(ctx: TxContext, body: SecuritiesCancel) -> None:

@@ -8,9 +8,12 @@ amount cancels the trade. If the series is redeemed first, the trade delivers th
 
 from __future__ import annotations
 
+import datetime
+
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Money, Name, NewName, TimeUs
 from nodes.ledger.codes import (
     E_AMOUNT,
     E_DATE,
@@ -39,7 +42,30 @@ from nodes.ledger.settlement import queue
 from nodes.ledger.settlement.entitlement import drop_claims, pass_on
 from nodes.ledger.settlement.offer_book import withdraw_for_order
 from nodes.ledger.state import LIVE
-from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle, Leg
+
+__all__ = ["DvpAccept", "DvpCancel", "DvpPropose", "DvpSettle", "Leg"]
+
+
+class Leg(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """One side of a DvP: ``amount`` from ``source`` to ``target`` (accounts)."""
+
+    source: Name
+    target: Name
+    amount: Money
+
+
+class DvpPropose(Body, frozen=True, kw_only=True, tag="DVP_PROPOSE"):
+    """Proposes a trade of securities against cash (DvP); the sender may be buyer or seller."""
+
+    id: NewName
+    counterparty: Name
+    delivery: Leg
+    payment: Leg
+    deadline_us: TimeUs
+    """Last block time at which the trade can settle; the first later block expires it."""
+    settlement_date: datetime.date | msgspec.UnsetType = msgspec.UNSET
+    """The earliest business day on which the trade settles; by default the day of acceptance.
+    Coupons with an earlier record date stay with the seller."""
 
 
 def propose(ctx: TxContext, body: DvpPropose) -> None:
@@ -76,6 +102,12 @@ def propose(ctx: TxContext, body: DvpPropose) -> None:
     )
 
 
+class DvpAccept(Body, frozen=True, kw_only=True, tag="DVP_ACCEPT"):
+    """The counterparty accepts, and both sides of the trade are reserved."""
+
+    id: Name
+
+
 def accept(ctx: TxContext, body: DvpAccept) -> None:
     """DVP_ACCEPT: reserve both legs; only the counterparty may send it."""
     instruction = live(ctx, body.id, ("PROPOSED",))
@@ -97,6 +129,14 @@ def reserve(ctx: TxContext, instruction: Instruction) -> None:
         check_covered(ctx, lot.source, lot.asset, lot.amount, shortfall)
         ctx.move(lot.asset, lot.amount, (lot.source, "free"), (lot.source, "reserved"))
     ctx.put(("dvp", instruction.id), replace(instruction, status="ACCEPTED"))
+
+
+class DvpSettle(Body, frozen=True, kw_only=True, tag="DVP_SETTLE"):
+    """Moves both sides of the trade at once."""
+
+    TRAITS = ("meets obligations",)
+
+    id: Name
 
 
 def settle(ctx: TxContext, body: DvpSettle) -> None:
@@ -126,6 +166,12 @@ def deliver(ctx: TxContext, instruction: Instruction) -> None:
         ctx.move(lot.asset, lot.amount, (lot.source, "reserved"), (lot.target, "free"))
     pass_on(ctx, instruction)
     ctx.put(("dvp", instruction.id), replace(instruction, status="SETTLED"))
+
+
+class DvpCancel(Body, frozen=True, kw_only=True, tag="DVP_CANCEL"):
+    """Cancels a trade before settlement and frees what was reserved; either party may send it."""
+
+    id: Name
 
 
 def cancel(ctx: TxContext, body: DvpCancel) -> None:

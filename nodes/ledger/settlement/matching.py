@@ -8,13 +8,25 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Name
 from nodes.ledger.codes import E_ROLE, Refused
 from nodes.ledger.compliance.conditions import check_inflow, check_licensed, verified_account
 from nodes.ledger.context import TxContext
 from nodes.ledger.market_records import Instruction
 from nodes.ledger.settlement import dvp, queue
 from nodes.ledger.state import DAY
-from nodes.ledger.transactions import DvpMatch
+from nodes.ledger.versions import RULES_V2
+
+__all__ = ["DvpMatch"]
+
+
+class DvpMatch(Body, frozen=True, kw_only=True, tag="DVP_MATCH"):
+    """The counterparty agrees, and nothing is reserved; the ledger settles once both can pay."""
+
+    TRAITS = ("queues",)
+    SINCE = RULES_V2
+
+    id: Name
 
 
 def match(ctx: TxContext, body: DvpMatch) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from nodes.ledger.bodies import Body, Digest, Money, Name
 from nodes.ledger.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
@@ -13,7 +14,19 @@ from nodes.ledger.compliance.conditions import (
 )
 from nodes.ledger.compliance.minters import check_authority
 from nodes.ledger.context import TxContext
-from nodes.ledger.transactions import CashBurn, CashMint, Transfer
+
+__all__ = ["CashBurn", "CashMint", "Transfer"]
+
+
+class CashMint(Body, frozen=True, kw_only=True, tag="CASH_MINT"):
+    """Creates central-bank money, or a cash token of its authorised issuer."""
+
+    TRAITS = ("payment",)
+
+    account: Name
+    amount: Money
+    physical: bool = False
+    """Paid in as notes (matters for reports of large cash transactions)."""
 
 
 def mint_cash(ctx: TxContext, body: CashMint) -> None:
@@ -24,6 +37,16 @@ def mint_cash(ctx: TxContext, body: CashMint) -> None:
     if account.custodian:
         check_inflow(ctx, account)
     ctx.mint(account.id, body.amount.asset, body.amount.amount)
+
+
+class CashBurn(Body, frozen=True, kw_only=True, tag="CASH_BURN"):
+    """Destroys central-bank money or a cash token; the account's owner co-signs."""
+
+    TRAITS = ("payment",)
+
+    account: Name
+    amount: Money
+    physical: bool = False
 
 
 def burn_cash(ctx: TxContext, body: CashBurn) -> None:
@@ -37,6 +60,18 @@ def burn_cash(ctx: TxContext, body: CashBurn) -> None:
 def _check_currency(ctx: TxContext, asset: str) -> None:
     if asset not in ctx.genesis.currencies:
         raise Refused(E_FUNDS, f"{asset} is not a currency of this chain")
+
+
+class Transfer(Body, frozen=True, kw_only=True, tag="TRANSFER"):
+    """Moves a free amount out of ``source``, which the sender must own."""
+
+    TRAITS = ("payment",)
+
+    source: Name
+    target: Name
+    amount: Money
+    travel_hash: Digest | None = None
+    """SHA-256 over salt and IVMS101 data, above the travel-rule threshold."""
 
 
 def transfer(ctx: TxContext, body: Transfer) -> None:

@@ -11,6 +11,7 @@ from typing import Final, Literal
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger.bodies import Body, Digest, Money, Name, NewName, Text, TimeUs
 from nodes.ledger.codes import (
     E_AMOUNT,
     E_CAP,
@@ -32,12 +33,30 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
 from nodes.ledger.records import Account
 from nodes.ledger.state import QUEUE
-from nodes.ledger.transactions import PaymentCancel, PaymentQueue
+from nodes.ledger.versions import RULES_V2
+
+__all__ = ["PaymentCancel", "PaymentQueue"]
 
 MAX_WAITING: Final = 10_000
 """The most payments and matched trades that wait at once; it bounds the work of a block."""
 
 MAX_WAITING_PER_PARTY: Final = 1_000
+
+
+class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
+    """Queues a payment of cash, which settles as soon as it is funded, alone or by netting."""
+
+    TRAITS = ("payment", "queues")
+    SINCE = RULES_V2
+
+    source: Name
+    target: Name
+    amount: Money
+    id: NewName | None = None
+    """By default ``SENDER#N``, for the Nth payment or trade that the sender queues or matches."""
+    deadline_us: TimeUs | None = None
+    """Last block time at which the payment can settle; None: it waits until it is cancelled."""
+    travel_hash: Digest | None = None
 
 
 def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
@@ -69,6 +88,14 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
     _describe(ctx, payment)
     if body.deadline_us is not None:
         ctx.note("deadline_us", body.deadline_us)
+
+
+class PaymentCancel(Body, frozen=True, kw_only=True, tag="PAYMENT_CANCEL"):
+    """Takes a payment of the sender out of the queue."""
+
+    SINCE = RULES_V2
+
+    id: Text
 
 
 def cancel(ctx: TxContext, body: PaymentCancel) -> None:

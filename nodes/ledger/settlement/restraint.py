@@ -8,6 +8,9 @@ is lifted or another order takes it.
 
 from __future__ import annotations
 
+import msgspec
+
+from nodes.ledger.bodies import Body, Money, Name, Text
 from nodes.ledger.codes import E_AMOUNT, E_DUP, E_NO_ORDER, E_STATE, E_UNVERIFIED, Refused
 from nodes.ledger.compliance.conditions import (
     check_denomination,
@@ -20,7 +23,32 @@ from nodes.ledger.records import Flag, Freeze, Order, Stopped
 from nodes.ledger.settlement.dvp import release_for_order
 from nodes.ledger.settlement.entitlement import move_coupons
 from nodes.ledger.state import PAUSED, STOPPED, Key
-from nodes.ledger.transactions import ForcedTransfer, FreezeOrder, Pause, UnfreezeOrder, Unpause
+
+__all__ = ["ForcedTransfer", "FreezeOrder", "Pause", "UnfreezeOrder", "Unpause"]
+
+
+class _FreezeTarget(Body, frozen=True, kw_only=True, omit_defaults=True):
+    """The target of a freeze: an amount in an account, a whole account, or a party."""
+
+    account: Name = ""
+    amount: Money | None = None
+    """The amount to freeze; None: the whole account, including later inflows."""
+    order: Text
+    """Opaque reference of the authority's order."""
+    party: Name = ""
+    """Alternative to ``account``: all present and future accounts of this party."""
+
+    def __post_init__(self) -> None:
+        if bool(self.account) == bool(self.party):
+            raise ValueError("Expected either an account or a party")
+        if self.party and self.amount is not None:
+            raise ValueError("Expected the account in which an amount is meant")
+
+
+class FreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="FREEZE"):
+    """Freezes an amount, a whole account, or all accounts of a party, by order of an authority."""
+
+    TRAITS = ("cancels trades",)
 
 
 def freeze(ctx: TxContext, body: FreezeOrder) -> None:
@@ -49,6 +77,10 @@ def _freeze_blanket(ctx: TxContext, body: FreezeOrder) -> None:
     if order in orders:
         raise Refused(E_DUP, "it is frozen under that order")
     ctx.put(key, Freeze((*orders, order)))
+
+
+class UnfreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="UNFREEZE"):
+    """Lifts a freeze that the sender ordered; a frozen amount can be freed in parts."""
 
 
 def unfreeze(ctx: TxContext, body: UnfreezeOrder) -> None:
@@ -86,6 +118,19 @@ def _lift(ctx: TxContext, body: UnfreezeOrder) -> None:
 
 def _blanket_key(body: FreezeOrder | UnfreezeOrder) -> Key:
     return ("frozen", "account", body.account) if body.account else ("frozen", "party", body.party)
+
+
+class ForcedTransfer(Body, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
+    """Moves an amount by order of an authority, without its owner, even if frozen or reserved."""
+
+    TRAITS = ("payment", "cancels trades")
+
+    source: Name
+    target: Name
+    amount: Money
+    order: Text
+    with_coupons: bool | msgspec.UnsetType = msgspec.UNSET
+    """Whether recorded but unpaid coupons on the amount also pass to the target."""
 
 
 def forced_transfer(ctx: TxContext, body: ForcedTransfer) -> None:
@@ -155,6 +200,10 @@ def adjust_freeze(ctx: TxContext, account: str, asset: str, change: Order) -> No
     ctx.put(("freeze", account, asset), Freeze(left) if left else None)
 
 
+class Pause(Body, frozen=True, kw_only=True, tag="PAUSE"):
+    """Pauses the ledger: only transactions that ``roles.csv`` allows during a pause still work."""
+
+
 def pause(ctx: TxContext, body: Pause) -> None:
     """PAUSE: from the next transaction on, types that roles.csv marks "no" are refused."""
     if ctx.get(PAUSED) is not None:
@@ -162,6 +211,10 @@ def pause(ctx: TxContext, body: Pause) -> None:
     ctx.put(PAUSED, Flag(by=(ctx.sender.id, *(party.id for party in ctx.cosigners))))
     if ctx.genesis.policies.deadlines_while_paused == "stop":
         ctx.put(STOPPED, Stopped(ctx.stopped_us, ctx.block.time_us))
+
+
+class Unpause(Body, frozen=True, kw_only=True, tag="UNPAUSE"):
+    """Ends a pause."""
 
 
 def unpause(ctx: TxContext, body: Unpause) -> None:

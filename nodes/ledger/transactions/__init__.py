@@ -1,4 +1,7 @@
-"""Transaction types: one frozen body for each, and their wire encoding.
+"""Transaction types: the registry of their bodies, and their wire encoding.
+
+Each body is declared beside its handler. The ``__all__`` of that module names only bodies and their
+parts, so code that imports from here, such as the audit, gets no rule of the ledger.
 
 ``Request.operation`` is ``Transaction(...).encode()``. The ``Request`` carries the rest of the
 envelope: chain id, sender, request number and signatures. A type that isn't in ``BODIES`` fails
@@ -10,155 +13,57 @@ Amounts are ints in minor units, or ``Money`` if the asset isn't implied. Fields
 
 # Bodies and their parts are imported from here, whichever file defines them.
 # mypy: implicit-reexport
-# ruff: noqa: F401
+# ruff: noqa: F401, F403, F405
 
 from __future__ import annotations
 
-from functools import lru_cache
-from typing import Annotated, Any, Final, TypeAlias, cast, get_args
+from functools import lru_cache, reduce
+from operator import or_
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypeAlias
 
 import msgspec
 
 from consensus.encoding import encode
-from nodes.ledger.transactions.base import Approval, Approvals, Body, Money, Name
-from nodes.ledger.transactions.governance import HolidaysAdd, RulesUpgrade
-from nodes.ledger.transactions.parties import (
-    AccountOpen,
-    ClaimAdd,
-    ClaimRevoke,
-    Evidence,
-    GoamlAttest,
-    KeyRecover,
-    KeyRotate,
-    LicenceSet,
-    PartyBar,
-    PartyReadmit,
-    PartyRegister,
-    Pause,
-    RegulationsCommence,
-    SecpIncorporate,
-    Unpause,
-    ValidatorUpdate,
-)
-from nodes.ledger.transactions.payments import (
-    CashBurn,
-    CashMint,
-    DvpAccept,
-    DvpCancel,
-    DvpMatch,
-    DvpPropose,
-    DvpSettle,
-    ForcedTransfer,
-    FreezeOrder,
-    Leg,
-    PaymentCancel,
-    PaymentQueue,
-    Transfer,
-    UnfreezeOrder,
-)
-from nodes.ledger.transactions.retail import (
-    MinterAuthorise,
-    MinterRevoke,
-    OfferClose,
-    OfferOpen,
-    OfferSettle,
-    Subscribe,
-    Tender,
-)
-from nodes.ledger.transactions.securities import (
-    Allotment,
-    AssetRegister,
-    AuctionAllot,
-    AuctionClose,
-    AuctionOpen,
-    AuctionSettle,
-    Bar,
-    Bid,
-    BidCommit,
-    BidReveal,
-    CommodityMint,
-    CommodityRedeem,
-    CouponDeclare,
-    CouponPay,
-    DayOpen,
-    FxFixing,
-    PriceFixing,
-    RateFixing,
-    Redeem,
-    SecuritiesCancel,
-    SeriesDefine,
-    VaultAttest,
-)
+from nodes.ledger.bodies import Approval, Approvals, Body, Money, Name, Trait
+from nodes.ledger.compliance.claims import *
+from nodes.ledger.compliance.licensing import *
+from nodes.ledger.compliance.minters import *
+from nodes.ledger.compliance.parties import *
+from nodes.ledger.governance.evidence import *
+from nodes.ledger.governance.upgrade import *
+from nodes.ledger.governance.validators import *
+from nodes.ledger.issuance.auction import *
+from nodes.ledger.issuance.auction_outcome import *
+from nodes.ledger.issuance.commodity import *
+from nodes.ledger.issuance.offer_settlement import *
+from nodes.ledger.issuance.offers import *
+from nodes.ledger.issuance.sealed_bids import *
+from nodes.ledger.issuance.series import *
+from nodes.ledger.servicing.coupons import *
+from nodes.ledger.servicing.days import *
+from nodes.ledger.servicing.holidays import *
+from nodes.ledger.servicing.redemption import *
+from nodes.ledger.settlement.dvp import *
+from nodes.ledger.settlement.matching import *
+from nodes.ledger.settlement.payments import *
+from nodes.ledger.settlement.queue import *
+from nodes.ledger.settlement.restraint import *
 from nodes.ledger.versions import RULES_V2
 
-AnyBody: TypeAlias = (
-    PartyRegister
-    | KeyRotate
-    | RegulationsCommence
-    | LicenceSet
-    | GoamlAttest
-    | SecpIncorporate
-    | AccountOpen
-    | SeriesDefine
-    | FxFixing
-    | AuctionOpen
-    | Bid
-    | AuctionClose
-    | AuctionAllot
-    | AuctionSettle
-    | OfferOpen
-    | Subscribe
-    | Tender
-    | OfferClose
-    | OfferSettle
-    | MinterAuthorise
-    | MinterRevoke
-    | CashMint
-    | CashBurn
-    | Transfer
-    | DvpPropose
-    | DvpAccept
-    | DvpSettle
-    | DvpCancel
-    | DvpMatch
-    | PaymentQueue
-    | PaymentCancel
-    | FreezeOrder
-    | UnfreezeOrder
-    | Pause
-    | Unpause
-    | DayOpen
-    | CouponDeclare
-    | CouponPay
-    | Redeem
-    | ClaimAdd
-    | ClaimRevoke
-    | ForcedTransfer
-    | ValidatorUpdate
-    | AssetRegister
-    | BidCommit
-    | BidReveal
-    | Evidence
-    | PriceFixing
-    | VaultAttest
-    | CommodityMint
-    | CommodityRedeem
-    | KeyRecover
-    | PartyBar
-    | PartyReadmit
-    | SecuritiesCancel
-    | RateFixing
-    | RulesUpgrade
-    | HolidaysAdd
-)
-
-BODIES: Final[dict[str, type[Body]]] = {
-    body.__struct_config__.tag: body for body in get_args(AnyBody)
+TYPES: Final[dict[type[Body], str]] = {
+    found: str(found.__struct_config__.tag)
+    for found in list(globals().values())
+    if isinstance(found, type) and issubclass(found, Body) and found is not Body
 }
+"""The type name of each body class that is imported above."""
+
+BODIES: Final = {TYPES[body]: body for body in sorted(TYPES, key=TYPES.__getitem__)}
 """The body class for each type name used in scenarios and receipts."""
 
-TYPES: Final[dict[type[Body], str]] = {body: name for name, body in BODIES.items()}
-
+if TYPE_CHECKING:
+    AnyBody: TypeAlias = Body
+else:
+    AnyBody = reduce(or_, BODIES.values())  # msgspec decodes tags only through a union
 
 Reference: TypeAlias = Annotated[str, msgspec.Meta(min_length=1, max_length=128)]
 
@@ -225,6 +130,11 @@ def type_of(operation: bytes) -> str:
     return transaction.type if transaction is not None else "?"
 
 
+def types_with(trait: Trait) -> frozenset[str]:
+    """The names of the transaction types that declare ``trait``."""
+    return frozenset(name for name, body in BODIES.items() if trait in body.TRAITS)
+
+
 def body_of(type_name: str, fields: dict[str, Any]) -> AnyBody:
     """A body from plain values (strings, ints, dates, bytes), as a scenario gives them.
 
@@ -232,4 +142,4 @@ def body_of(type_name: str, fields: dict[str, Any]) -> AnyBody:
     the field) for fields that don't fit.
     """
     given = {name: value for name, value in fields.items() if value is not msgspec.UNSET}
-    return cast(AnyBody, msgspec.convert(given, BODIES[type_name], str_keys=True))
+    return msgspec.convert(given, BODIES[type_name], str_keys=True)

@@ -13,7 +13,7 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import may_spend
 from chainsim.checks.money.step import Step
 from chainsim.simulation.swaps import swapped
-from nodes.ledger.compliance import access
+from nodes.ledger import access
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import Posting, Receipt

@@ -16,7 +16,7 @@ from consensus.encoding import encode
 from consensus.messages import Commit, signed
 from consensus.misbehaviour import Misbehaviour
 from nodes.ledger.issuance.sealed_bids import commitment_to
-from nodes.ledger.transactions import BODIES, AnyBody, body_of
+from nodes.ledger.transactions import AnyBody, body_of
 from tests.unit.ledger.support import (
     AUCTION_DAY,
     BILL,
@@ -507,7 +507,5 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "RULES_UPGRADE": (upgrade_rules,),
     "HOLIDAYS_ADD": (add_holidays,),
 }
-
-assert SAMPLES.keys() == BODIES.keys()
 
 ALL = [(type_name, make) for type_name, makers in SAMPLES.items() for make in makers]

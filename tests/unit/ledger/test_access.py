@@ -15,12 +15,9 @@ from msgspec.structs import replace
 
 import nodes.ledger
 from nodes.ledger.records import Licence, Role
-from nodes.ledger.request_execution import HANDLERS
-from nodes.ledger.transactions import BODIES
 from tests.unit.ledger.samples import ALL, Sample
 from tests.unit.ledger.support import GENESIS, Desk, party
 
-ROOT = Path(__file__).parents[3]
 SPECIFICATION = Path(nodes.ledger.__file__).with_name("roles.csv")
 
 with SPECIFICATION.open(encoding="utf-8", newline="") as file:
@@ -61,16 +58,6 @@ def set_licence(desk: Desk, party: str, licence: str) -> None:
     changed: Any = replace(desk.ledger.get("party", party), licence=licence)
     state = desk.ledger._state
     state.adopt({("party", party): changed}, state.rehashed({("party", party): changed}))
-
-
-def test_both_copies_of_roles_csv_are_identical() -> None:
-    copy = ROOT / "scenarios" / "data" / "roles.csv"
-    assert copy.read_bytes() == SPECIFICATION.read_bytes()
-
-
-def test_every_transaction_type_has_a_body_class_a_roles_csv_row_and_a_handler() -> None:
-    assert BODIES.keys() == HANDLERS.keys()
-    assert BODIES.keys() == {row["transaction"] for row in ROWS}, "no more, no less"
 
 
 @pytest.mark.parametrize(("type_name", "make"), ALL)

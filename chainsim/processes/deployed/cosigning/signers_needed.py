@@ -11,7 +11,7 @@ from collections.abc import Collection, Sequence
 from chainsim.processes.deployed.cosigning.request_text import printable
 from chainsim.processes.deployed.folder import NODE_KEY, Folder, Unusable
 from consensus.types import quorum_size
-from nodes.ledger.compliance.access import AUTHORITIES, ROWS, row_for
+from nodes.ledger.access import AUTHORITIES, ROWS, row_for
 from nodes.ledger.transactions import CashBurn, Transaction, ValidatorUpdate, decode
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, TypeAlias
+from typing import Annotated, ClassVar, Literal, TypeAlias
 
 import msgspec
 
@@ -19,7 +19,7 @@ NewName: TypeAlias = Annotated[
 """The id of an object that the transaction creates."""
 
 Text: TypeAlias = Annotated[str, msgspec.Meta(max_length=256)]
-Key: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
+PublicKey: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
 Digest: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
 Amount: TypeAlias = Annotated[int, msgspec.Meta(gt=0, le=MAX_AMOUNT)]
 """Minor units, above zero."""
@@ -29,6 +29,15 @@ Price: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
 
 Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
 TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
+
+Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels trades"]
+"""How a run's results count a transaction type. Neither the ledger nor its audit reads traits.
+
+- payment: it requests a payment, whose value date is the day of the request.
+- meets obligations: it pays coupons, redemptions, allotments or trades that already exist.
+- queues: after it, the ledger settles by itself as soon as it may.
+- cancels trades: it may cancel other parties' trades, listed as "dvp" in its receipt.
+"""
 
 
 class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -42,7 +51,7 @@ class Approval(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """One party's signature over ``approvals.approved_digest``."""
 
     party: Name
-    public_key: Key
+    public_key: PublicKey
     signature: Annotated[bytes, msgspec.Meta(max_length=64)]
 
 
@@ -57,10 +66,15 @@ class Approvals(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_unknown_fields=True):
-    """Base class of the type-specific part of a transaction."""
+    """Base class of the type-specific part of a transaction.
+
+    A body is data only, because the audit imports it. Its module lists it in ``__all__`` and has
+    its handler: the one public function ``(ctx, body)`` whose ``body`` has this class.
+    """
 
     SINCE: ClassVar[int] = RULES_V1
     """The rules version that introduces the type."""
+    TRAITS: ClassVar[tuple[Trait, ...]] = ()
 
     def rules_needed(self) -> int:
         """The first rules version that can read this body; earlier ones refuse it with E_SCHEMA.

@@ -1,0 +1,92 @@
+"""Each transaction type is declared completely, and its declaration exposes no rule to the audit.
+
+``test_audit.py`` checks that each type has an audit rule, and ``test_market.py`` a generator.
+"""
+
+from __future__ import annotations
+
+import inspect
+import pkgutil
+from importlib import import_module
+from typing import get_args
+
+import msgspec
+import pytest
+
+import nodes.ledger
+from nodes.ledger import access, transactions
+from nodes.ledger.context import TxContext
+from nodes.ledger.records import Licence, Role
+from nodes.ledger.request_execution import handler_of
+from nodes.ledger.transactions import BODIES, Body, Trait, types_with
+from tests.unit.ledger.samples import SAMPLES
+
+MODULES = [
+    import_module(found.name)
+    for found in pkgutil.walk_packages(nodes.ledger.__path__, "nodes.ledger.")
+]
+
+
+def test_every_body_class_of_the_ledger_is_registered_under_its_own_name() -> None:
+    declared = {
+        found
+        for module in MODULES
+        for _, found in inspect.getmembers(module, inspect.isclass)
+        if issubclass(found, Body) and not found.__subclasses__()
+    }
+    assert declared == set(BODIES.values()), "see __all__, and the imports of transactions"
+
+
+def test_every_transaction_type_has_a_row_in_roles_csv() -> None:
+    assert {row.transaction for row in access.ROWS} == BODIES.keys()
+
+
+def test_roles_csv_names_only_known_roles_cosigners_and_licences() -> None:
+    for row in access.ROWS:
+        assert row.initiators, row
+        assert set(row.initiators) <= {*get_args(Role), "minter", access.ANY}, row
+        assert row.co_signers in ("", *access.CO_SIGNERS), row
+        assert set(row.licence_states) <= set(get_args(Licence)), row
+
+
+def test_every_transaction_type_has_a_sample() -> None:
+    assert {name for name, samples in SAMPLES.items() if samples} == BODIES.keys()
+
+
+class Unhandled(Body, frozen=True):
+    pass
+
+
+class Ambiguous(Body, frozen=True):
+    pass
+
+
+def _helper(ctx: TxContext, body: Unhandled) -> None: ...
+def first(ctx: TxContext, body: Ambiguous) -> None: ...
+def second(ctx: TxContext, body: Ambiguous) -> None: ...
+
+
+@pytest.mark.parametrize("body", [Unhandled, Ambiguous])
+def test_body_without_exactly_one_public_handler_is_rejected(body: type[Body]) -> None:
+    with pytest.raises(AssertionError, match=f"needs one handler .*{body.__name__}"):
+        handler_of(body)
+
+
+def test_modules_with_handlers_export_only_data_types() -> None:
+    for module in {inspect.getmodule(body) for body in BODIES.values()}:
+        for name in vars(module)["__all__"]:
+            exported = getattr(transactions, name)
+            assert inspect.isclass(exported), name
+            assert issubclass(exported, msgspec.Struct), name
+            methods = {method for method, _ in inspect.getmembers(exported, inspect.isfunction)}
+            assert methods <= {"rules_needed", "__post_init__"}, name
+
+
+def test_traits_select_the_types_that_results_count() -> None:
+    assert {trait: " ".join(sorted(types_with(trait))) for trait in get_args(Trait)} == {
+        "payment": "CASH_BURN CASH_MINT COMMODITY_MINT COMMODITY_REDEEM FORCED_TRANSFER "
+        "PAYMENT_QUEUE TRANSFER",
+        "meets obligations": "AUCTION_SETTLE COUPON_PAY DVP_SETTLE OFFER_SETTLE REDEEM",
+        "queues": "DVP_MATCH PAYMENT_QUEUE",
+        "cancels trades": "FORCED_TRANSFER FREEZE REDEEM",
+    }
