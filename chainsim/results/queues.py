@@ -17,6 +17,7 @@ from nodes.ledger.receipts import (
     PAYMENT_SETTLE,
     Receipt,
 )
+from nodes.ledger.transactions import types_with
 
 _ENTRIES: Final = {"PAYMENT_QUEUE": "payments", "DVP_MATCH": "trades"}
 _EXITS: Final = {
@@ -26,7 +27,7 @@ _EXITS: Final = {
     DVP_SETTLE: ("trades", "settled"),
     DVP_EXPIRE: ("trades", "expired"),
     "DVP_CANCEL": ("trades", "cancelled"),
-    "REDEEM": ("trades", "cancelled"),
+    **dict.fromkeys(types_with("cancels trades"), ("trades", "cancelled")),
 }
 """The receipts that have a ``queued_us`` for each item that they take out of a queue."""
 

@@ -20,6 +20,7 @@ from nodes.ledger.issuance.auction_report import (
     auction_reports,
 )
 from nodes.ledger.receipts import Receipt
+from nodes.ledger.transactions import types_with
 from scenarios.data_files import data_text
 from scenarios.schema import Scenario
 from scenarios.workload.auction import Auction as AuctionWorkload
@@ -33,8 +34,7 @@ DVP_STEPS: Final[dict[str, str]] = {
     "DVP_EXPIRE": "expired",
 }
 
-CANCELLING: Final = ("REDEEM", "FREEZE", "FORCED_TRANSFER")
-"""Transaction types that may cancel other parties' trades, listed as "dvp" in the receipt."""
+CANCELLING: Final = types_with("cancels trades")
 
 COMPARED: Final = (
     "running_total_pkr_m",

@@ -12,9 +12,8 @@ from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_FUNDS
 
-PAYING: Final = frozenset(("COUPON_PAY", "REDEEM", "AUCTION_SETTLE", "OFFER_SETTLE", "DVP_SETTLE"))
-QUEUEING: Final = frozenset(("PAYMENT_QUEUE", "DVP_MATCH"))
-"""After these transactions, the ledger settles by itself as soon as it may."""
+PAYING: Final = tx.types_with("meets obligations")
+QUEUEING: Final = tx.types_with("queues")
 
 Subject = tuple[str, ...]
 

@@ -187,6 +187,7 @@ class Register:
         return replace(batch, due_us=batch.due_us - self._books.clock_us(0))
 
     _HANDLERS: ClassVar[dict[str, Callable[[Register, Receipt, Any], None]]] = {
+        **dict.fromkeys(tx.types_with("cancels trades"), _drop_trades),
         "DAY_OPEN": _open_day,
         "COUPON_PAY": _pay_holders,
         "REDEEM": _pay_holders,
@@ -203,8 +204,6 @@ class Register:
         "PAYMENT_SETTLE": _end_payment,
         "PAYMENT_EXPIRE": _end_payment,
         "PAYMENT_CANCEL": _end_payment,
-        "FREEZE": _drop_trades,
-        "FORCED_TRANSFER": _drop_trades,
     }
     """The receipt types that create or end obligations."""
 

@@ -16,19 +16,9 @@ from chainsim.results.obligations.values import Batch, ValueDate
 from chainsim.results.requests import Requests
 from consensus.types import Digest
 from nodes.ledger.references import REPEAT
+from nodes.ledger.transactions import types_with
 
-PAYMENTS: Final = frozenset(
-    (
-        "TRANSFER",
-        "PAYMENT_QUEUE",
-        "FORCED_TRANSFER",
-        "CASH_MINT",
-        "CASH_BURN",
-        "COMMODITY_MINT",
-        "COMMODITY_REDEEM",
-    )
-)
-"""The transaction types that request a payment."""
+PAYMENTS: Final = types_with("payment")
 
 
 class Payment(NamedTuple):
