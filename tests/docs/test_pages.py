@@ -44,6 +44,7 @@ SLOW = {
     "docs/guides/planning.md",
     "docs/guides/results.md",
     "docs/guides/scenarios.md",
+    "docs/guides/tutorial.md",
     "docs/guides/which-consensus.md",
 }
 """Pages whose transcripts or tables need long simulations."""
