@@ -1,4 +1,4 @@
-"""The page and the JSON Schema of the external protocol agree with the wire structs."""
+"""The pages and the JSON Schema of the external protocol agree with the wire structs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ import pytest
 from chainsim.external import wire
 
 DOCS = Path(__file__).parents[2] / "docs"
-PAGE = (DOCS / "guides/external-protocol.md").read_text(encoding="utf-8")
+GUIDE = (DOCS / "guides/external-protocol.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "reference/pipe-protocol.md").read_text(encoding="utf-8")
 
 
 def test_schema_file_is_generated_from_the_structs(request: pytest.FixtureRequest) -> None:
@@ -49,4 +50,4 @@ def test_conversation_on_the_page_decodes() -> None:
 
 
 def test_example_on_the_page_is_the_shipped_file() -> None:
-    assert (DOCS / "examples/sequencer.js").read_text(encoding="utf-8") in PAGE
+    assert (DOCS / "examples/sequencer.js").read_text(encoding="utf-8") in GUIDE
