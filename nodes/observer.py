@@ -54,6 +54,13 @@ MAX_ASSETS: Final = 64
 """Maximum number of assets whose balances are tracked."""
 MAX_STATES: Final = 128
 """Maximum number of states read from one STATE-PROOF."""
+_SENT: Final = " sent "
+
+
+def blamed(cause: str) -> NodeId:
+    """The node that a ``liar-caught`` milestone blames. The milestone is hashed into the run's
+    digest, so it can be neither reworded nor given a field for the node."""
+    return cause.partition(_SENT)[0]
 
 
 class Phase(Enum):
@@ -269,7 +276,7 @@ class Observer:
             return
         self.roster.byzantine.add(answer.sender)
         sequence = answer.slot()[1]
-        cause = f"{answer.sender} sent {why}"
+        cause = f"{answer.sender}{_SENT}{why}"
         self._out.append(Milestone("liar-caught", 0, sequence, answer.digest_bytes, cause))
         self._reject()
 

@@ -1,6 +1,6 @@
 """The checks of a run. ``CheckSuite`` feeds them the trace and collects their verdicts.
 
-To add a check, add a module here and a row to ``CHECKS``.
+To add a check, add a module here and a row to ``RANKS``.
 """
 
 from __future__ import annotations
@@ -67,6 +67,7 @@ __all__ = [
     "COVERAGE",
     "ELECTIONS",
     "ON_REQUEST",
+    "RANKS",
     "SPECIFICATION",
     "BalanceKey",
     "Check",
@@ -81,51 +82,53 @@ __all__ = [
     "checks_of",
 ]
 
-CHECKS: Final[dict[str, Callable[[CheckContext], Check]]] = {
-    "agreement": Agreement,
-    "one-prepared-digest": OnePrepared,
-    "one-signed-digest": OneSigned,
-    "validity": Validity,
-    "exactly-once": ExactlyOnce,
-    "chain-integrity": ChainIntegrity,
-    "true-votes": TrueVotes,
-    "remembered-commits": RememberedCommits,
-    "equal-state-roots": StateRoots,
-    "durability": Durability,
-    "client-history": ClientHistory,
-    "no-honest-accused": Accusations,
-    "conservation": Conservation,
-    "delivery-versus-payment": DeliveryVersusPayment,
-    "coupons": Coupons,
-    "entitlements": Entitlements,
-    "programme-cap": ProgrammeCap,
-    "restraints": Restraints,
-    "securities": Securities,
-    "authority": Authority,
-    "consent": Consent,
-    "auctions": Auctions,
-    "offers": Offers,
-    "eligibility": Eligibility,
-    "registers": Registers,
-    "no-wrongful-refusal": WrongfulRefusals,
-    "replay-from-genesis": Replayed,
-    "light-observers": LightObservers,
-    "bounded-memory": BoundedMemory,
-    "liveness": Liveness,
-    "participation": Participation,
-    "no-needless-view-change": NeedlessViewChanges,
-    "sometimes": Sometimes,
+RANKS: Final[dict[type[Check], int]] = {
+    Agreement: 1,
+    OneLeader: 8,
+    OnePrepared: 8,
+    OneSigned: 8,
+    Validity: 3,
+    ExactlyOnce: 2,
+    ChainIntegrity: 6,
+    TrueVotes: 8,
+    RememberedCommits: 8,
+    StateRoots: 1,
+    Durability: 1,
+    ClientHistory: 1,
+    Accusations: 7,
+    Conservation: 3,
+    DeliveryVersusPayment: 3,
+    Coupons: 4,
+    Entitlements: 3,
+    ProgrammeCap: 5,
+    Restraints: 5,
+    Securities: 4,
+    Authority: 5,
+    Consent: 5,
+    Auctions: 5,
+    Offers: 5,
+    Eligibility: 5,
+    Registers: 5,
+    WrongfulRefusals: 5,
+    Replayed: 5,
+    LightObservers: 6,
+    BoundedMemory: 8,
+    Liveness: 9,
+    Participation: 9,
+    NeedlessViewChanges: 9,
+    Sometimes: 9,
+    FollowsSpecification: 8,
 }
+"""All checks, in the order of the summary, with their rank by severity: 1 is the most severe.
+Of several failed checks, a report describes the first with the lowest rank."""
+
+CHECKS: Final = {check.name: check for check in RANKS if check.runs == "always"}
 """The default checks, in the order of the summary."""
-
-ELECTIONS: Final[dict[str, Callable[[CheckContext], Check]]] = {"one-leader-per-term": OneLeader}
+ELECTIONS: Final = {check.name: check for check in RANKS if check.runs == "with-elections"}
 """Further default checks of protocols that elect their leaders."""
-
-SPECIFICATION: Final = "specification"
-ON_REQUEST: Final[dict[str, Callable[[CheckContext], Check]]] = {
-    SPECIFICATION: FollowsSpecification,
-}
+ON_REQUEST: Final = {check.name: check for check in RANKS if check.runs == "on-request"}
 """Expensive checks that run only on request."""
+SPECIFICATION: Final = FollowsSpecification.name
 
 
 def checks_of(protocol: Declaration) -> tuple[str, ...]:

@@ -63,13 +63,23 @@ class CheckResult(msgspec.Struct, frozen=True):
     """Facts for the closing line of the run, such as a long outage."""
     applicable: bool = True
     """False if the property means nothing for the protocol; it is then not ``judged`` either."""
+    unseen: tuple[str, ...] = ()
+    """The events that a coverage check required and that never occurred."""
 
 
 class Check:
     """Reads the trace of one run and judges one property; one instance per run."""
 
     name: ClassVar[str]
+    phrase: ClassVar[str] = ""
+    """What a violation means, as a clause for non-technical readers. A liveness check may leave it
+    to the categories of its findings."""
     kind: ClassVar[Kind] = "safety"
+    runs: ClassVar[Literal["always", "with-elections", "on-request"]] = "always"
+    doubts_ownership: ClassVar[bool] = False
+    """Whether a violation makes it uncertain who owns what."""
+    formal: ClassVar[bool] = False
+    """Whether a money check can fail while all balances are correct."""
     needs_honest: ClassVar[bool] = True
     needs: ClassVar[str] = ""
     """The protocol internals that the check reads, such as "votes"; opaque protocols hide them."""

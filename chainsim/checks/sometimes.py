@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-import msgspec
+from msgspec.structs import replace
 
 from chainsim.checks.base import Check, CheckResult
 from chainsim.checks.context import CheckContext, RunEnd
@@ -22,8 +22,6 @@ from chainsim.trace.records import (
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.types import NodeId
 from scenarios.expect_spec import SOMETIMES
-
-NEVER_SAW: Final = "never saw"
 
 _MILESTONES: Final = {"checkpoint-stable": "checkpoint", "state-transferred": "state-transfer"}
 
@@ -95,6 +93,7 @@ class Sometimes(Check):
         self._idle: dict[str, str] = {}
         """Fault kind -> the reason why the fault had no effect."""
         self._seen: list[str] = []
+        self._unseen: tuple[str, ...] = ()
         if not names:
             self.subscribes = ()
 
@@ -114,15 +113,15 @@ class Sometimes(Check):
                 self._seen.append(name)
 
     def at_end(self, end: RunEnd) -> None:
-        for name in self.context.sometimes:
-            if name in self._missing or name in self._missing_names:
-                idle = f"{NEVER_SAW} {name}"
-                if name in self._idle:
-                    idle += f" (it did nothing: {self._idle[name]})"
-                self.fail(end.at_us, "", 0, f"{idle}: the run doesn't show what it should")
+        missing = self._missing | self._missing_names
+        self._unseen = tuple(name for name in self.context.sometimes if name in missing)
+        for name in self._unseen:
+            idle = f" (it did nothing: {self._idle[name]})" if name in self._idle else ""
+            what = f"never saw {name}{idle}: the run doesn't show what it should"
+            self.fail(end.at_us, "", 0, what)
 
     def result(self) -> CheckResult:
-        return msgspec.structs.replace(super().result(), applicable=self._is_applicable)
+        return replace(super().result(), applicable=self._is_applicable, unseen=self._unseen)
 
     def empty(self) -> str:
         if not self._is_applicable:
@@ -137,18 +136,6 @@ class Sometimes(Check):
 def hidden_events(names: Iterable[str], protocol: Declaration) -> list[str]:
     """The events among ``names`` that ``protocol`` doesn't show."""
     return [name for name in names if protocol.opaque and name in HIDDEN]
-
-
-def unseen(names: Iterable[str], result: CheckResult) -> list[str]:
-    """The events among ``names`` that the ``sometimes`` result reports as missing."""
-    findings = [finding.what for finding in result.findings]
-    return [
-        name
-        for name in names
-        if any(
-            what.startswith((f"{NEVER_SAW} {name}:", f"{NEVER_SAW} {name} (")) for what in findings
-        )
-    ]
 
 
 def _own_name(record: Record) -> str:

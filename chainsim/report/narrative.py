@@ -214,7 +214,7 @@ def _broken(summary: RunSummary) -> list[str]:
     for name in sorted(failed, key=[*BROKEN, *failed].index):
         kind = failed[name].kind
         if kind == "liveness":
-            found.setdefault(kind, _stall(failed.values()))
+            found.setdefault(kind, BROKEN.get(name) or _stall(failed.values()))
         elif kind != "coverage":
             found.setdefault(kind, BROKEN.get(name, f"the ledger broke the rule {name}"))
     return list(found.values())

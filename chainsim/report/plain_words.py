@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.checks import RANKS
 from chainsim.results.summary import Subject
 
 ROLES: Final = {
@@ -55,57 +56,10 @@ SUDDEN: Final = {
 }
 """Phrases for the fault kinds whose duration is irrelevant."""
 
-BROKEN: Final = {
-    "agreement": "honest members recorded different transactions: there are two ledgers now",
-    "equal-state-roots": "honest members came to hold different balances",
-    "durability": "confirmed transactions were lost",
-    "client-history": "users were told results that the ledger does not hold",
-    "exactly-once": "a transaction took effect twice",
-    "validity": "the ledger carried out a transaction that no user had requested",
-    "conservation": "money or securities appeared or vanished",
-    "delivery-versus-payment": "a party delivered or paid and did not get the other side",
-    "entitlements": "interest did not go to those entitled to it",
-    "coupons": "interest was paid wrongly",
-    "securities": "securities were issued or redeemed against their terms",
-    "programme-cap": "more was issued than the programme allows",
-    "restraints": "frozen or protected assets moved",
-    "authority": "a party acted without authority",
-    "consent": "money or securities moved in a way that their owner had not agreed to",
-    "auctions": "an auction's result did not follow from the bids",
-    "offers": "a subscription or buy-back did not follow from its orders",
-    "eligibility": "assets moved to or from a party that did not meet the conditions",
-    "registers": "a party, account, licence, date or rate was recorded against the rules",
-    "no-wrongful-refusal": "the ledger refused a lawful transaction",
-    "replay-from-genesis": "the ledger's record does not lead to the balances that members hold",
-    "chain-integrity": "the ledger's record has gaps, or lacks the signatures that prove it",
-    "light-observers": "an outside observer was made to believe something false",
-    "no-honest-accused": "an honest member was accused of cheating",
-    "one-leader-per-term": "two members each won the same election",
-    "one-prepared-digest": "honest members were led towards two contradictory decisions",
-    "one-signed-digest": "an honest member signed two contradictory statements",
-    "true-votes": "signatures counted for decisions that their owners had not made",
-    "remembered-commits": "an honest member forgot a promise that it had signed",
-    "bounded-memory": "a member could be made to store too much",
-    "specification": "a member did not follow the protocol",
-}
+BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem__) if it.phrase}
 """Phrase for each violated property, most severe first."""
-
-DOUBTFUL: Final = frozenset(
-    (
-        "agreement",
-        "equal-state-roots",
-        "durability",
-        "client-history",
-        "exactly-once",
-        "validity",
-        "replay-from-genesis",
-        "chain-integrity",
-    )
-)
-"""Properties whose violation makes ownership uncertain."""
-
-FORMAL: Final = frozenset(("authority", "programme-cap"))
-"""Money properties that can fail while all balances are correct."""
+DOUBTFUL: Final = frozenset(check.name for check in RANKS if check.doubts_ownership)
+FORMAL: Final = frozenset(check.name for check in RANKS if check.formal)
 
 STALLS: Final = {
     "lost-state": "the network stood still, as too many members were not to be relied on",

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks import CheckResult
-from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events, unseen
+from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.results.coalitions import closest, roles_of
 from chainsim.results.measured import FORMATS, Measured
@@ -183,7 +183,7 @@ def _sometimes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     hidden = hidden_events(scenario.expect.sometimes, declared(scenario))
     if names := [name for name in scenario.expect.sometimes if name not in hidden]:
         coverage = [check for check in facts.checks if check.kind == "coverage"]
-        got = ", ".join(f"no {name}" for check in coverage for name in unseen(names, check))
+        got = ", ".join(f"no {name}" for check in coverage for name in check.unseen)
         ok = all(check.ok for check in coverage)
         yield _row("sometimes", ok, _names(names), got or _names(names))
     if hidden:

@@ -8,6 +8,7 @@ from chainsim.results.summary import WatcherLine
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proven, Reached, Record
 from consensus.types import Digest, NodeId, Sequence
+from nodes.observer import blamed
 
 
 class _Watched:
@@ -27,7 +28,7 @@ class _Watched:
             case Reached(event="committee-followed"):
                 self.committees[record.digest] = None
             case Reached(event="liar-caught"):
-                self.liars[record.cause.split(" ", 1)[0]] = None
+                self.liars[blamed(record.cause)] = None
             case Reached(event="observer-stopped"):
                 self.stopped = record.cause
             case Proven(what="blocks"):

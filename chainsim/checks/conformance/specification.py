@@ -75,6 +75,8 @@ class FollowsSpecification(Check):
     """Reports the first missed duty, and the first forbidden step, after which checking stops."""
 
     name = "specification"
+    phrase = "a member did not follow the protocol"
+    runs = "on-request"
     subscribes = ()
 
     def __init__(self, context: CheckContext) -> None:

@@ -33,6 +33,7 @@ class Auctions(MoneyProperty):
     """Checks bids, allotments and their settlement."""
 
     name = AUCTIONS
+    phrase = "an auction's result did not follow from the bids"
 
     def empty(self) -> str:
         return "" if self.books.auctions else "no auction was opened"

@@ -47,6 +47,8 @@ class Authority(MoneyProperty):
     """Checks that the sender of every successful transaction had permission for it."""
 
     name = AUTHORITY
+    phrase = "a party acted without authority"
+    formal = True
 
     def empty(self) -> str:
         return "" if self.books.counts["successes"] else "no transaction succeeded"

@@ -30,6 +30,7 @@ class Consent(MoneyProperty):
     """Checks that balances change only as their owners, an order or the terms demand."""
 
     name = CONSENT
+    phrase = "money or securities moved in a way that their owner had not agreed to"
 
     def empty(self) -> str:
         return "" if self.books.counts["moved"] else "no money or security moved"

@@ -21,6 +21,7 @@ class Conservation(ChainProperty):
     """Checks that supply changes only by minting and burning, and that no account is overdrawn."""
 
     name = "conservation"
+    phrase = "money or securities appeared or vanished"
     kind = "money"
 
     def __init__(self, context: CheckContext) -> None:

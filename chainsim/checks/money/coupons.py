@@ -18,6 +18,7 @@ class Coupons(MoneyProperty):
     """Checks that each account is paid a coupon at most once, and only by the issuer."""
 
     name = COUPONS
+    phrase = "interest was paid wrongly"
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)

@@ -38,6 +38,7 @@ class DeliveryVersusPayment(MoneyProperty):
     """Checks that trades settle both legs or neither, and leave nothing reserved."""
 
     name = DVP
+    phrase = "a party delivered or paid and did not get the other side"
 
     def at_end(self, end: RunEnd) -> None:
         """Check that validators' final reservations equal those of the open instructions."""

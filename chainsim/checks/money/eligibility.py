@@ -30,6 +30,7 @@ class Eligibility(MoneyProperty):
     """Checks the conditions on senders and holders."""
 
     name = ELIGIBILITY
+    phrase = "assets moved to or from a party that did not meet the conditions"
 
     def empty(self) -> str:
         return "" if self.books.counts["moved"] else "no money or security moved"

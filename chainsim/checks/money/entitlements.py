@@ -42,6 +42,7 @@ class Entitlements(MoneyProperty):
     """Checks each account's coupon payments against independently computed entitlements."""
 
     name = ENTITLEMENTS
+    phrase = "interest did not go to those entitled to it"
 
     def _coupons(self) -> list[DueCoupon]:
         books = self.books

@@ -36,6 +36,7 @@ class Offers(MoneyProperty):
     """Checks subscriptions, tenders, their scaling and their refunds."""
 
     name = OFFERS
+    phrase = "a subscription or buy-back did not follow from its orders"
 
     def empty(self) -> str:
         return "" if self.books.offers else "no fixed-price offer was opened"

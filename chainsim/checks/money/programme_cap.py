@@ -28,6 +28,8 @@ class ProgrammeCap(MoneyProperty):
     """Checks that outstanding securities, valued at their issue rates, stay within the cap."""
 
     name = PROGRAMME_CAP
+    phrase = "more was issued than the programme allows"
+    formal = True
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)

@@ -14,6 +14,7 @@ class WrongfulRefusals(MoneyProperty):
     """Checks that the audit has an objection to every refused transaction."""
 
     name = REFUSALS
+    phrase = "the ledger refused a lawful transaction"
 
     def empty(self) -> str:
         counts = self.books.counts

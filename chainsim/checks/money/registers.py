@@ -63,6 +63,7 @@ class Registers(MoneyProperty):
     """Checks the changes of the records on which ownership and permissions rest."""
 
     name = REGISTERS
+    phrase = "a party, account, licence, date or rate was recorded against the rules"
 
     def at_end(self, end: RunEnd) -> None:
         for node, entries in end.entries.items() if self.context.genesis else ():

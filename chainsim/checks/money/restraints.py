@@ -47,6 +47,7 @@ class Restraints(MoneyProperty):
     """Checks that frozen assets move only by order, and that unlicensed firms take no deposits."""
 
     name = RESTRAINTS
+    phrase = "frozen or protected assets moved"
 
     def on_postings(self, step: Step) -> Iterator[str]:
         books, type_name = self.books, step.receipt.type

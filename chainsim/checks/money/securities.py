@@ -46,6 +46,7 @@ class Securities(MoneyProperty):
     """Checks terms, denominations, backing and redemption."""
 
     name = SECURITIES
+    phrase = "securities were issued or redeemed against their terms"
 
     def on_postings(self, step: Step) -> Iterator[str]:
         books = self.books

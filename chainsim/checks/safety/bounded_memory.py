@@ -32,6 +32,7 @@ class BoundedMemory(Check):
     """Checks that no honest validator's message buffer ever exceeded its capacity."""
 
     name = "bounded-memory"
+    phrase = "a member could be made to store too much"
     needs = "message buffers"
     subscribes = ()
 

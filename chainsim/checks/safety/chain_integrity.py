@@ -24,6 +24,8 @@ class ChainIntegrity(Check):
     """Checks each block's parent hash, height, time, roots and certificate."""
 
     name = "chain-integrity"
+    phrase = "the ledger's record has gaps, or lacks the signatures that prove it"
+    doubts_ownership = True
     subscribes = (Executed, Installed, NodeChanged)
 
     def __init__(self, context: CheckContext) -> None:

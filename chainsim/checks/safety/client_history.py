@@ -22,6 +22,8 @@ class ClientHistory(ChainProperty):
     """Checks that confirmed results equal the chain's receipts and respect real-time order."""
 
     name = "client-history"
+    phrase = "users were told results that the ledger does not hold"
+    doubts_ownership = True
     subscribes = (Submitted, Final)
 
     def __init__(self, context: CheckContext) -> None:

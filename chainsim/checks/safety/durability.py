@@ -25,6 +25,8 @@ class Durability(Check):
     """Checks that an acknowledged request is in every later execution of its height."""
 
     name = "durability"
+    phrase = "confirmed transactions were lost"
+    doubts_ownership = True
     subscribes = (Executed, Installed, Final, FaultChanged)
 
     def __init__(self, context: CheckContext) -> None:

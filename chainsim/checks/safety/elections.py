@@ -18,6 +18,8 @@ class OneLeader(Check):
     """Checks that no two honest validators report that they were elected in the same term."""
 
     name = "one-leader-per-term"
+    phrase = "two members each won the same election"
+    runs = "with-elections"
     subscribes = (Reached,)
     names = (LEADER_ELECTED,)
 

@@ -22,6 +22,8 @@ class ExactlyOnce(ChainProperty):
     """Checks that a request that is ordered again fails without any effect."""
 
     name = "exactly-once"
+    phrase = "a transaction took effect twice"
+    doubts_ownership = True
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)

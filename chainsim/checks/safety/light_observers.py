@@ -21,6 +21,7 @@ class LightObservers(Check):
     """Checks the headers, receipts and balances that light observers accept."""
 
     name = "light-observers"
+    phrase = "an outside observer was made to believe something false"
     needs = "certificates"
 
     def __init__(self, context: CheckContext) -> None:

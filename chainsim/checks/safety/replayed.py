@@ -16,6 +16,8 @@ class Replayed(ChainProperty):
     """Checks that execution results depend only on the genesis and the blocks."""
 
     name = "replay-from-genesis"
+    phrase = "the ledger's record does not lead to the balances that members hold"
+    doubts_ownership = True
     kind = "safety"
 
     def __init__(self, context: CheckContext) -> None:

@@ -32,6 +32,7 @@ class OneSigned(Check):
     """Checks that an honest validator signs one digest per slot, across restarts (rule 24)."""
 
     name = "one-signed-digest"
+    phrase = "an honest member signed two contradictory statements"
     needs = "votes"
     subscribes = (Signed, NodeChanged)
 

@@ -25,6 +25,7 @@ class TrueVotes(Check):
     """
 
     name = "true-votes"
+    phrase = "signatures counted for decisions that their owners had not made"
     needs = "votes or certificates"
     subscribes = (Signed, Executed, NodeChanged)
 

@@ -21,6 +21,8 @@ class Validity(ChainProperty):
     """
 
     name = "validity"
+    phrase = "the ledger carried out a transaction that no user had requested"
+    doubts_ownership = True
     subscribes = (Submitted, Reached)
     names = (INVALID_DECISION,)
 

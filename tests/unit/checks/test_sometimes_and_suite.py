@@ -81,6 +81,7 @@ def test_sometimes_passes_only_if_the_named_event_occurred(name: str) -> None:
     assert not unseen.ok
     assert unseen.findings[0].at_us == 9
     assert f"never saw {name}" in unseen.detail
+    assert unseen.unseen == (name,)
 
 
 def three_blocks() -> Story:

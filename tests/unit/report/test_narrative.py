@@ -7,7 +7,6 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CHECKS, ELECTIONS, ON_REQUEST
 from chainsim.report.narrative import narrative
 from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN
 from chainsim.results.summary import (
@@ -24,7 +23,6 @@ from chainsim.results.summary import (
     Subject,
     Transactions,
 )
-from scenarios.faults import FAULTS
 
 JARGON = re.compile(
     r"\b(views?|quorum|primary|backups?|digests?|heights?|blocks?|byzantine|validators?|consensus|"
@@ -308,10 +306,21 @@ def test_narrative_names_the_smaller_side_of_a_partition(
     assert tried == f"Injected on purpose: {words} all the time. Note: it stays so."
 
 
-def test_every_fault_and_check_has_a_phrase_without_jargon() -> None:
-    assert FAULTS.keys() == LASTING.keys() | SUDDEN.keys()
-    by_category = {"liveness", "participation", "no-needless-view-change", "sometimes"}
-    assert CHECKS.keys() | ELECTIONS.keys() | ON_REQUEST.keys() == BROKEN.keys() | by_category
+def test_a_stored_run_with_a_fault_and_a_check_that_no_longer_exist_is_described() -> None:
+    fault = FaultLine(kind="meteor", nodes=("mof",), from_us=0)
+    failed = check("gravity", "safety", ok=False)
+    opening = narrative(replace(QUIET, faults=(fault,), checks=(failed,)))
+    assert "had a fault (meteor) all the time" in opening.tried
+    assert "broke the rule gravity" in opening.happened
+
+
+def test_the_most_severe_failed_check_is_described_rather_than_the_first() -> None:
+    failed = tuple(check(name, "safety", ok=False) for name in ("true-votes", "durability"))
+    happened = narrative(replace(QUIET, checks=failed)).happened
+    assert happened.startswith("Confirmed transactions were lost.")
+
+
+def test_phrases_of_faults_and_checks_are_free_of_jargon() -> None:
     words = [*LASTING.values(), *SUDDEN.values(), *BROKEN.values(), *STALLS.values()]
     words += MISSED.values()
     words += [str(narrative(run)) for run in (QUIET, STUCK, FORKED)]
