@@ -91,7 +91,9 @@ def test_custom_protocol_that_raises_exits_70_with_the_documented_message(
     monkeypatch.syspath_prepend(tmp_path)
     done = chainsim("run", "quick", "--set", "consensus.protocol=mine.bad:Bad")
     assert done.returncode == 70
-    pytest.LineMatcher(done.stderr.splitlines()).fnmatch_lines(patterns(TEXT[3]))
+    reference = (ROOT / "docs/reference/protocol-interface.md").read_text("utf-8")
+    (message,) = re.findall(r"^```text\n(.*?)^```$", reference, re.MULTILINE | re.DOTALL)
+    pytest.LineMatcher(done.stderr.splitlines()).fnmatch_lines(patterns(message))
 
 
 def test_two_phase_example_has_fewer_than_100_lines() -> None:
