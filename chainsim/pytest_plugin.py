@@ -109,8 +109,8 @@ def pytest_runtest_makereport(
         if "chainsim.testing" in sys.modules:
             from chainsim.testing import black_box, kept_runs
 
-            clusters = clusters or black_box.last_used()  # by a test that takes no fixture
-            report.sections.extend(("chainsim", kept_runs.kept(each)) for each in clusters)
+            saved = clusters or black_box.last_used()  # by a test that takes no fixture
+            report.sections.extend(("chainsim", kept_runs.kept(each)) for each in saved)
     return report
 
 

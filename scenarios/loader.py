@@ -22,7 +22,8 @@ from nodes.ledger.versions import RULES_V1
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.faults import FAULTS, Fault
-from scenarios.files.references import data_file_advice, expand, named_files
+from scenarios.files import expand
+from scenarios.files.references import data_file_advice, named_files
 from scenarios.files.summary import FileSummary, Report
 from scenarios.genesis import first_business_day, make_genesis, merged
 from scenarios.notation import Notation

@@ -10,7 +10,7 @@ from rich.text import Text
 from chainsim.api import junit
 from chainsim.api.varying import seeded
 from chainsim.cli import entry, options, output, own_protocol
-from chainsim.cli.run import next_steps, show
+from chainsim.cli.run_output import next_steps, show
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.results.complaints import complaints
 from chainsim.results.outcome import outcome_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 import rich_click as click
 
 from chainsim.cli import dashboard, options, output
-from chainsim.cli.run import show
+from chainsim.cli.run_output import show
 from chainsim.cli.scenario_argument import load_recorded
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder

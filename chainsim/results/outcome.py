@@ -1,44 +1,23 @@
-"""The outcome of a run as a typed value, from which every output takes its verdict."""
+"""Decides the outcome of a run, from which every output takes its verdict."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, Literal, get_args
-
-import msgspec
+from typing import TYPE_CHECKING, Final, get_args
 
 from chainsim.exit_codes import ExitCode
+from chainsim.results.outcome_values import Concern, Failure, Outcome, Tone
 
 if TYPE_CHECKING:
     from chainsim.checks import CheckResult
     from chainsim.results.run_result import RunResult
     from chainsim.results.summary import CheckLine, RunSummary
 
+__all__ = ["LONG_OUTAGE_US", "SAFETY_KINDS", "Concern", "Failure", "Outcome", "Tone", "outcome_of"]
+
 SAFETY_KINDS: Final = ("safety", "money")
 LONG_OUTAGE_US: Final = 10_000_000
 """An outage of this length is a concern."""
-
-Tone = Literal["good", "warning", "bad"]
-"""Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
-Concern = Literal["unpaid", "failed", "outage", "late", "liveness-not-judged"]
-"""What a reader must learn first, although no check fails for it; the most serious first. All but
-the outage and liveness are outcomes of obligations."""
-Failure = Literal["safety", "liveness"]
-
-
-class Outcome(msgspec.Struct, frozen=True, kw_only=True):
-    """How a run turned out."""
-
-    tone: Tone
-    concerns: tuple[Concern, ...] = ()
-    violated: tuple[Failure, ...] = ()
-    """The kinds of property that failed, expected or not. Safety includes money."""
-    ignored: tuple[Failure, ...] = ()
-    """Those of them about which the scenario expects nothing."""
-    judged: bool = True
-    """Whether any check reached a verdict."""
-    undecided: bool = False
-    """Whether requests are open at the end, and liveness has no verdict."""
 
 
 def outcome_of(run: RunResult | RunSummary) -> Outcome:

@@ -12,7 +12,7 @@ import msgspec
 
 from chainsim.results.measured import Measured
 from chainsim.results.obligations.values import Obligations, ValueDate
-from chainsim.results.outcome import Outcome
+from chainsim.results.outcome_values import Outcome
 from chainsim.results.run_folder import FORMAT
 from chainsim.results.service.periods import Service
 from chainsim.simulation.meter import ResourceUse

@@ -25,9 +25,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from chainsim.testing.base import ProtocolFactory, make_scenario
-from chainsim.testing.control import Cluster
-from chainsim.testing.errors import CheckFailed, ClusterFailure, NotReached, WrongUse
-from chainsim.testing.faults import Injected
+from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
+from chainsim.testing.errors import WrongUse
 from chainsim.testing.orders import Order
 from scenarios.schema import Scenario
 

@@ -16,7 +16,7 @@ import sys
 from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from msgspec.msgpack import encode
 from msgspec.structs import astuple, replace
@@ -29,9 +29,6 @@ from chainsim.trace.recorder import Recorder
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
 from scenarios.workload.script import Step
-
-if TYPE_CHECKING:
-    from chainsim.testing.control import Cluster
 
 PREFIX: Final = ".test-run-"
 """The name prefix of the recorder's file, which is locked while its process lives."""
@@ -84,7 +81,7 @@ class BlackBox:
         )
         self.test = ""
         """The id of the running test; empty between tests."""
-        self.cluster: Cluster | None = None
+        self.cluster: kept_runs.Savable | None = None
         """The cluster that the running test used last."""
         self._recording: Recording | None = None
         self._steps = 0
@@ -92,7 +89,7 @@ class BlackBox:
         self._end = 0
         self._known = b"", b""
 
-    def keep(self, cluster: Cluster, recording: Recording, until_us: int) -> None:
+    def keep(self, cluster: kept_runs.Savable, recording: Recording, until_us: int) -> None:
         """Log the test's new submissions and faults, before the cluster runs to ``until_us``."""
         if recording is not self._recording:
             self.cluster, self._recording = cluster, recording
@@ -170,7 +167,7 @@ def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> 
     return opens and _open is not None
 
 
-def last_used() -> list[Cluster]:
+def last_used() -> list[kept_runs.Savable]:
     """The cluster that the running test used last, as a list of at most one."""
     return [_open.cluster] if _open is not None and _open.cluster is not None else []
 
@@ -195,7 +192,7 @@ def _forked() -> None:
 os.register_at_fork(after_in_child=_forked)
 
 
-def keep(cluster: Cluster, recording: Recording, until_us: int) -> None:
+def keep(cluster: kept_runs.Savable, recording: Recording, until_us: int) -> None:
     """Log a test's cluster operation for crash recovery, if the log is open and writable."""
     if _open is not None:
         try:

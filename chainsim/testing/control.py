@@ -16,9 +16,9 @@ from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import END
 from chainsim.testing import black_box, verdict
-from chainsim.testing.errors import CheckFailed, NotReached, WrongUse
+from chainsim.testing.errors import WrongUse
 from chainsim.testing.events import EVENTS, Watch
-from chainsim.testing.faults import Injected, check_fault, ended, read_fault
+from chainsim.testing.faults import check_fault, ended, read_fault
 from chainsim.testing.history import History
 from chainsim.testing.orders import Labels, Order
 from chainsim.testing.readings import Readings
@@ -36,6 +36,35 @@ from scenarios.workload.script import step
 
 Duration = str | int
 """``"5s"``, ``"20ms"``, or whole microseconds."""
+
+
+class ClusterFailure(AssertionError):
+    """Base class of protocol failures; carries the ``cluster``, so that its run can be saved."""
+
+    def __init__(self, message: str, cluster: Cluster) -> None:
+        super().__init__(message)
+        self.cluster = cluster
+
+
+class CheckFailed(ClusterFailure):
+    """Checks failed; the message has a line for each, with the time and node of the violation."""
+
+
+class NotReached(ClusterFailure):
+    """``run_until`` or ``settle`` timed out; the message gives each validator's height and view."""
+
+
+class Injected:
+    """A fault that a test injected."""
+
+    def __init__(self, cluster: Cluster, index: int) -> None:
+        self._cluster: Final = cluster
+        self.index: Final = index
+        """The fault's index in the scenario, as in trace records."""
+
+    def heal(self) -> None:
+        """End the fault now; does nothing if it has already ended."""
+        self._cluster.heal(self)
 
 
 class Cluster(Readings):

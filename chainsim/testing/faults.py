@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import msgspec
 
@@ -16,23 +16,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.validation.rules import problems
 
-if TYPE_CHECKING:
-    from chainsim.testing.control import Cluster
-
 _FAR_US: Final = 1 << 60
-
-
-class Injected:
-    """A fault that a test injected."""
-
-    def __init__(self, cluster: Cluster, index: int) -> None:
-        self._cluster: Final = cluster
-        self.index: Final = index
-        """The fault's index in the scenario, as in trace records."""
-
-    def heal(self) -> None:
-        """End the fault now; does nothing if it has already ended."""
-        self._cluster.heal(self)
 
 
 def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int) -> Fault:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol
 
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
@@ -16,13 +16,22 @@ from scenarios.schema import Scenario
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
     from chainsim.simulation.status import Progress
-    from chainsim.testing.control import Cluster
 
 LONGEST_S: Final = 60.0
 """The wall-clock limit for re-running a failed test's cluster; a longer run is saved in part."""
 
 
-def kept(cluster: Cluster) -> str:
+class Savable(Protocol):
+    """The members of ``Cluster`` that saving its run needs."""
+
+    cut_short: bool
+
+    @property
+    def scenario(self) -> Scenario: ...
+    def reproduces(self) -> bool: ...
+
+
+def kept(cluster: Savable) -> str:
     """Re-run a cluster into a run folder, and return the replay instructions. Never raises, so that
     the test's own failure stays visible."""
     try:
@@ -42,7 +51,7 @@ def cut_short(scenario: Scenario, code: str) -> str:
     return f"{command}\nSeed {scenario.seed}: cut short, so nothing was judged."
 
 
-def _recorded(cluster: Cluster, code: str) -> str:
+def _recorded(cluster: Savable, code: str) -> str:
     from chainsim.runs.recorded import RunFailed, run_recorded
 
     start_ns = wall_clock.now_ns()
@@ -72,7 +81,7 @@ def _verdict(summary: RunSummary) -> str:
     return head + (f"breaks {', '.join(broken)}." if broken else "no property is broken.")
 
 
-def _divergence_warning(cluster: Cluster, summary: RunSummary) -> str:
+def _divergence_warning(cluster: Savable, summary: RunSummary) -> str:
     if summary.ended == "interrupted" or cluster.reproduces():
         return ""
     return "\nWarning: the saved run differs, because the test made changes outside the kit."

@@ -7,3 +7,22 @@ values, with units from ``amounts`` and names from ``directory``. A reader recor
 ``substitution`` insert those values before validation. Imported values thus get the same checks as
 inline ones, and a resolved scenario no longer depends on the files.
 """
+
+from pathlib import Path
+from typing import Any
+
+from scenarios.errors import ScenarioError
+from scenarios.files.references import Located, file_fields
+from scenarios.files.summary import Report
+
+
+def expand(
+    document: dict[str, Any], folder: Path, report: Report | None = None
+) -> tuple[list[ScenarioError], Located]:
+    """Replace file references in ``document`` with the contents of the files in ``folder``."""
+    named = file_fields(document)
+    if not named:
+        return [], lambda errors: errors
+    from scenarios.files.substitution import fill  # the readers are slow to import
+
+    return fill(named, folder, document, report or (lambda _: None))

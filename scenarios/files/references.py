@@ -1,4 +1,4 @@
-"""Finds references to data files in a scenario document; imports the readers only if needed."""
+"""Finds references to data files in a scenario document."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from scenarios.errors import ScenarioError
-from scenarios.files.summary import Report
 
 SUFFIXES: Final = (
     ".csv", ".tsv", ".tab", ".txt", ".xlsx", ".xlsm", ".xlsb", ".xls", ".ods", ".ics",
@@ -18,16 +17,9 @@ Located = Callable[[list[ScenarioError]], list[ScenarioError]]
 """A function that adds the data file's name, line and column, and a remedy, to errors."""
 
 
-def expand(
-    document: dict[str, Any], folder: Path, report: Report | None = None
-) -> tuple[list[ScenarioError], Located]:
-    """Replace file references in ``document`` with the contents of the files in ``folder``."""
-    named = [place for place in _places(document) if _names_files(*place)]
-    if not named:
-        return [], lambda errors: errors
-    from scenarios.files.substitution import fill
-
-    return fill(named, folder, document, report or (lambda _: None))
+def file_fields(document: dict[str, Any]) -> list[tuple[dict[str, Any], str, str, str]]:
+    """(table, key, path, file kind) for each field that refers to a file."""
+    return [place for place in _places(document) if _names_files(*place)]
 
 
 def named_files(document: dict[str, Any], folder: Path) -> list[Path]:

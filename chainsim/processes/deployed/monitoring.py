@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import h11
 import trio
 
 from chainsim import event_loop
-
-if TYPE_CHECKING:
-    from chainsim.processes.deployed.service import Service
+from chainsim.processes.deployed.archiving import ArchivingDriver
+from consensus.types import NodeId
 
 REQUEST_TIMEOUT_S: Final = 5
 """Deadline for reading a request and sending its response."""
@@ -23,7 +23,17 @@ MAX_REQUEST_BYTES: Final = 1 << 13
 OPENMETRICS: Final = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 
 
-def health_problems(service: Service) -> list[str]:
+class Monitored(ArchivingDriver):
+    """A validator's driver, with the further state that health and metrics report."""
+
+    differing: dict[NodeId, list[str]]
+    """By peer: the names of the settings that differ from this validator's."""
+    counts: Counter[str]
+    blocked: int
+    """Number of writes that wait for disk space."""
+
+
+def health_problems(service: Monitored) -> list[str]:
     """Reasons why the validator can't take part in consensus; empty if it is healthy."""
     node = service.validator
     committee = node.committee
@@ -43,7 +53,7 @@ def health_problems(service: Service) -> list[str]:
     return [reason for reason, holds in reasons.items() if holds]
 
 
-def metrics(service: Service) -> str:
+def metrics(service: Monitored) -> str:
     """Renders all metrics as OpenMetrics text. Counters reset at each start."""
     node, traffic, counts = service.validator, service.traffic, service.counts
     view, _, height, stable = node.status()
@@ -93,7 +103,7 @@ def _family(name: str, type_: str, meaning: str) -> Iterator[str]:
 class Monitor:
     """HTTP server for ``/health`` and ``/metrics``, with one request per connection."""
 
-    def __init__(self, service: Service) -> None:
+    def __init__(self, service: Monitored) -> None:
         self._service: Final = service
         self._open: Final[list[trio.CancelScope]] = []
 

@@ -15,7 +15,6 @@ import trio
 
 from chainsim.processes import log
 from chainsim.processes.deployed import monitoring, queries
-from chainsim.processes.deployed.archiving import ArchivingDriver
 from chainsim.processes.deployed.diagnosis import checked_records, shared_settings
 from chainsim.processes.deployed.driver import amnesia
 from chainsim.processes.deployed.folder import DATA, NODE_KEY, SETTINGS, Folder, Unusable, address
@@ -65,22 +64,20 @@ class _Notes(msgspec.Struct):
 _NOTES: Final = msgspec.msgpack.Decoder(_Notes)
 
 
-class Service(ArchivingDriver):
+class Service(monitoring.Monitored):
     """A deployed validator that logs, serves metrics, and retries writes to a full disk."""
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
         super().__init__(folder, role, journal)
         self._votes: Final = OwnVotes(role, self._found.log)
         self._settings: Final = shared_settings(folder)
-        self.differing: Final[dict[NodeId, list[str]]] = {}
-        """By peer: the names of the settings that differ from this validator's."""
+        self.differing = {}
         self.outdated = ""
         """The evidence that the vote log is outdated. With it, the validator does nothing more."""
         self._ends: Final = trio.CancelScope()
         self.gate.notes_for, self.gate.on_notes = self._notes_for, self._on_notes
-        self.counts: Final[Counter[str]] = Counter()
+        self.counts = Counter()
         self.blocked = 0
-        """Number of writes that wait for disk space."""
 
     async def live(self) -> None:
         """Listens and runs the validator until SIGTERM or SIGINT, then shuts down cleanly."""

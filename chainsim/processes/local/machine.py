@@ -2,25 +2,25 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from pathlib import Path
+from typing import Final
 
 from chainsim.checks.context import NodeStatus
 from chainsim.processes.journal import NodeReport
 from chainsim.processes.local.commands import Order, Orders
 from chainsim.processes.local.disk import RealDisk
+from chainsim.processes.local.supervisor import Supervisor
 from chainsim.simulation import user
 from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.host import Host
 from chainsim.simulation.place import NodeSpec
+from chainsim.simulation.world import World
 from chainsim.trace import records
 from chainsim.trace.records import NodeChanged, Offered, Record, Refused, Submitted
 from consensus.effects import Effect
 from consensus.events import Event
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.durable import Found
-
-if TYPE_CHECKING:
-    from chainsim.processes.local.world import RealWorld
 
 BOOTING: Final = NodeReport(
     NodeStatus(up=False, view=0, active=False, executed=0, waits_for="its process to boot")
@@ -60,11 +60,14 @@ class Machine(Host):
     REMOTE = True
     node: Remote | None
     disk: RealDisk
+    first: Committee
+    """The committee of the genesis block; set before the first boot."""
 
-    def __init__(self, world: RealWorld, spec: NodeSpec) -> None:
+    def __init__(self, world: World, spec: NodeSpec, folder: Path, processes: Supervisor) -> None:
         super().__init__(world, spec)
-        self._real: Final = world
-        self.disk = RealDisk(world.folder / spec.id, spec.id, spec.formats)
+        self._recorder: Final = world.recorder
+        self._processes: Final = processes
+        self.disk = RealDisk(folder / spec.id, spec.id, spec.formats)
         self.busy_until_us = 0
         self.orders: Final[dict[int, Order]] = {}
         """Transactions that the client hasn't signed yet, by ticket."""
@@ -76,10 +79,10 @@ class Machine(Host):
 
     def _start(self, now_us: int, contents: Found) -> None:
         """Marks the node as booting; its process writes the trace record of the start itself."""
-        self.node = Remote(self.id, BOOTING, self._real.first)
+        self.node = Remote(self.id, BOOTING, self.first)
 
     def kill(self, now_us: int, survival: Survival) -> None:
-        self._real.processes.kill(self.id)
+        self._processes.kill(self.id)
         self.incarnation += 1
         self.kept = self.buffer_peaks()
         self.node, self.paused = None, False
@@ -88,16 +91,16 @@ class Machine(Host):
 
     def pause(self, now_us: int) -> None:
         self.paused = True
-        self._real.processes.pause(self.id)
+        self._processes.pause(self.id)
         self._changed("paused")
 
     def resume(self, now_us: int) -> None:
         self.paused = False
         self._changed("resumed")
-        self._real.processes.resume(self.id)
+        self._processes.resume(self.id)
 
     def _changed(self, state: str) -> None:
-        self._real.recorder.record(NodeChanged(self._real.processes.now_us, self.id, state))
+        self._recorder.record(NodeChanged(self._processes.now_us, self.id, state))
 
     def on_report(self, report: NodeReport) -> None:
         """Updates the parent's copy of a node's status from its process's report."""
@@ -115,10 +118,10 @@ class Machine(Host):
         """Records an offered transaction. Only unplanned ones are forwarded: the child has the
         planned workload in advance, so that it never waits for the parent."""
         ticket = self._offered = self._offered + 1
-        self._real.recorder.note(Offered(now_us, self.id, ticket))
+        self._recorder.note(Offered(now_us, self.id, ticket))
         if ticket > self.planned:
             self.orders[ticket] = Order(now_us, self.id, ticket, *order)
-            child = self._real.processes.of(self.id)
+            child = self._processes.of(self.id)
             if child.started:
                 child.send(Orders((self.orders[ticket],)))
 

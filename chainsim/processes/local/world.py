@@ -28,7 +28,7 @@ from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
 from consensus.declaration import Declaration
-from consensus.types import Committee, NodeId
+from consensus.types import NodeId
 from scenarios.faults.primitives import Down, Freeze, FullDisk, HostileClient, PowerCut
 from scenarios.schema import Scenario
 
@@ -51,7 +51,6 @@ class RealWorld(World):
 
     KIND = "processes"
     MODELS_CONNECTIONS = False
-    first: Committee
 
     def __init__(
         self,
@@ -74,12 +73,13 @@ class RealWorld(World):
             self.recorder.subscribe(kind, self.processes.merge.add)
 
     def _host(self, spec: NodeSpec) -> Host:
-        machine = self.machines[spec.id] = Machine(self, spec)
+        machine = self.machines[spec.id] = Machine(self, spec, self.folder, self.processes)
         return machine
 
     def launch(self, setup: Setup) -> None:
         """Starts the processes, which connect to each other."""
-        self.first = setup.genesis.committee
+        for machine in self.machines.values():
+            machine.first = setup.genesis.committee
         for wanted, ticket in setup.plan:
             if wanted.at_us <= setup.scenario.duration:
                 machine = self.machines[setup.nodes.client_of(wanted.party)]

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
+from scenarios.files import expand
 from scenarios.files.directory import Directory
 from scenarios.files.kinds import KINDS
 from scenarios.files.options import Reading
-from scenarios.files.references import expand
 from scenarios.files.sheets import FileError, sheets
 
 

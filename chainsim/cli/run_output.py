@@ -1,0 +1,40 @@
+"""Prints the summary of a run, with the commands that may follow it."""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+from chainsim.cli import options, output
+from chainsim.exit_codes import ExitCode
+from chainsim.external.commands import flag
+
+if TYPE_CHECKING:
+    from chainsim.results.summary import RunSummary
+
+
+def show(summary: RunSummary, *, as_json: bool) -> None:
+    """Prints the summary to standard output, as JSON or as text."""
+    if as_json:
+        output.write_json(summary)
+        return
+    from chainsim.terminal.summary import print_summary
+
+    brief = output.on_terminal() and not options.is_verbose()
+    print_summary(output.console(), summary, next_steps(summary), brief=brief)
+
+
+def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
+    """Suggested follow-up commands for a run, as (label, command line)."""
+    if not summary.run_dir:
+        return []
+    folder = shlex.quote(summary.run_dir)
+    if summary.world == "processes":  # only simulated runs can be replayed
+        return [("report", f"{output.invocation()} report {folder}")]
+    folder += flag(summary.protocol)
+    steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
+    if summary.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS):
+        steps.append(("shrink", f"{output.invocation()} shrink {folder}"))
+    if summary.exit_code in (ExitCode.EXPECTATION, ExitCode.SAFETY, ExitCode.LIVENESS):
+        steps.append(("report", f"{output.invocation()} report {folder}"))
+    return steps

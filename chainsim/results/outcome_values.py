@@ -1,0 +1,27 @@
+"""The outcome of a run as a typed value, which the summary stores."""
+
+from typing import Literal
+
+import msgspec
+
+Tone = Literal["good", "warning", "bad"]
+"""Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
+Concern = Literal["unpaid", "failed", "outage", "late", "liveness-not-judged"]
+"""What a reader must learn first, although no check fails for it; the most serious first. All but
+the outage and liveness are outcomes of obligations."""
+Failure = Literal["safety", "liveness"]
+
+
+class Outcome(msgspec.Struct, frozen=True, kw_only=True):
+    """How a run turned out."""
+
+    tone: Tone
+    concerns: tuple[Concern, ...] = ()
+    violated: tuple[Failure, ...] = ()
+    """The kinds of property that failed, expected or not. Safety includes money."""
+    ignored: tuple[Failure, ...] = ()
+    """Those of them about which the scenario expects nothing."""
+    judged: bool = True
+    """Whether any check reached a verdict."""
+    undecided: bool = False
+    """Whether requests are open at the end, and liveness has no verdict."""
