@@ -1,10 +1,14 @@
-"""Start-up checks: assertions are enabled, and all four packages come from one installation."""
+"""Checks of the installation: assertions, the four packages, and the tools of a clone."""
 
 from __future__ import annotations
 
+import sys
+from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
+
+from chainsim.exit_codes import Refused
 
 PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 
@@ -43,3 +47,20 @@ def misplaced(folders: dict[str, Path | None]) -> str:
                 "run from the root of the checkout, or in a virtual environment of its own."
             )
     return ""
+
+
+def run_from_checkout(command: str, module: str, options: dict[str, Any]) -> int:
+    """Calls ``run`` of a module in ``tests/``, which wheels lack. The clone is the one that holds
+    this code, or else the current folder. Raises ``Refused`` if neither has the module."""
+    file = f"{module.replace('.', '/')}.py"
+    roots = [it for it in (Path(__file__).resolve().parents[2], Path()) if (it / file).is_file()]
+    advice = f"chainsim {command} is a tool for contributors: run it from the root of a clone"
+    if not roots:
+        raise Refused(advice)
+    if (root := str(roots[0].resolve())) not in sys.path:
+        sys.path.append(root)
+    try:
+        run = import_module(module).run
+    except ImportError as error:  # another package named tests, or a clone of another version
+        raise Refused(f"{advice}, as python -m chainsim {command} ({error})") from None
+    return int(run(**options))

@@ -1,4 +1,4 @@
-"""Median and confidence interval for sweeps that stop at their first failure.
+"""Confidence interval for sweeps that stop at their first failure.
 
 Wilson's interval (1927; Newcombe 1998, method 3) stays within [0, 1] and keeps its level when
 failures are few. It is approximate here, because the number of trials isn't fixed in advance.
@@ -6,8 +6,8 @@ failures are few. It is approximate here, because the number of trials isn't fix
 
 from __future__ import annotations
 
-from math import inf, sqrt
-from statistics import NormalDist, median
+from math import sqrt
+from statistics import NormalDist
 from typing import Final
 
 LEVEL: Final = 0.95
@@ -24,12 +24,3 @@ def wilson(finds: int, trials: int) -> tuple[float, float]:
     reach = z * sqrt(finds * (trials - finds) / trials + z * z / 4)
     whole = trials + z * z
     return max(0.0, (middle - reach) / whole), min(1.0, (middle + reach) / whole)
-
-
-def median_seeds(needed: list[int | None]) -> float | None:
-    """The median number of seeds that sweeps needed; None stands for a sweep without a failure.
-    Returns None if the median lies beyond the seeds that were tried."""
-    if not needed:
-        return None
-    middle = median([inf if seeds is None else float(seeds) for seeds in needed])
-    return None if middle == inf else middle

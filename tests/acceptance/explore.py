@@ -10,9 +10,7 @@ from typing import Any, Final
 
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Planted
-from chainsim.explore.mutation.search import hunt, shrunk
 from chainsim.explore.sweep.runner import executor_for
-from chainsim.selftest.goals import SEEDS_PER_CORE_S
 from scenarios.loader import load
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
@@ -25,6 +23,8 @@ from tests.acceptance.sweeps import (
     sweep_steps,
     sweep_verdicts,
 )
+from tests.campaigns.search import hunt, shrunk
+from tests.goals.rating import SEEDS_PER_CORE_S
 from tests.mutants import MUTANTS
 
 SEEDS: Final = 10_000

@@ -12,10 +12,10 @@ from functools import partial
 from typing import Final
 
 from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.selftest.goals import CLEAN_SEEDS, PARTLY, REACHED, SEEDS, TABLE, rate
 from tests.acceptance import measure as goals
 from tests.acceptance.command import CORES, Scale
 from tests.acceptance.journal import Journal, Step, Verdict
+from tests.goals.rating import CLEAN_SEEDS, PARTLY, REACHED, SEEDS, TABLE, rate
 from tests.mutants import MUTANTS
 from tests.mutants.by_hand import BY_HAND
 

@@ -20,15 +20,15 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.mutants import load as load_mutants
-from chainsim.explore.mutation.search import hunt, shrunk
 from chainsim.explore.shrink.passes import size_of
 from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.runner import executor_for, sweep
+from chainsim.selftest import ROOT
 from chainsim.selftest.bench.runner import measured
-from chainsim.selftest.commit import ROOT
 from scenarios.loader import load, load_text
 from tests.acceptance.forks import judged
+from tests.campaigns.search import hunt, shrunk
 from tests.mutants.by_hand import BY_HAND
 
 Result = dict[str, Any]

@@ -16,8 +16,6 @@ from chainsim.cli.group import cli
 from chainsim.dashboard.app import KEYS
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.explore.mutants import load as load_mutants
-from chainsim.explore.mutation import report as bug_report
-from chainsim.explore.mutation.table import BugTable
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
 from consensus.declaration import Declaration
@@ -33,6 +31,8 @@ from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 from scenarios.syntax.descriptions import descriptions
 from scenarios.workload import WORKLOADS
+from tests.campaigns import report as bug_report
+from tests.campaigns.table import BugTable
 from tests.docs import (
     byzantine,
     consensus,

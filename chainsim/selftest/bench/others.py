@@ -17,13 +17,13 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.chunks import Job, run_chunk
 from chainsim.explore.sweep.runner import Here, sweep
 from chainsim.external import commands
+from chainsim.selftest import ROOT
 from chainsim.selftest.bench.ledger import TRANSFERS, Alone
 from chainsim.selftest.bench.measure import (
     BenchmarkFailed,
     Stopwatch,
     Work,
 )
-from chainsim.selftest.commit import ROOT
 from scenarios import loader
 
 STARTS: Final = 5

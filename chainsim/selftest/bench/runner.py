@@ -12,8 +12,8 @@ from typing import Final
 import msgspec
 
 from chainsim import __version__
+from chainsim.selftest import ROOT
 from chainsim.selftest.bench.measure import BenchmarkFailed, Row
-from chainsim.selftest.commit import ROOT
 from chainsim.text.json_input import decode_json
 
 FORMAT: Final = 2

@@ -9,20 +9,21 @@ import pytest
 
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import BASE, Mutant
-from chainsim.explore.mutation.campaign import Base, HuntJournal, Line, Plan, hunt_all, table_of
-from chainsim.explore.mutation.report import numbers, rate_of, seeds_of, verdict
-from chainsim.explore.mutation.search import Hunt
-from chainsim.explore.mutation.table import (
+from chainsim.explore.statistics import wilson
+from chainsim.explore.sweep.runner import Here
+from tests.campaigns.campaign import Base, HuntJournal, Line, Plan, hunt_all, table_of
+from tests.campaigns.report import numbers, rate_of, seeds_of, verdict
+from tests.campaigns.search import Hunt
+from tests.campaigns.table import (
     BugTable,
     Row,
     best_strategy,
     cells,
     encoded,
+    median_seeds,
     row_of,
     shares,
 )
-from chainsim.explore.statistics import median_seeds, wilson
-from chainsim.explore.sweep.runner import Here
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 

@@ -6,11 +6,11 @@ import pytest
 
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
-from chainsim.explore.mutation.search import Hunt, shrunk
 from chainsim.explore.shrink.passes import size_of
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.selftest.goals import MAX_SHRUNK_RATIO as WITHIN
 from scenarios.loader import load_text
+from tests.campaigns.search import Hunt, shrunk
+from tests.goals.rating import MAX_SHRUNK_RATIO as WITHIN
 from tests.mutants.by_hand import BY_HAND
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 

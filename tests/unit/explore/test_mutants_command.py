@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.explore.mutation import campaign as hunting
+from chainsim.cli import installation
+from tests.campaigns import campaign as hunting
 from tests.unit.cli.conftest import Chainsim
 
 BOTH = ("--strategy", "random", "--strategy", "swarm")
@@ -41,6 +42,16 @@ def test_a_surviving_mutant_exits_1(chainsim: Chainsim) -> None:
     assert done.returncode == 1
     assert "not found" in done.stdout
     assert "0 of 1 found" in done.stdout
+
+
+@pytest.mark.parametrize("command", ["mutants", "goals"])
+def test_tools_of_a_clone_exit_2_with_advice_in_an_installed_package(
+    chainsim: Chainsim, command: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(installation, "__file__", "site-packages/chainsim/cli/installation.py")
+    done = chainsim(command)
+    assert done.returncode == 2
+    assert "run it from the root of a clone" in done.stderr
 
 
 def test_an_unknown_mutant_or_module_gives_an_explanatory_error(chainsim: Chainsim) -> None:

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.selftest.goals import GOALS, PARTLY, SHORT, rate
 from consensus.forensics import Findings
 from consensus.types import max_faulty
 from scenarios.loader import load
 from tests.acceptance import forks, measure
+from tests.goals.rating import GOALS, PARTLY, SHORT, rate
 from tests.unit.cli.conftest import Chainsim
 
 

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from chainsim.explore.mutation.search import Hunt
-from chainsim.explore.mutation.table import BugTable, Row, row_of
-from chainsim.selftest import commit
-from chainsim.selftest.goals import (
+from tests.campaigns.search import Hunt
+from tests.campaigns.table import BugTable, Row, row_of
+from tests.goals import command
+from tests.goals.rating import (
     GOALS,
     MISSING,
     PARTLY,
@@ -221,8 +221,8 @@ def test_read_table_returns_none_for_an_invalid_file(tmp_path: Path) -> None:
 @pytest.fixture
 def saved(tmp_path, monkeypatch) -> Path:
     """Path of the saved goal results in an otherwise empty checkout."""
-    monkeypatch.setattr(commit, "ROOT", tmp_path)
-    monkeypatch.setattr(commit, "commit", lambda: "abc")
+    monkeypatch.setattr(command, "ROOT", tmp_path)
+    monkeypatch.setattr(command, "commit", lambda: "abc")
     (tmp_path / ".acceptance").mkdir()
     (tmp_path / "tests/measured").mkdir(parents=True)
     return tmp_path / "tests/measured/goals.json"
@@ -241,7 +241,7 @@ def test_goals_uses_saved_results_only_where_no_journal_has_one(
     journal.write_text(json.dumps(["forensics/0", some_forks(escaped=[4])]))
     assert rated() == [(SHORT, "")]
     journal.unlink()
-    monkeypatch.setattr(commit, "commit", lambda: "def")
+    monkeypatch.setattr(command, "commit", lambda: "def")
     assert rated("--save", str(saved)) == rated() == [(REACHED, "abc")]
 
 

@@ -7,12 +7,14 @@ without a given check.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from math import inf
+from statistics import median
 
 import msgspec
 
 from chainsim.explore.mutants import BASE, Mutant
-from chainsim.explore.mutation.search import Hunt, Small
-from chainsim.explore.statistics import median_seeds, wilson
+from chainsim.explore.statistics import wilson
+from tests.campaigns.search import Hunt, Small
 
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):
@@ -194,3 +196,12 @@ def encoded(table: BugTable) -> bytes:
         rows.append(msgspec.structs.replace(row, hunts=hunts))
     whole = msgspec.json.encode(msgspec.structs.replace(table, mutants=tuple(rows)))
     return msgspec.json.format(whole, indent=1) + b"\n"
+
+
+def median_seeds(needed: list[int | None]) -> float | None:
+    """The median number of seeds that sweeps needed; None stands for a sweep without a failure.
+    Returns None if the median lies beyond the seeds that were tried."""
+    if not needed:
+        return None
+    middle = median([inf if seeds is None else float(seeds) for seeds in needed])
+    return None if middle == inf else middle

@@ -13,8 +13,8 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.exit_codes import Refused
-from chainsim.explore.mutation.table import BugTable, best_strategy
 from chainsim.text.json_input import decode_json
+from tests.campaigns.table import BugTable, best_strategy
 
 REACHED, SHORT, PARTLY, MISSING = "reached", "falls short", "partly measured", "not measured"
 HARNESS: Final = "make acceptance AREA=harness"

@@ -18,12 +18,12 @@ import msgspec
 from chainsim import __version__
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Mutant, Planted
-from chainsim.explore.mutation.search import Hunt, Small, hunt, shrunk
-from chainsim.explore.mutation.table import BugTable, Row, row_of
 from chainsim.explore.sweep.journal import WrongJournal, base_text, complete_lines
 from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.runner import OnProgress
 from scenarios.schema import Scenario
+from tests.campaigns.search import Hunt, Small, hunt, shrunk
+from tests.campaigns.table import BugTable, Row, row_of
 
 NAME: Final = "hunts.jsonl"
 

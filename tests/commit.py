@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import subprocess
-from pathlib import Path
-from typing import Final
 
-ROOT: Final = Path(__file__).resolve().parents[2]
-"""Directory that contains the top-level packages."""
+from chainsim.selftest import ROOT
 
 
 def commit() -> str:

@@ -9,8 +9,8 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.explore.mutation.table import BugTable, Cell, Row, Share, best_strategy, shares
 from chainsim.terminal.layout import grid
+from tests.campaigns.table import BugTable, Cell, Row, Share, best_strategy, shares
 
 
 def seeds_of(cell: Cell | None) -> str:

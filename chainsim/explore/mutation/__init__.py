@@ -1,1 +1,0 @@
-"""Mutation testing: measures how quickly exploring finds known bugs."""

@@ -1,0 +1,1 @@
+"""``chainsim goals``: compares the acceptance measurements with their targets."""
