@@ -14,7 +14,7 @@ from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.partition import Partition
+from scenarios.faults.network import Partition
 from scenarios.schema import Validator, ledger_nodes
 
 MILESTONES: Final = ("pre-prepare-accepted", "prepared", "committed")

@@ -18,14 +18,10 @@ from consensus.types import NodeId, max_faulty
 from nodes.byzantine import BEHAVIOURS, COALITION, Twins
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import NAMES, ON_OPAQUE, ByzantineFault
-from scenarios.faults.clog import Clog
-from scenarios.faults.flapping import Flapping
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.link import Link
-from scenarios.faults.partition import Partition
+from scenarios.faults.network import Partition
 from scenarios.rng import PPM
 from scenarios.schema import declared, seats
-from scenarios.validation.fault_budget import committees, exceeds_crash_model, hostile_count
+from scenarios.validation.fault_budget import committees, hostile_count
 
 FaultFactory = Callable[[str, int], Fault]
 """Builds a fault from (validator id, start time in microseconds)."""
@@ -89,7 +85,7 @@ def behaviours_for(protocol: Declaration) -> tuple[LiveFault, ...]:
     return tuple(entry for name, entry in entries if name in ON_OPAQUE or not protocol.opaque)
 
 
-CUTTING: Final = (Clog, Flapping, Isolate, Link, Partition)
+CUTTING: Final = tuple(fault for fault in FAULTS.values() if fault.CUTS_LINKS)
 """Link faults that are ended by reconnecting a validator."""
 
 
@@ -165,7 +161,7 @@ class FaultSwitch:
         scenario = self._run.scenario
         if declared(scenario).fault_model == "crash":
             words = ": outside the fault model, which has only crashes; safety may break"
-            return words if exceeds_crash_model(fault) else ""
+            return words if fault.exceeds_crash_model() else ""
         for members, _ in committees(scenario):
             count, tolerated = hostile_count(scenario, members)[0], max_faulty(len(members))
             if count > tolerated:

@@ -9,7 +9,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.service.tracker import inability
 from chainsim.simulation.host import Host
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.world import World
@@ -80,7 +79,7 @@ def take_probe(world: World) -> Probe:
     unable = {
         host.id: reason
         for window in world.faults.active
-        if (reason := inability(window.planned.fault))
+        if (reason := window.planned.fault.inability())
         for host in window.hosts
     }
     return Probe(

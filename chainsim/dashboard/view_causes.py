@@ -7,21 +7,11 @@ from typing import Final, NamedTuple
 from chainsim.dashboard.wording import with_names
 from chainsim.results.history import History, ViewChange
 from chainsim.text.moments import Clock
+from scenarios.faults import traits_of
 
 RECENT_US: Final = 10_000_000
 """Faults that ended longer ago than this are not cited as the cause of a view change."""
 PAST: Final = {"is": "was", "has": "had"}
-FAULT_PHRASES: Final = {
-    "byzantine": ("is", "Byzantine"),
-    "pause": ("is", "frozen"),
-    "slow": ("is", "slow"),
-    "slow-fsync": ("has", "a slow disk"),
-    "isolate": ("is", "isolated"),
-    "skew": ("has", "a wrong clock"),
-    "drift": ("has", "a clock that drifts"),
-    "jump": ("has", "a clock that jumped"),
-}
-"""Fault kind -> verb and complement that describe an affected validator."""
 
 
 class Why(NamedTuple):
@@ -41,7 +31,7 @@ def why(history: History, change: ViewChange, clock: Clock) -> Why | None:
     faults = [it for it in hits if not it.nothing]
     acting = [it.kind for it in faults if it.until_us is None or it.until_us > at_us]
     if acting:
-        named = (Why(*FAULT_PHRASES[kind]) for kind in acting if kind in FAULT_PHRASES)
+        named = (Why(*words) for kind in acting if (words := traits_of(kind).CONDITION))
         return next(named, Why("", f"during {acting[0]}"))
     if downs and downs[-1].until_us > at_us - RECENT_US:
         return Why("was", f"down until {clock.time(downs[-1].until_us)}")

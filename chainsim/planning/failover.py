@@ -24,7 +24,7 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.protocol import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
-from scenarios.faults.crash import Crash
+from scenarios.faults.process import Crash
 from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.reliability_spec import Reliability
 from scenarios.schema import Scenario, Validator

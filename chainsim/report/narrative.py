@@ -13,23 +13,14 @@ from typing import Final
 import msgspec
 from msgspec.structs import astuple, replace
 
-from chainsim.report.plain_words import (
-    BROKEN,
-    DOUBTFUL,
-    FORMAL,
-    LASTING,
-    MISSED,
-    ROLES,
-    STALLS,
-    SUDDEN,
-    listed,
-)
+from chainsim.report.plain_words import BROKEN, DOUBTFUL, FORMAL, MISSED, ROLES, STALLS, listed
 from chainsim.results.obligations import wording
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
 from chainsim.text.quantities import plural, seconds
 from consensus.protocol import known
 from consensus.types import max_faulty
+from scenarios.faults import traits_of
 
 MAX_NAMED: Final = 3
 """Number of institutions, faults or failures that are named; the rest are counted."""
@@ -110,7 +101,7 @@ class Names:
                 return "connections failed between parts of the network"
         hit = fault.places or [*dict.fromkeys(map(_party, fault.nodes))]
         who = listed(_first(hit)) if fault.places else self.of(hit)
-        template = LASTING.get(fault.kind) or SUDDEN.get(fault.kind, "{who} had a fault ({kind})")
+        template = traits_of(fault.kind).PHRASE
         return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)
 
 
@@ -150,7 +141,7 @@ def _when(summary: RunSummary, faults: Sequence[FaultLine]) -> str:
     first, clock = faults[0], summary.clock
     if faults[1:]:
         return f"{len(faults)} times from {clock.at(first.from_us)}"
-    if first.kind in SUDDEN:
+    if traits_of(first.kind).SUDDEN:
         return f"at {clock.at(first.from_us)}"
     if first.from_us or first.until_us is not None:
         return f"from {clock.span(first.from_us, first.until_us)}"

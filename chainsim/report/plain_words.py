@@ -6,6 +6,7 @@ from typing import Final
 
 from chainsim.checks import RANKS
 from chainsim.results.summary import Subject
+from scenarios.faults import FAULTS
 
 ROLES: Final = {
     "ministry": "the finance ministry",
@@ -15,45 +16,9 @@ ROLES: Final = {
 }
 """Phrases for roles that only one institution has; the others are called by name."""
 
-LASTING: Final = {
-    "crash": "{who} {was} down",
-    "pause": "{who} {was} paused",
-    "slow": "{who} worked slowly",
-    "late-start": "{who} had not started yet",
-    "isolate": "{who} {was} cut off",
-    "partition": "{who} {was} cut off from the others",
-    "link": "some connections were bad",
-    "clog": "some connections held everything back",
-    "flapping": "some connections kept failing",
-    "mangle": "some messages were lost, late or damaged",
-    "priorities": "some messages were held back",
-    "slow-fsync": "{who} stored data slowly",
-    "lost-fsync": "{who} lost data that counted as stored",
-    "full": "{who} had no disk space left",
-    "drift": "{who} had a wrong clock",
-    "skew": "{who} had a wrong clock",
-    "flood": "{who} flooded the network with requests",
-    "byzantine": "{who} cheated",
-}
+LASTING: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if not fault.SUDDEN}
 """Phrases for the fault kinds that have a duration."""
-
-SUDDEN: Final = {
-    "restart": "{who} restarted",
-    "power-loss": "{who} lost power",
-    "torn-write": "{who} stored only a part of some data",
-    "bit-rot": "{who} had damaged data on disk",
-    "jump": "{who} had a clock that jumped",
-    "add-validator": "{who} joined the network's members",
-    "remove-validator": "{who} left the network's members",
-    "rotate-key": "{who} changed a secret key",
-    "proactive-recovery": "members were restarted in turn with new keys",
-    "revoke-licence": "{who} lost a licence",
-    "double-spend": "{who} tried to spend the same money twice",
-    "malformed": "{who} sent malformed requests",
-    "replay": "{who} sent old requests again",
-    "wrong-signature": "{who} sent requests with invalid signatures",
-    "partial-send": "{who} sent requests to some of the members only",
-}
+SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.SUDDEN}
 """Phrases for the fault kinds whose duration is irrelevant."""
 
 BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem__) if it.phrase}

@@ -15,8 +15,7 @@ from typing import Final
 import msgspec
 
 from consensus.types import Committee, Tolerance, quorum_size
-from scenarios.faults.membership import MembershipFault
-from scenarios.faults.revoke_licence import RevokeLicence
+from scenarios.faults.membership import CommitteeChange
 from scenarios.schema import Scenario, Validator, ledger_nodes, seats
 
 MAX_GROUPS: Final = 4
@@ -104,11 +103,9 @@ def sittings(scenario: Scenario) -> Iterator[Sitting]:
     known = {node.id: node for node in ledger_nodes(scenario)}
     members = [seat.id for seat in seats(scenario)]
     yield Sitting(0, "", tuple(known[id_] for id_ in members))
-    changes = [
-        fault for fault in scenario.faults if isinstance(fault, MembershipFault | RevokeLicence)
-    ]
+    changes = [fault for fault in scenario.faults if isinstance(fault, CommitteeChange)]
     for fault in sorted(changes, key=lambda each: each.at or 0):
-        about, leaves = _change(fault)
+        about, leaves = fault.about, fault.CHANGE == "remove"
         if about in members and leaves:
             members.remove(about)
             change = f"without {about}"
@@ -119,10 +116,3 @@ def sittings(scenario: Scenario) -> Iterator[Sitting]:
             continue
         sitting = tuple(known.get(id_) or Validator(id=id_, city="") for id_ in members)
         yield Sitting(fault.at or 0, change, sitting)
-
-
-def _change(fault: MembershipFault | RevokeLicence) -> tuple[str, bool]:
-    """The node that a membership change affects, and whether it leaves the validator set."""
-    if isinstance(fault, RevokeLicence):
-        return fault.firm, True
-    return fault.about, fault.CHANGE == "remove"

@@ -10,8 +10,8 @@ from chainsim.results.history import History
 from chainsim.results.summary import FaultLine
 from consensus.causes import Cause, cause_of
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.crash import Crash
-from scenarios.faults.partition import Partition
+from scenarios.faults.network import Partition
+from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
 
 

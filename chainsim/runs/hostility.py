@@ -13,7 +13,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.types import NodeId
 from scenarios.schema import Scenario, declared
-from scenarios.validation.fault_budget import clocks_apart, exceeds_crash_model, is_foreseen
+from scenarios.validation.fault_budget import clocks_apart, is_foreseen
 
 
 def hostile_validators(
@@ -24,7 +24,7 @@ def hostile_validators(
     ``dry_run`` runs the scenario with a given recorder; it is called only if necessary.
     """
     is_crash_only = declared(scenario).fault_model == "crash"
-    if is_crash_only and not any(map(exceeds_crash_model, scenario.faults)):
+    if is_crash_only and not any(fault.exceeds_crash_model() for fault in scenario.faults):
         return frozenset()
     apart = frozenset(clocks_apart(scenario))
     known = world.faults.hostile(scenario.duration)

@@ -10,7 +10,7 @@ import msgspec
 from chainsim.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import LineFault, several
-from scenarios.faults.partition import Partition
+from scenarios.faults.network import Partition
 from scenarios.faults.windows import Window, windows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys

@@ -19,7 +19,8 @@ from hypothesis import strategies as st
 
 from chainsim.explore.generate.byzantine import draw_hostile
 from chainsim.explore.generate.declared import admitted
-from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel
 from chainsim.external.commands import resolved_name
 from chainsim.testing.base import ProtocolFactory, protocol_name

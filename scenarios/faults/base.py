@@ -6,6 +6,7 @@ pure method ``primitives()`` returns the actions that the simulator carries out.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Annotated, ClassVar, Final
 
 import msgspec
@@ -95,6 +96,24 @@ class Fault(
     when: When | None = None
     """An event that triggers the fault; an alternative to ``at``."""
 
+    PHRASE: ClassVar[str] = "{who} had a fault ({kind})"
+    """What happened, for non-technical readers; ``{was}`` is "was" or "were". Required."""
+    SUDDEN: ClassVar[bool] = False
+    """Whether a report gives only the fault's start, because its duration is irrelevant."""
+    CONDITION: ClassVar[tuple[str, str] | None] = None
+    """The verb ("is" or "has") and complement that describe an affected leader in the dashboard."""
+    OUTAGE: ClassVar[bool] = False
+    """Whether the fault stops its nodes or blocks its links, whatever its fields are."""
+    REBOOTS: ClassVar[bool] = False
+    """Whether affected processes boot again from their disks when the fault ends."""
+    CUTS_LINKS: ClassVar[bool] = False
+    """Whether the fault cuts or degrades links, so that reconnecting a validator ends it."""
+    PICKS_MESSAGES: ClassVar[bool] = False
+    """Whether the fault acts on single messages, which ordered links and opaque protocols hide."""
+    DAMAGES_DATA: ClassVar[bool] = False
+    """Whether the fault damages durable data in a way that the node notices at its next boot."""
+    DRIFTS: ClassVar[bool] = False
+    """Whether the fault changes the speed of clocks and timers."""
     ALWAYS_BY_DEFAULT: ClassVar[bool] = False
     """Whether the fault begins at time 0 if it has neither ``at`` nor ``when``."""
     ENDS_THEN: ClassVar[bool] = False
@@ -144,6 +163,19 @@ class Fault(
         """Whether affected nodes count as Byzantine, and so against the fault budget f."""
         return False
 
+    def exceeds_crash_model(self) -> bool:
+        """Whether the fault is outside the fault model ``crash``. Wrong clocks are inside, and so
+        is the loss of data that a validator notices, because it then stays down."""
+        return self.makes_hostile()
+
+    def is_outage(self) -> bool:
+        """Whether the fault stops nodes, or blocks messages and all their retransmissions."""
+        return self.OUTAGE
+
+    def inability(self) -> str:
+        """A label for validators that the fault keeps from voting while they run; else empty."""
+        return ""
+
     def check(self) -> None:
         """Validate the fields specific to this kind of fault. Raises ``ValueError``."""
 
@@ -161,6 +193,11 @@ class Fault(
     def primitives(self) -> tuple[Primitive, ...]:
         """The actions that the simulator applies while the fault is active. Pure."""
         raise NotImplementedError
+
+
+def by_kind(*families: Iterable[type[Fault]]) -> dict[str, type[Fault]]:
+    """Index fault classes by their name in a scenario file, keeping their order."""
+    return {str(fault.__struct_config__.tag): fault for family in families for fault in family}
 
 
 class NodeFault(Fault, frozen=True, kw_only=True):

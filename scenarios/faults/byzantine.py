@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any, Final
 
 import msgspec
 
@@ -32,7 +32,9 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     Without timing fields, the behaviour lasts for the whole run and survives crashes.
     """
 
-    ALWAYS_BY_DEFAULT: ClassVar[bool] = True
+    PHRASE = "{who} cheated"
+    CONDITION = ("is", "Byzantine")
+    ALWAYS_BY_DEFAULT = True
 
     behaviour: str
     """One of nodes/byzantine: accomplice, silent, withhold, equivocate, wrong-digest,
@@ -133,6 +135,9 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     def makes_hostile(self) -> bool:
         return True
 
+    def inability(self) -> str:
+        return "silent" if self.behaviour == "silent" and not self.types else ""
+
     def primitives(self) -> tuple[Primitive, ...]:
         fields: dict[str, Any] = {
             "nodes": self.selectors(),
@@ -156,3 +161,6 @@ def _check_known(changes: tuple[str, ...], known: tuple[str, ...]) -> None:
     for change in changes:
         if change not in possible:
             raise ValueError(f'can\'t change "{change}"{did_you_mean(change, known)}')
+
+
+FAMILY: Final = (ByzantineFault,)

@@ -50,25 +50,37 @@ class DoubleSpend(ClientFault, frozen=True, kw_only=True, tag="double-spend"):
     all steps can succeed.
     """
 
-    NEEDS_MONEY: ClassVar[int] = 2
+    PHRASE = "{who} tried to spend the same money twice"
+    SUDDEN = True
+    NEEDS_MONEY = 2
 
 
 class Flood(ClientFault, frozen=True, kw_only=True, tag="flood"):
     """A client sends more valid requests than the network can order, each to every validator."""
 
+    PHRASE = "{who} flooded the network with requests"
+
 
 class Malformed(ClientFault, frozen=True, kw_only=True, tag="malformed"):
     """A client sends malformed requests: random bytes, too long, out of range, wrong chain."""
 
-    NEEDS_MONEY: ClassVar[int] = 0
+    PHRASE = "{who} sent malformed requests"
+    SUDDEN = True
+    NEEDS_MONEY = 0
 
 
 class Replay(ClientFault, frozen=True, kw_only=True, tag="replay"):
     """A client sends the same requests again, before and long after they were executed."""
 
+    PHRASE = "{who} sent old requests again"
+    SUDDEN = True
+
 
 class WrongSignature(ClientFault, frozen=True, kw_only=True, tag="wrong-signature"):
     """A client tries to spend other parties' money with invalid signatures."""
+
+    PHRASE = "{who} sent requests with invalid signatures"
+    SUDDEN = True
 
 
 class PartialSend(ClientFault, frozen=True, kw_only=True, tag="partial-send"):
@@ -76,3 +88,9 @@ class PartialSend(ClientFault, frozen=True, kw_only=True, tag="partial-send"):
 
     Without ``receivers`` each request goes to one random validator.
     """
+
+    PHRASE = "{who} sent requests to some of the members only"
+    SUDDEN = True
+
+
+FAMILY: Final = (DoubleSpend, Flood, Malformed, Replay, WrongSignature, PartialSend)

@@ -7,22 +7,31 @@ rule 8). A validator whose clock is wrong by more than the drift bound counts as
 
 from __future__ import annotations
 
-from typing import ClassVar
+from typing import Final
 
 from consensus.protocol import CLOCK_DRIFT_US
-from scenarios.faults.base import NodeFault
+from scenarios.faults.base import NodeFault, by_kind
 from scenarios.faults.primitives import Pace, Primitive, Step
 from scenarios.units import PPM, Factor, SignedDuration
 
 
-class Skew(NodeFault, frozen=True, kw_only=True, tag="skew"):
+class ClockFault(NodeFault, frozen=True, kw_only=True):
+    """Base class of faults that make a node's clock wrong."""
+
+    def exceeds_crash_model(self) -> bool:
+        return False
+
+
+class Skew(ClockFault, frozen=True, kw_only=True, tag="skew"):
     """A clock that is wrong by a fixed amount; timers run as usual.
 
     Without ``at`` and ``when`` it is wrong from the start. When the fault ends, the clock is right
     again.
     """
 
-    ALWAYS_BY_DEFAULT: ClassVar[bool] = True
+    PHRASE = "{who} had a wrong clock"
+    CONDITION = ("has", "a wrong clock")
+    ALWAYS_BY_DEFAULT = True
 
     by: SignedDuration
     """The clock's offset; negative if the clock is behind."""
@@ -38,14 +47,17 @@ class Skew(NodeFault, frozen=True, kw_only=True, tag="skew"):
         return (Step(nodes=self.selectors(), by_us=self.by, with_timers=False),)
 
 
-class Drift(NodeFault, frozen=True, kw_only=True, tag="drift"):
+class Drift(ClockFault, frozen=True, kw_only=True, tag="drift"):
     """A clock that runs too fast or too slow, and its timers too, so the error grows.
 
     Without ``at`` and ``when`` it runs so from the start. When the fault ends, the clock is right
     again.
     """
 
-    ALWAYS_BY_DEFAULT: ClassVar[bool] = True
+    PHRASE = "{who} had a wrong clock"
+    CONDITION = ("has", "a clock that drifts")
+    DRIFTS = True
+    ALWAYS_BY_DEFAULT = True
 
     rate: Factor
     """The clock's speed: 1.0 is correct, 1.02 gains 20 ms a second, 0.5 runs at half speed."""
@@ -64,12 +76,16 @@ class Drift(NodeFault, frozen=True, kw_only=True, tag="drift"):
         return (Pace(nodes=self.selectors(), rate_ppm=self.rate),)
 
 
-class Jump(NodeFault, frozen=True, kw_only=True, tag="jump"):
+class Jump(ClockFault, frozen=True, kw_only=True, tag="jump"):
     """A clock that changes in one step, as after a suspended machine wakes up.
 
     After a jump forward, timers that would have expired in between fire at once; after a jump back,
     timers run as usual. When the fault ends, the clock jumps back to the right time.
     """
+
+    PHRASE = "{who} had a clock that jumped"
+    SUDDEN = True
+    CONDITION = ("has", "a clock that jumped")
 
     by: SignedDuration
     """The size of the jump; negative for a jump back."""
@@ -83,3 +99,7 @@ class Jump(NodeFault, frozen=True, kw_only=True, tag="jump"):
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (Step(nodes=self.selectors(), by_us=self.by, with_timers=True),)
+
+
+FAMILY: Final = (Skew, Drift, Jump)
+CLOCK_FAULTS: Final = tuple(by_kind(FAMILY))

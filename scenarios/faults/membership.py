@@ -1,43 +1,36 @@
-"""Changes of the committee: ``add-validator``, ``remove-validator``, ``rotate-key`` (PBFT rule 27).
-
-Each is an ordered transaction, VALIDATOR_UPDATE. One validator proposes it, and all others
-countersign except the one concerned. It takes effect at the end of the epoch.
-"""
+"""Changes of the committee, of its keys and of licences (PBFT rules 26 to 28)."""
 
 from __future__ import annotations
 
 from typing import ClassVar, Final, Literal
 
-from scenarios.faults.base import NodeFault, Selector
-from scenarios.faults.primitives import NewKey, Primitive
+from scenarios.faults.base import Fault, NodeFault, Selector, by_kind
+from scenarios.faults.primitives import NewKey, Primitive, RecoverNext
+from scenarios.units import Duration
 
 Change = Literal["add", "remove", "rotate"]
 
 MOMENT_US = 1
-LASTING: Final = frozenset(
-    {"add-validator", "remove-validator", "rotate-key", "proactive-recovery", "revoke-licence"}
-)
-"""Fault kinds that permanently change the committee or a licence and must be planned up front."""
 
 
-class MembershipFault(NodeFault, frozen=True, kw_only=True):
+class CommitteeChange(NodeFault, frozen=True, kw_only=True):
     """Base class of faults that change one node's membership or key at a given time."""
 
+    SUDDEN = True
     CHANGE: ClassVar[Change]
-
-    proposer: Selector | None = None
-    """The validator whose party sends the transaction. Left out: the first other validator."""
+    CALLED: ClassVar[str] = "a reconfiguration"
+    """The fault's name in error messages."""
 
     def length_us(self) -> int | None:
         return MOMENT_US
 
     def check(self) -> None:
         if self.at is None or self.for_ is not None or self.until is not None:
-            raise ValueError("a reconfiguration requires at and takes no other timing field")
+            raise ValueError(f"{self.CALLED} requires at and takes no other timing field")
         if self.every is not None:
-            raise ValueError("a reconfiguration cannot repeat: remove every")
+            raise ValueError(f"{self.CALLED} cannot repeat: remove every")
         if self.node is None:
-            raise ValueError("a reconfiguration takes one node, not nodes")
+            raise ValueError(f"{self.CALLED} takes one node, not nodes")
 
     @property
     def about(self) -> str:
@@ -49,19 +42,30 @@ class MembershipFault(NodeFault, frozen=True, kw_only=True):
         return ()
 
 
+class MembershipFault(CommitteeChange, frozen=True, kw_only=True):
+    """Base class of changes by the transaction VALIDATOR_UPDATE (PBFT rule 27). One validator
+    proposes it, and all others countersign except the one concerned. It takes effect at the end of
+    the epoch."""
+
+    proposer: Selector | None = None
+    """The validator whose party sends the transaction. Left out: the first other validator."""
+
+
 class AddValidator(MembershipFault, frozen=True, kw_only=True, tag="add-validator"):
     """An observer becomes a validator, last in the order of primaries.
 
     It follows the chain before, so that it can vote from its first slot on (PBFT rule 28).
     """
 
-    CHANGE: ClassVar[Change] = "add"
+    PHRASE = "{who} joined the network's members"
+    CHANGE = "add"
 
 
 class RemoveValidator(MembershipFault, frozen=True, kw_only=True, tag="remove-validator"):
     """A validator leaves the validator set and becomes an observer; its voting key is erased."""
 
-    CHANGE: ClassVar[Change] = "remove"
+    PHRASE = "{who} left the network's members"
+    CHANGE = "remove"
 
 
 class RotateKey(MembershipFault, frozen=True, kw_only=True, tag="rotate-key"):
@@ -72,7 +76,71 @@ class RotateKey(MembershipFault, frozen=True, kw_only=True, tag="rotate-key"):
     has it (PBFT rule 25).
     """
 
-    CHANGE: ClassVar[Change] = "rotate"
+    PHRASE = "{who} changed a secret key"
+    CHANGE = "rotate"
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (NewKey(nodes=self.selectors()),)
+
+
+class ProactiveRecovery(Fault, frozen=True, kw_only=True, tag="proactive-recovery"):
+    """Validators are rebooted with new keys in turn (PBFT rule 26). From ``at`` on, at each
+    interval ``every``, the next validator in order of id boots from its disk, checked against the
+    last stable checkpoint, and the others order a new key for it. So an unnoticed intruder holds a
+    useless key.
+
+    A turn waits while as many validators are down as the network can spare, or while another change
+    of the committee is in progress.
+    """
+
+    PHRASE = "members were restarted in turn with new keys"
+    SUDDEN = True
+    REBOOTS = True
+
+    def length_us(self) -> int | None:
+        return MOMENT_US
+
+    def check(self) -> None:
+        if self.at is None or self.every is None:
+            raise ValueError("proactive-recovery requires at (first reboot) and every (interval)")
+        if self.for_ is not None:
+            raise ValueError("proactive-recovery has no duration: remove for")
+
+    def selectors(self) -> tuple[str, ...]:
+        return ()
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (RecoverNext(),)
+
+
+class RevokeLicence(CommitteeChange, frozen=True, kw_only=True, tag="revoke-licence"):
+    """The regulator revokes an exchange's licence (LICENCE_SET to REVOKED). It suspends the
+    licence, then revokes it ``at`` the given time.
+
+    After that the exchange can only let its clients leave. If it is a validator, the ledger queues
+    its removal.
+    """
+
+    PHRASE = "{who} lost a licence"
+    CHANGE = "remove"
+    CALLED = "revoke-licence"
+
+    by: Selector | None = None
+    """The party that revokes the licence. Left out: the first licensor in genesis."""
+    notice: Duration = 1_000_000
+    """The time from suspension to revocation; "0s" if the exchange is already suspended."""
+
+    def check(self) -> None:
+        super().check()
+        if self.notice > (self.at or 0):
+            raise ValueError("the suspension would come before the run: at is less than notice")
+
+    @property
+    def about(self) -> str:
+        """The party whose licence is revoked."""
+        return super().about.removesuffix(".desk")
+
+
+FAMILY: Final = (AddValidator, RemoveValidator, RotateKey, ProactiveRecovery, RevokeLicence)
+LASTING: Final = frozenset(by_kind(FAMILY))
+"""Fault kinds that permanently change the committee or a licence and must be planned up front."""

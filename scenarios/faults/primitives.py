@@ -7,26 +7,40 @@ file; see ``docs/reference/faults.md``.
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import ClassVar, Literal
 
 import msgspec
 
 EVERYBODY = "*"
 """The selector for all nodes. A node has no link to itself."""
+_COUNTS_ALL = "it counts the messages of all links, and no process sees them all"
 
 
 class Primitive(msgspec.Struct, frozen=True, kw_only=True):
     """Base of all primitives."""
 
+    IDLE: ClassVar[str] = ""
+    """The reason to report if the action had no effect; empty if the simulator derives it."""
 
-class Cut(Primitive, frozen=True, kw_only=True):
+    def simulated_only(self) -> str:
+        """The reason why real processes can't carry out the action; empty if they can."""
+        return ""
+
+
+class OnLinks(Primitive, frozen=True, kw_only=True):
+    """Base of primitives that act on messages. A subclass's ``IDLE`` applies if any were sent."""
+
+    IDLE = "no message went over its lines"
+
+
+class Cut(OnLinks, frozen=True, kw_only=True):
     """Drops messages sent from ``sources`` to ``targets``; those in flight still arrive."""
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
 
 
-class Partition(Primitive, frozen=True, kw_only=True):
+class Partition(OnLinks, frozen=True, kw_only=True):
     """Drops messages between different ``groups``; ``bridge`` nodes reach all groups.
 
     Unlisted validators form one more group. An unlisted client joins its institution's validator,
@@ -38,12 +52,14 @@ class Partition(Primitive, frozen=True, kw_only=True):
     one_way: bool = False
 
 
-class Link(Primitive, frozen=True, kw_only=True):
+class Link(OnLinks, frozen=True, kw_only=True):
     """Overrides properties of the links from ``sources`` to ``targets``; None keeps a property.
 
     ``latency_us`` is one-way and subject to the scenario's jitter. ``bandwidth_bps`` applies to
     each link, in addition to the limit of the sender's network card.
     """
+
+    IDLE = "chance spared all messages"
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
@@ -62,6 +78,8 @@ class Down(Primitive, frozen=True, kw_only=True):
     node that is already down at once, ending the earlier fault for that node.
     """
 
+    IDLE = "whom it hit was down already"
+
     nodes: tuple[str, ...]
     mode: Literal["durable", "amnesia", "rejoins", "restart"] = "durable"
 
@@ -69,27 +87,33 @@ class Down(Primitive, frozen=True, kw_only=True):
 class Slow(Primitive, frozen=True, kw_only=True):
     """CPU work that starts on ``nodes`` takes ``factor_ppm`` millionths of its usual time."""
 
+    IDLE = "the CPU had nothing to do"
+
     nodes: tuple[str, ...]
     factor_ppm: int
 
 
-class Corrupt(Primitive, frozen=True, kw_only=True):
+class Corrupt(OnLinks, frozen=True, kw_only=True):
     """Corrupts a random field in ``ppm`` per million messages from ``sources`` to ``targets``."""
+
+    IDLE = "chance spared all messages"
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
     ppm: int
 
 
-class Clog(Primitive, frozen=True, kw_only=True):
+class Clog(OnLinks, frozen=True, kw_only=True):
     """Buffers messages from ``sources`` to ``targets`` until the fault ends."""
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
 
 
-class Flap(Primitive, frozen=True, kw_only=True):
+class Flap(OnLinks, frozen=True, kw_only=True):
     """Alternately cuts links for ``down_us`` and restores them for ``up_us``."""
+
+    IDLE = "its lines were up whenever a message went over them"
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
@@ -97,11 +121,13 @@ class Flap(Primitive, frozen=True, kw_only=True):
     up_us: int
 
 
-class Mangle(Primitive, frozen=True, kw_only=True):
+class Mangle(OnLinks, frozen=True, kw_only=True):
     """Drops, delays, duplicates, replays or corrupts matching messages on the given links.
 
     Exactly one of the last five fields is set. A filter that is None or empty matches everything.
     """
+
+    IDLE = "no message matched"
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
@@ -116,15 +142,22 @@ class Mangle(Primitive, frozen=True, kw_only=True):
     replay_us: int | None
     field: str | None
 
+    def simulated_only(self) -> str:
+        return _COUNTS_ALL if self.nth else ""
+
 
 class Freeze(Primitive, frozen=True, kw_only=True):
     """Suspends the processes of ``nodes`` until the fault ends."""
+
+    IDLE = "whom it hit was down or stood still already"
 
     nodes: tuple[str, ...]
 
 
 class SlowDisk(Primitive, frozen=True, kw_only=True):
     """An fsync that starts on ``nodes`` takes ``factor_ppm`` millionths of its usual time."""
+
+    IDLE = "no fsync that takes time began"
 
     nodes: tuple[str, ...]
     factor_ppm: int
@@ -134,17 +167,26 @@ class LyingDisk(Primitive, frozen=True, kw_only=True):
     """Makes the disks of ``nodes`` acknowledge fsyncs while keeping the writes in a volatile cache.
     The first fsync after the fault makes them durable."""
 
+    IDLE = "no crash lost what it claimed to have written"
+
     nodes: tuple[str, ...]
+
+    def simulated_only(self) -> str:
+        return "a real disk can't be made to lose synced writes"
 
 
 class TornDisk(Primitive, frozen=True, kw_only=True):
     """Makes a crash of ``nodes`` keep a random prefix of each file's unsynced bytes."""
+
+    IDLE = "no crash came in the middle of a write"
 
     nodes: tuple[str, ...]
 
 
 class Rot(Primitive, frozen=True, kw_only=True):
     """Flips one bit in each of ``records`` durable records on the disks of ``nodes``."""
+
+    IDLE = "nobody read what it damaged"
 
     nodes: tuple[str, ...]
     area: Literal["log", "blocks"]
@@ -160,9 +202,13 @@ class NewKey(Primitive, frozen=True, kw_only=True):
 class RecoverNext(Primitive, frozen=True, kw_only=True):
     """Reboots the next validator, in id order, with a new key."""
 
+    IDLE = "nobody's turn could come"
+
 
 class FullDisk(Primitive, frozen=True, kw_only=True):
     """Makes the next write on ``nodes`` fail, stopping the process until the fault ends."""
+
+    IDLE = "nothing was written"
 
     nodes: tuple[str, ...]
 
@@ -173,6 +219,8 @@ class PowerCut(Primitive, frozen=True, kw_only=True):
     ``written``: right after a write to the buffer. ``synced``: right after an fsync.
     """
 
+    IDLE = "no disk came to the boundary"
+
     nodes: tuple[str, ...]
     boundary: Literal["written", "synced"]
 
@@ -180,6 +228,8 @@ class PowerCut(Primitive, frozen=True, kw_only=True):
 class Step(Primitive, frozen=True, kw_only=True):
     """Offsets the clocks of ``nodes`` by ``by_us``. If ``with_timers`` is set, a forward step also
     shortens pending timers."""
+
+    IDLE = "nobody read the clock"
 
     nodes: tuple[str, ...]
     by_us: int
@@ -189,12 +239,16 @@ class Step(Primitive, frozen=True, kw_only=True):
 class Pace(Primitive, frozen=True, kw_only=True):
     """Runs the clocks and timers of ``nodes`` at ``rate_ppm`` millionths of normal speed."""
 
+    IDLE = "nobody read the clock"
+
     nodes: tuple[str, ...]
     rate_ppm: int
 
 
 class HostileClient(Primitive, frozen=True, kw_only=True):
     """Makes the clients among ``nodes`` run an attack step now and every ``interval_us``."""
+
+    IDLE = "its process was down, or had no time for an attack"
 
     nodes: tuple[str, ...]
     attack: str
@@ -230,10 +284,15 @@ class HostileInRound(Hostile, frozen=True, kw_only=True):
     step: int
 
 
-class Priorities(Primitive, frozen=True, kw_only=True):
+class Priorities(OnLinks, frozen=True, kw_only=True):
     """Delays messages to the k-th of ``nodes`` (from 0) by k times ``step_us``. Messages to
     ``nodes`` are counted from 1; at each count in ``changes``, the receiver moves to last place."""
+
+    IDLE = "all messages went to the first in its order"
 
     nodes: tuple[str, ...]
     step_us: int
     changes: tuple[int, ...]
+
+    def simulated_only(self) -> str:
+        return _COUNTS_ALL

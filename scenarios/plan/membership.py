@@ -15,8 +15,7 @@ from consensus.types import Committee, NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
 from scenarios.faults.client import ClientFault
-from scenarios.faults.membership import MembershipFault
-from scenarios.faults.proactive_recovery import ProactiveRecovery
+from scenarios.faults.membership import MembershipFault, ProactiveRecovery
 from scenarios.keys import Keys
 from scenarios.schema import Scenario, seats
 from scenarios.syntax.conversion import entries

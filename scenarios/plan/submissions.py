@@ -12,7 +12,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import LicenceSet
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
-from scenarios.faults.revoke_licence import RevokeLicence
+from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
 from scenarios.plan.membership import membership_changes
 from scenarios.schema import Scenario
@@ -74,9 +74,9 @@ def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
             at_us, path = fault.at or 0, f"faults[{index}]"
             sender = fault.by or _licensors(genesis)[0]
             if fault.notice:
-                suspension = LicenceSet(party=fault.firm, state="SUSPENDED")
+                suspension = LicenceSet(party=fault.about, state="SUSPENDED")
                 found.append(Submission.of(at_us - fault.notice, sender, suspension, path=path))
-            revocation = LicenceSet(party=fault.firm, state="REVOKED")
+            revocation = LicenceSet(party=fault.about, state="REVOKED")
             found.append(Submission.of(at_us, sender, revocation, path=path))
     yield from sorted(found, key=lambda submission: submission.at_us)
 
@@ -86,9 +86,9 @@ def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[Scenar
     firms = [party.id for party in genesis.parties if party.role == "vasp"]
     licensors = _licensors(genesis)
     for path, fault in entries("faults", scenario.faults, RevokeLicence):
-        if isinstance(fault.node, str) and fault.firm not in firms:
+        if isinstance(fault.node, str) and fault.about not in firms:
             message = f'"{fault.node}" is not an exchange in genesis'
-            yield ScenarioError(f"{path}.node", f"{message}{did_you_mean(fault.firm, firms)}")
+            yield ScenarioError(f"{path}.node", f"{message}{did_you_mean(fault.about, firms)}")
         if fault.by is None:
             if not licensors:
                 yield ScenarioError(path, f"genesis has no party with the role {LICENSOR}")

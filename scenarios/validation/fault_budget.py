@@ -12,12 +12,9 @@ from consensus.protocol import CLOCK_DRIFT_US
 from consensus.types import max_faulty
 from scenarios.errors import ScenarioError
 from scenarios.faults import Fault
-from scenarios.faults.bit_rot import BitRot
-from scenarios.faults.clock import Drift, Jump, Skew
-from scenarios.faults.crash import Crash
-from scenarios.faults.membership import MembershipFault
+from scenarios.faults.clock import ClockFault
+from scenarios.faults.membership import CommitteeChange
 from scenarios.faults.primitives import Pace, Step
-from scenarios.faults.revoke_licence import RevokeLicence
 from scenarios.rng import PPM
 from scenarios.schema import Scenario, declared, ledger_nodes, seats, selected
 from scenarios.syntax.conversion import entries, whole
@@ -34,7 +31,7 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         return
     if declared(scenario).fault_model == "crash":
         for path, fault in entries("faults", scenario.faults, Fault):
-            if whole(fault) and exceeds_crash_model(fault):
+            if whole(fault) and fault.exceeds_crash_model():
                 message = "a validator that misbehaves or forgets synced data is outside the "
                 message += "protocol's fault model, which has only crashes"
                 yield ScenarioError(path, f"{message}; {_CONTROL_RUN}")
@@ -52,14 +49,6 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             return
 
 
-def exceeds_crash_model(fault: Fault) -> bool:
-    """Whether a fault is outside the fault model ``crash``. Wrong clocks are inside, and so is the
-    loss of data that a validator notices, because it then stays down."""
-    if isinstance(fault, Crash):
-        return fault.rejoins
-    return fault.makes_hostile() and not isinstance(fault, Skew | Drift | Jump | BitRot)
-
-
 def forgets_votes(scenario: Scenario, fault: Fault) -> bool:
     """Whether a fault restarts validators that keep no votes on disk (QBFT rule 19). They count
     against f for drawn faults. A scenario's own restarts are counted during the run instead, as
@@ -67,9 +56,7 @@ def forgets_votes(scenario: Scenario, fault: Fault) -> bool:
     rules = scenario.consensus.qbft
     if rules is None or rules.remember_round:
         return False
-    if fault.kind in ("crash", "power-loss", "full"):
-        return fault.length_us() is not None or fault.until is not None
-    return fault.kind in ("restart", "proactive-recovery")
+    return fault.REBOOTS and (fault.length_us() is not None or fault.until is not None)
 
 
 def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
@@ -78,18 +65,13 @@ def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
     if not members:
         return
     yield tuple(members), ""
-    changes = [
-        (path, fault)
-        for path, fault in entries("faults", scenario.faults, Fault)
-        if isinstance(fault, MembershipFault | RevokeLicence) and isinstance(fault.node, str)
-    ]
-    for path, fault in sorted(changes, key=lambda change: change[1].at or 0):
-        about = fault.selectors()[0].removesuffix(".desk")
-        adds = isinstance(fault, MembershipFault) and fault.CHANGE == "add"
-        removes = isinstance(fault, RevokeLicence) or fault.CHANGE == "remove"
-        if adds and about not in members:
+    changes = entries("faults", scenario.faults, CommitteeChange)
+    named = [(path, fault) for path, fault in changes if isinstance(fault.node, str)]
+    for path, fault in sorted(named, key=lambda change: change[1].at or 0):
+        about = fault.about.removesuffix(".desk")
+        if fault.CHANGE == "add" and about not in members:
             members.append(about)
-        elif removes and about in members and len(members) > FEWEST:
+        elif fault.CHANGE == "remove" and about in members and len(members) > FEWEST:
             members.remove(about)
         yield tuple(members), path
 
@@ -137,7 +119,7 @@ def _windows(fault: Fault, scenario: Scenario) -> int:
 def is_foreseen(fault: Fault) -> bool:
     """Whether a fault is a clock error whose targets and timing are known before the run."""
     return (
-        isinstance(fault, Skew | Drift | Jump)
+        isinstance(fault, ClockFault)
         and fault.when is None
         and fault.every is None
         and not any(name == "primary" or name.startswith("random:") for name in fault.selectors())
@@ -177,7 +159,7 @@ def total_clock_error_us(scenario: Scenario) -> int:
     return sum(
         abs(_error_us(fault, _ends_us(fault, scenario.duration) - _begins_us(fault)))
         for fault in scenario.faults
-        if isinstance(fault, Skew | Drift | Jump)
+        if isinstance(fault, ClockFault)
     )
 
 

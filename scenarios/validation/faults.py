@@ -8,8 +8,7 @@ from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unkno
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.membership import MembershipFault, RotateKey
-from scenarios.faults.proactive_recovery import ProactiveRecovery
+from scenarios.faults.membership import MembershipFault, ProactiveRecovery, RotateKey
 from scenarios.genesis import merged
 from scenarios.schema import Scenario, declared, followers, light_observers, seats
 from scenarios.syntax.conversion import entries, whole

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from chainsim.testing.generator import validated
 from scenarios.cities import city_matrix
-from scenarios.faults.mangle import Mangle
+from scenarios.faults.network import Mangle
 from scenarios.loader import load_text
 from scenarios.schema import LatencyPair, MatrixLatency, Scenario
 from scenarios.syntax.toml_writer import to_document, to_toml

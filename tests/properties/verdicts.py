@@ -17,10 +17,8 @@ from chainsim.explore.generate.strategies import drawn
 from chainsim.runs.build import Simulation, build
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault
-from scenarios.faults.crash import Crash
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.partition import Partition
-from scenarios.faults.pause import Pause
+from scenarios.faults.network import Isolate, Partition
+from scenarios.faults.process import Crash, Pause
 from scenarios.loader import load
 from scenarios.schema import Scenario
 

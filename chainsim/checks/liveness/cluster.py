@@ -20,9 +20,9 @@ from chainsim.trace.records import Executed, Installed, Reached, Refused
 from consensus.common.pacing import MIN_IN_FLIGHT
 from consensus.common.timeouts import CROWD
 from consensus.types import NodeId, Sequence, View
+from scenarios.faults.clock import CLOCK_FAULTS
 from scenarios.rng import PPM
 
-CLOCK_FAULTS: Final = ("skew", "drift", "jump")
 VIEW_EVENTS: Final = ("view-change-started", "new-view-entered", "epoch-entered")
 
 

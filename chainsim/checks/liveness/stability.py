@@ -17,12 +17,14 @@ from typing import Final
 
 from chainsim.checks.base import seconds
 from chainsim.checks.liveness.bounds import STEPS, Conditions
-from chainsim.checks.liveness.cluster import CLOCK_FAULTS, ClusterState
+from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import names
 from chainsim.text.names import shown_node
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged
 from consensus.types import NodeId
+from scenarios.faults import traits_of
+from scenarios.faults.clock import CLOCK_FAULTS
 from scenarios.rng import PPM
 
 MAX_LOSS_PPM: Final = 50_000
@@ -53,7 +55,7 @@ class Stability:
         elif isinstance(record, FaultChanged):
             if record.kind not in CLOCK_FAULTS:
                 return
-            if record.kind == "drift":
+            if traits_of(record.kind).DRIFTS:
                 self._drifting[record.index] = record.nodes if record.active else ()
         self.since_us = max(self.since_us, at_us)
 

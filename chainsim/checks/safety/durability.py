@@ -16,6 +16,7 @@ from chainsim.checks.epochs import Epochs
 from chainsim.checks.results import outcome_of
 from chainsim.trace.records import Executed, FaultChanged, Final, Installed, Record
 from consensus.types import NodeId, Sequence
+from scenarios.faults import traits_of
 
 _Acknowledged = tuple[str, int, str]
 """(party, request number, code)"""
@@ -59,7 +60,7 @@ class Durability(Check):
             if record.node in self.context.honest:
                 self._heights[record.node] = record.sequence
         elif type(record) is FaultChanged:
-            if record.kind == "bit-rot":
+            if traits_of(record.kind).DAMAGES_DATA:
                 self._rotted.update(self.context.honest.intersection(record.nodes))
         elif type(record) is Final and record.node in self.context.clients:
             outcome = outcome_of(record.result)

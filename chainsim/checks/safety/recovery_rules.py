@@ -25,6 +25,7 @@ from consensus.causes import Cause, cause_of
 from consensus.certificates import in_mask
 from consensus.messages import Checkpoint, Status
 from consensus.types import Digest, NodeId, Sequence, View
+from scenarios.faults import traits_of
 
 _Round = tuple[int, Sequence, View]
 """(epoch, height, round)"""
@@ -76,7 +77,7 @@ class RecoveryRules:
     def _on_fault(self, record: FaultChanged) -> None:
         if record.kind == "byzantine":
             self._byzantine.update(record.nodes)
-        elif record.kind == "bit-rot":
+        elif traits_of(record.kind).DAMAGES_DATA:
             self._damaged.update(record.nodes)
 
     def _on_stable(self, record: Reached) -> None:

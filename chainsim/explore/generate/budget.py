@@ -14,29 +14,21 @@ or refused. If the base alone fails this count, drawn faults must not add to it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Final
 
 from msgspec.structs import replace
 
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.faults import Fault
-from scenarios.faults.base import LineFault
-from scenarios.faults.clog import Clog
-from scenarios.faults.link import Link
-from scenarios.faults.mangle import Mangle
-from scenarios.faults.membership import LASTING, MembershipFault
-from scenarios.faults.partition import Partition
+from scenarios.faults.base import LineFault, NodeFault
+from scenarios.faults.clock import CLOCK_FAULTS
+from scenarios.faults.membership import LASTING, CommitteeChange
+from scenarios.faults.network import Partition
 from scenarios.faults.primitives import EVERYBODY
-from scenarios.faults.revoke_licence import RevokeLicence
 from scenarios.faults.windows import windows
 from scenarios.plan.attackers import client_parties
-from scenarios.rng import PPM
 from scenarios.schema import Scenario, declared, ledger_nodes, selected
 from scenarios.validation.fault_budget import FEWEST, clocks_apart, forgets_votes, is_foreseen
 from scenarios.validation.rules import problems
-
-_STOPPING: Final = ("crash", "pause", "isolate", "full", "power-loss", "late-start")
-_CLOCKS: Final = ("skew", "jump", "drift")
 
 
 class CantDraw(Exception):
@@ -124,7 +116,7 @@ class Usage:
         """Return the validators that a fault may stop or disconnect permanently."""
         if not _is_permanent_outage(fault):
             return set()
-        if fault.kind in _STOPPING:
+        if isinstance(fault, NodeFault):
             return self._resolve(fault.selectors(), fault) - self._restarted(fault)
         if isinstance(fault, Partition):
             groups = [self._resolve(group, fault) for group in fault.groups]
@@ -155,21 +147,14 @@ def _is_permanent_outage(fault: Fault) -> bool:
     """Whether a fault may forever stop nodes, or block messages and all their retransmissions."""
     if fault.length_us() is not None or fault.until or (fault.ENDS_THEN and not fault.when):
         return False
-    if isinstance(fault, Mangle):
-        always = fault.probability == PPM and fault.nth is None and fault.view is None
-        return always and bool(fault.drop or fault.corrupt)
-    if isinstance(fault, Link):
-        return PPM in (fault.loss, fault.corrupt)
-    return isinstance(fault, Clog | Partition) or fault.kind in _STOPPING
+    return fault.is_outage()
 
 
 def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
     """Yield (change, node, time) for membership faults and equivalent scripted transactions."""
     for fault in scenario.faults:
-        if isinstance(fault, MembershipFault):
+        if isinstance(fault, CommitteeChange):
             yield fault.CHANGE, fault.about, fault.at or 0
-        elif isinstance(fault, RevokeLicence):
-            yield "remove", fault.firm, fault.at or 0
     for workload in scenario.workload:
         for step in getattr(workload, "steps", ()):
             if step.tx == "VALIDATOR_UPDATE":
@@ -219,8 +204,8 @@ class Budget:
             if own.strands(fault, (*clients, *operators)):
                 self._excluded |= LASTING
             # Clock errors add up, and the sum is unknown if the run decides whose clock is wrong.
-            if fault.kind in _CLOCKS and not is_foreseen(fault):
-                self._excluded.update(_CLOCKS)
+            if fault.kind in CLOCK_FAULTS and not is_foreseen(fault):
+                self._excluded.update(CLOCK_FAULTS)
 
     def _decided_us(self) -> int:
         """The time by which the scenario's own faults have fixed whether a quorum remains."""

@@ -7,7 +7,8 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.generate.drawing import Draw, drawn_kinds, message_types
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import drawn_kinds, message_types
 from chainsim.explore.generate.model import (
     BYZANTINE,
     LATER,
@@ -32,7 +33,7 @@ from nodes.byzantine import BEHAVIOURS, COALITION
 from nodes.byzantine.one_change import changes_in
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.mangle import Mangle
+from scenarios.faults.network import Mangle
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 

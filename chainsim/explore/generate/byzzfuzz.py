@@ -13,7 +13,7 @@ from typing import Any, Final
 from chainsim.explore.generate.budget import Budget, CantDraw
 from chainsim.explore.generate.byzantine import with_minimal_deviations
 from chainsim.explore.generate.declared import excluded_kinds
-from chainsim.explore.generate.drawing import Draw
+from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.environment import draw_environment, round_losses, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from consensus.declaration import Declaration

@@ -10,16 +10,18 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of
 from chainsim.explore.generate.rare_faults import rare_kinds
 from consensus.declaration import Declaration
 from nodes.hostile_clients import ATTACKS
+from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
 
 
 def excluded_kinds(protocol: Declaration) -> dict[str, str]:
     """Map each fault kind that is never drawn for the protocol to the reason."""
     excluded: dict[str, str] = {}
+    picking = [kind for kind, fault in FAULTS.items() if fault.PICKS_MESSAGES]
     if protocol.links == "ordered":
-        excluded["mangle"] = "its links are ordered"
+        excluded |= dict.fromkeys(picking, "its links are ordered")
     if protocol.opaque:
-        excluded |= dict.fromkeys(("mangle", *LASTING), "its messages are opaque")
+        excluded |= dict.fromkeys((*picking, *LASTING), "its messages are opaque")
     if protocol.fault_model == "crash":
         excluded |= dict.fromkeys(LASTING, "the ledger's membership rules assume 3f+1 validators")
         excluded |= dict.fromkeys((BYZANTINE, *COSTLY, *ATTACKS), "it tolerates only crashes")

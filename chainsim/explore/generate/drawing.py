@@ -10,36 +10,12 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from chainsim.explore.generate import reconfiguration
-from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel, last_beginning_us
-from consensus.declaration import LEADER_ELECTED, Declaration
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.model import BYZANTINE, FaultModel
+from consensus.declaration import Declaration
 from consensus.messages import Checkpoint, Status
-from consensus.types import max_byzantine
-from scenarios.faults import FAULTS, Fault, When
-from scenarios.faults.base import SENT
-from scenarios.rng import PPM, Stream
-
-TRIGGERS: Final[dict[str, int]] = {
-    "pre-prepare-accepted": 8,
-    "prepared": 8,
-    "committed": 8,
-    "executed": 8,
-    "persisted": 16,
-    "checkpoint-stable": 2,
-    "view-change-started": 2,
-    "new-view-entered": 2,
-}
-"""Events that a fault may wait for, and the largest number of occurrences at one validator."""
-OPAQUE_TRIGGERS: Final = {"committed": 8, "executed": 8, "persisted": 16, "timer-fired": 16}
-"""The same for a protocol that hides its steps."""
-ELECTION_TRIGGERS: Final = {SENT: 48, LEADER_ELECTED: 1}
-"""Further events of protocols that elect their leaders."""
-MAX_MILESTONE_COUNT: Final = 8
-"""Maximum trigger count for a protocol's own milestones."""
-
-_LONGEST_TIMEOUTS: Final = 6
-_OCTAVES: Final = 8
-"""A fault lasts up to 6 time-outs, halved 0 to 7 times with equal probability. The shortest is a
-hundredth of a time-out, about one message trip."""
+from scenarios.faults import FAULTS, Fault
+from scenarios.rng import PPM
 
 
 def message_types(protocol: Declaration) -> tuple[str, ...]:
@@ -52,102 +28,6 @@ def link_changes(protocol: Declaration) -> tuple[str, ...]:
     disorder = () if protocol.links == "ordered" else ("duplicate", "reorder")
     trusts_messages = protocol.opaque or protocol.fault_model == "crash"
     return ("loss", "latency", *disorder, *(() if trusts_messages else ("corrupt",)))
-
-
-class Draw:
-    """State for drawing one scenario's faults: random streams, validators and remaining budget."""
-
-    def __init__(
-        self,
-        stream: Stream,
-        cast: Cast,
-        model: FaultModel,
-        rare: Stream | None = None,
-        later: Stream | None = None,
-    ) -> None:
-        self.stream: Final = stream
-        self.rare: Final = rare or stream
-        """A stream for rare choices, so that they don't change other draws."""
-        self.later: Final = later
-        """The stream for coalitions and ``LATER`` behaviours; None disables them."""
-        self.cast: Final = cast
-        self.model: Final = model
-        self.budget = max_byzantine(len(cast.ids), cast.protocol.fault_model) - len(cast.hostile)
-        """The number of validators that may still become Byzantine."""
-        self.hostile: list[str] = list(cast.hostile)
-        self.changes: list[tuple[str, str]] = []
-        """Drawn changes of the committee: (kind, validator)."""
-        self.begin_us: Final = last_beginning_us(cast, model)
-        """Faults begin before this, or soon after."""
-        self._centres = [stream.below(self.begin_us) for _ in range(stream.between(1, 3))]
-
-    def changes_of(self, kind: str) -> list[str]:
-        """The validators affected by the membership or key changes of ``kind`` drawn so far."""
-        return [about for each, about in self.changes if each == kind]
-
-    def some(self, most: int) -> tuple[str, ...]:
-        """Draw one to ``most`` validators, in proposer order; small counts are more likely."""
-        count = 1
-        while count < most and self.stream.chance(400_000):
-            count += 1
-        chosen = self.stream.sample(self.cast.ids, count)
-        return self.ordered(chosen)
-
-    def ordered(self, ids: list[str]) -> tuple[str, ...]:
-        return tuple(id_ for id_ in self.cast.ids if id_ in ids)
-
-    def length_us(self) -> int:
-        """Draw a fault's duration."""
-        longest_us = self.cast.timeout_us * _LONGEST_TIMEOUTS
-        length_us = longest_us * self.stream.between(512, 1024) // 1024
-        return max(1_000, length_us >> self.stream.below(_OCTAVES))
-
-    def moment_us(self) -> int:
-        """Draw a fault's start time. Most cluster around a few moments, so that faults overlap."""
-        if self.stream.chance(300_000):
-            return 1 + self.stream.below(self.begin_us)
-        within_us = max(1, self.cast.timeout_us * 2 >> self.stream.below(6))
-        return 1 + self.stream.pick(self._centres) + self.stream.below(within_us)
-
-    def start(self) -> dict[str, Any]:
-        """Draw a fault's ``when`` field or, less often, its ``at`` field."""
-        if self.stream.chance(600_000):
-            return {"when": _trigger(self, {})}
-        return {"at": self.moment_us()}
-
-    def victims(self) -> dict[str, Any]:
-        """Draw a fault's ``node`` or ``nodes`` field: validator ids, or ``primary``."""
-        if self.stream.chance(250_000):
-            return {"node": "primary"}
-        chosen = self.some(len(self.cast.ids))
-        return {"node": chosen[0]} if len(chosen) == 1 else {"nodes": chosen}
-
-    def split(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
-        """Split the validators randomly into two non-empty groups."""
-        ids = list(self.cast.ids)
-        self.stream.shuffle(ids)
-        cut = 1 + self.stream.below(len(ids) - 1)
-        return self.ordered(ids[:cut]), self.ordered(ids[cut:])
-
-    def make_byzantine(self, among: tuple[str, ...] = ()) -> dict[str, Any]:
-        """Mark a random validator as Byzantine, preferring ``among``, and count it against f.
-        Returns a fault's ``node`` field."""
-        clean = [id_ for id_ in self.cast.ids if id_ not in self.hostile]
-        clean = [id_ for id_ in clean if id_ in among] or clean
-        victim = self.stream.pick(clean)
-        self.budget -= 1
-        self.hostile.append(victim)
-        return {"node": victim}
-
-    def ends(self) -> dict[str, Any]:
-        """Draw a link fault's ``from`` field, ``to`` field, or both."""
-        which = self.stream.below(3)
-        fields: dict[str, Any] = {}
-        if which != 1:
-            fields["from_"] = self.some(len(self.cast.ids))
-        if which != 0:
-            fields["to"] = self.some(len(self.cast.ids))
-        return fields
 
 
 def _crash(draw: Draw) -> dict[str, Any]:
@@ -247,13 +127,15 @@ DRAWERS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
     "bit-rot": _bit_rot,
     "full": Draw.victims,
     "power-loss": _power_loss,
-    "add-validator": reconfiguration.add,
-    "remove-validator": reconfiguration.remove,
-    "revoke-licence": reconfiguration.revoke,
-    "rotate-key": reconfiguration.rotate,
-    "proactive-recovery": reconfiguration.recover,
+    **reconfiguration.DRAWERS,
 }
-"""Drawer functions by fault kind; the module ``byzantine`` draws Byzantine faults."""
+"""Drawer functions by fault kind. ``rare_faults`` has those of clocks and client attacks."""
+
+NO_DRAWER: Final = {
+    BYZANTINE: "the module byzantine draws it, within the fault budget",
+    "priorities": "only the strategy pct draws it",
+}
+"""The reason why a fault kind has no drawer function."""
 
 _WEIGHTS: Final = {
     "partition": 6,
@@ -261,9 +143,7 @@ _WEIGHTS: Final = {
     "link": 4,
     "isolate": 4,
     "crash": 4,
-    **dict.fromkeys(
-        ("add-validator", "rotate-key", "proactive-recovery", *reconfiguration.LEAVING), 1
-    ),
+    **dict.fromkeys(reconfiguration.DRAWERS, 1),
 }
 """Relative frequencies of kinds (default 2). Faults that split quorums find the most bugs; a
 reconfiguration costs a dozen blocks."""
@@ -282,7 +162,7 @@ def weighted(kinds: Iterable[str]) -> list[str]:
 
 def drawn_kinds(model: FaultModel) -> tuple[str, ...]:
     """Return the drawable fault kinds that the model allows, including ``byzantine``."""
-    known = (*(kind for kind in DRAWERS if kind in FAULTS), BYZANTINE)
+    known = (*DRAWERS, BYZANTINE)
     return tuple(kind for kind in known if not model.kinds or kind in model.kinds)
 
 
@@ -309,29 +189,12 @@ def _timed(draw: Draw, kind: str, fields: dict[str, Any]) -> Fault:
     stream = draw.stream
     if "at" in fields:
         return FAULTS[kind](**fields)
-    if kind != "late-start":
+    from_start = FAULTS[kind].ENDS_THEN
+    if not from_start:
         fields["downtime" if kind == "restart" else "for_"] = draw.length_us()
     # The trigger of a late start might never fire without the nodes that wait for it.
-    if kind != "late-start" and stream.chance(draw.model.triggered):
-        fields["when"] = _trigger(draw, fields)
+    if not from_start and stream.chance(draw.model.triggered):
+        fields["when"] = draw.trigger(fields)
     else:
         fields["at"] = draw.moment_us()
     return FAULTS[kind](**fields)
-
-
-def _trigger(draw: Draw, fields: dict[str, Any]) -> When:
-    """Pick a protocol event that starts a fault, often at the validator that the fault hits."""
-    stream, protocol = draw.stream, draw.cast.protocol
-    triggers = OPAQUE_TRIGGERS if protocol.opaque else TRIGGERS
-    triggers = triggers | dict.fromkeys(protocol.milestones, MAX_MILESTONE_COUNT)
-    if protocol.elects:
-        triggers |= ELECTION_TRIGGERS
-    event = stream.pick(tuple(triggers))
-    victims = (*fields.get("nodes", ()), *filter(None, [fields.get("node")]))
-    node: str | None = None
-    if victims and stream.chance(600_000):
-        node = stream.pick(victims)
-    elif stream.chance(500_000):
-        node = stream.pick(draw.cast.ids)
-    most = triggers[event] * (1 if node else len(draw.cast.ids))
-    return When(event=event, node=node, count=stream.between(1, most))

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from chainsim.explore.generate.drawing import Draw, drawn_kinds
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import drawn_kinds
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import quorum_size
 from scenarios.faults import FAULTS, Fault, When

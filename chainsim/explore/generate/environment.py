@@ -12,7 +12,7 @@ from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_
 from scenarios.expect_spec import Expect
 from scenarios.explore_spec import Policy
 from scenarios.faults import Fault
-from scenarios.faults.mangle import Mangle
+from scenarios.faults.network import Mangle
 from scenarios.genesis import home_currency, merged
 from scenarios.genesis_spec import GenesisSpec
 from scenarios.rng import Stream

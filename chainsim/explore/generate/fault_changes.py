@@ -12,7 +12,8 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.byzantine import single_changes
-from chainsim.explore.generate.drawing import DRAWERS, Draw, draw_faults, drawn_kinds, weighted
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import DRAWERS, draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, hostile_in
 from chainsim.explore.generate.reconfiguration import (
     LEAVING,

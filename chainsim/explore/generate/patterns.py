@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from chainsim.explore.generate.drawing import Draw, drawn_kinds
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.model import Cast, FaultModel, last_beginning_us
 from chainsim.explore.generate.reconfiguration import (
     JOINER,
@@ -16,7 +17,7 @@ from chainsim.explore.generate.reconfiguration import (
 )
 from consensus.declaration import Declaration
 from scenarios.faults import FAULTS, Fault, When
-from scenarios.faults.mangle import Mangle
+from scenarios.faults.network import Mangle
 from scenarios.rng import PPM, Stream
 from scenarios.validation.fault_budget import FEWEST
 

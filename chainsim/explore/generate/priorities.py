@@ -13,7 +13,8 @@ from typing import Final
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.declared import admitted
-from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.environment import draw_environment, with_faults
 from chainsim.explore.generate.model import FaultModel, cast_of
 from scenarios.faults import FAULTS, Fault

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.generate.drawing import Draw
+from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.model import FaultModel, cast_of
 from consensus.protocol import CLOCK_DRIFT_US
 from nodes.hostile_clients import ATTACKS

@@ -7,21 +7,18 @@ validator set that the run can reach.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import msgspec
 
+from chainsim.explore.generate.draw import Draw
 from consensus.types import max_faulty
-from scenarios.faults.membership import AddValidator
-from scenarios.faults.revoke_licence import RevokeLicence
+from scenarios.faults.membership import AddValidator, RevokeLicence
 from scenarios.genesis import merged
 from scenarios.genesis_spec import PARTY_ROLES, PartySpec
 from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
 from scenarios.validation.fault_budget import FEWEST
-
-if TYPE_CHECKING:
-    from chainsim.explore.generate.drawing import Draw
 
 JOINER: Final = "joiner"
 """Id of the observer that a drawn ``add-validator`` promotes."""
@@ -88,6 +85,15 @@ def recover(draw: Draw) -> dict[str, Any]:
     return {"at": at_us, "every": every_us, "until": at_us + every_us * _TURNS}
 
 
+DRAWERS: Final = {
+    "add-validator": add,
+    "remove-validator": remove,
+    "revoke-licence": revoke,
+    "rotate-key": rotate,
+    "proactive-recovery": recover,
+}
+
+
 def tolerated(n: int, leaving: int) -> int:
     """Return f after ``leaving`` of ``n`` validators depart; the set never shrinks below four."""
     return max_faulty(min(n, max(FEWEST, n - leaving)))
@@ -112,7 +118,7 @@ def without_idle_observers(scenario: Scenario) -> Scenario:
 
 def with_licences(scenario: Scenario) -> Scenario:
     """Add the licences and the licensor that ``revoke-licence`` faults need to genesis."""
-    firms = [fault.firm for fault in scenario.faults if isinstance(fault, RevokeLicence)]
+    firms = [fault.about for fault in scenario.faults if isinstance(fault, RevokeLicence)]
     if not firms:
         return scenario
     known = {party.id: PARTY_ROLES.get(party.role or "") for party in merged(scenario).parties}

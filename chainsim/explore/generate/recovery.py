@@ -11,10 +11,11 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.explore.generate.drawing import DRAWERS, Draw, drawn_kinds
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import DRAWERS, drawn_kinds
 from chainsim.explore.generate.reconfiguration import may_change
 from scenarios.faults import FAULTS, Fault, When
-from scenarios.faults.mangle import Mangle
+from scenarios.faults.network import Mangle
 from scenarios.rng import PPM
 from scenarios.schema import Scenario
 

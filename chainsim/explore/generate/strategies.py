@@ -14,7 +14,8 @@ from chainsim.explore.generate.budget import Budget, explorable
 from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.byzzfuzz import byzzfuzz
 from chainsim.explore.generate.declared import admitted
-from chainsim.explore.generate.drawing import Draw, draw_faults, drawn_kinds, weighted
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.elections import draw_elections, draw_lost_leader
 from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
 from chainsim.explore.generate.guided import COVERAGE, Parents, guided

@@ -14,7 +14,8 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Budget, CantDraw
 from chainsim.explore.generate.declared import excluded_kinds
-from chainsim.explore.generate.drawing import Draw, drawn_kinds
+from chainsim.explore.generate.draw import Draw
+from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.environment import draw_environment, round_losses, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, last_beginning_us
 from consensus.declaration import Declaration
@@ -22,8 +23,7 @@ from consensus.messages import Status
 from consensus.types import quorum_size
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.mangle import Mangle
-from scenarios.faults.partition import Partition
+from scenarios.faults.network import Mangle, Partition
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 

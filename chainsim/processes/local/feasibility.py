@@ -9,7 +9,6 @@ import msgspec
 from chainsim.exit_codes import Refused
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
-from scenarios.faults.primitives import LyingDisk, Mangle, Priorities
 from scenarios.schema import Scenario, ledger_nodes, own_values
 from scenarios.validation.fault_budget import is_foreseen
 
@@ -81,12 +80,7 @@ def _unsupported_reason(fault: Fault) -> str:
     is_unforeseen = "primary" in fault.selectors() and fault.begins_us() != 0
     if fault.makes_hostile() and is_unforeseen and not is_foreseen(fault):
         return 'checks must know the Byzantine nodes in advance: name a validator, not "primary"'
-    for primitive in fault.primitives():
-        if isinstance(primitive, LyingDisk):
-            return "a real disk can't be made to lose synced writes"
-        if isinstance(primitive, Priorities) or (isinstance(primitive, Mangle) and primitive.nth):
-            return "it counts the messages of all links, and no process sees them all"
-    return ""
+    return next(filter(None, (each.simulated_only() for each in fault.primitives())), "")
 
 
 def _without_fault_expectations(expect: Expect, kept: tuple[Fault, ...]) -> Expect:

@@ -34,7 +34,6 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
 from nodes.mempool import limit_reached
 from scenarios.faults import Fault
-from scenarios.faults.byzantine import ByzantineFault
 from scenarios.rng import PPM
 
 RECOVERING: Final = "requests are sent again and validators catch up"
@@ -359,7 +358,7 @@ class ServiceTracker:
             self._members_changed(record.at_us)
 
     def _on_fault(self, record: FaultChanged) -> None:
-        if why := inability(self._fault(record.index)):
+        if why := self._fault(record.index).inability():
             self._unable[record.index] = why, record.nodes if record.active else ()
             self._members_changed(record.at_us)
 
@@ -411,10 +410,3 @@ class ServiceTracker:
         is_down = node in self._history.stops and bool(self._history.stopped(node))
         if is_down or node in self._cut_off:
             self._absent[node] = at_us, is_down
-
-
-def inability(fault: Fault) -> str:
-    """A label for validators that this fault keeps from voting while they run; else empty."""
-    if isinstance(fault, ByzantineFault) and fault.behaviour == "silent" and not fault.types:
-        return "silent"
-    return "out of disk space" if fault.kind == "full" else ""

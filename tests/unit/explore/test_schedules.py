@@ -23,8 +23,7 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario, run_seed
 from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.mangle import Mangle
-from scenarios.faults.priorities import Priorities
+from scenarios.faults.network import Mangle, Priorities
 from tests.unit.explore.support import quick_base, shipped_base
 
 SEEDS = range(60)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.explore.generate.drawing import DRAWERS, drawn_kinds
+from chainsim.explore.generate.drawing import DRAWERS, NO_DRAWER, drawn_kinds
 from chainsim.explore.generate.model import (
     BY_ROUND,
     BYZANTINE,
@@ -77,11 +77,11 @@ def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> No
     assert seen == drawn - {*alone, *BY_ROUND, *UNDRAWN}
 
 
-def test_every_kind_of_fault_that_exists_can_be_drawn() -> None:
-    own = {"priorities"}  # of pct
-    assert set(drawn_kinds(FaultModel())) == set(FAULTS) - own - set(RARE)
+def test_every_kind_of_fault_has_one_drawer_or_a_stated_reason() -> None:
+    assert sorted([*DRAWERS, *RARE, *NO_DRAWER]) == sorted(FAULTS)
+    assert all(NO_DRAWER.values())
     kinds = {kind for strategy in STRATEGIES for kind in kinds_of(strategy, FaultModel())}
-    assert kinds == set(FAULTS) - set(RARE)
+    assert kinds == {*DRAWERS, "byzantine", "priorities"}
 
 
 def test_aligned_draws_drop_messages_in_successive_views() -> None:

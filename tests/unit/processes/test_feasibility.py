@@ -6,7 +6,7 @@ import pytest
 
 from chainsim.cli import main
 from chainsim.processes.local.feasibility import Impossible, possible
-from scenarios.faults.crash import Crash
+from scenarios.faults.process import Crash
 from scenarios.loader import load, load_text
 
 FORK = """

@@ -7,7 +7,7 @@ import pickle
 
 import pytest
 
-from scenarios.faults.crash import Crash
+from scenarios.faults.process import Crash
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped
 from scenarios.schema import ConstantLatency
 from scenarios.workload.transfers import Transfers

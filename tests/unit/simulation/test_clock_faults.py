@@ -12,7 +12,7 @@ from consensus.elapsed import Elapsed
 from consensus.events import TimerFired
 from scenarios.faults import Fault
 from scenarios.faults.clock import Drift, Jump, Skew
-from scenarios.faults.crash import Crash
+from scenarios.faults.process import Crash
 from tests.unit.simulation.dummies import MS, SECOND, Stage, on_timer
 
 TICK_US = 100 * MS

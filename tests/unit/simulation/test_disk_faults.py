@@ -9,14 +9,8 @@ import pytest
 from chainsim.trace.records import NodeChanged, Persisted, Reached
 from consensus.effects import Compact, Effect, Persist, Send, SetTimer
 from scenarios.faults import Fault
-from scenarios.faults.bit_rot import BitRot
-from scenarios.faults.crash import Crash
-from scenarios.faults.full import Full
-from scenarios.faults.lost_fsync import LostFsync
-from scenarios.faults.power_loss import PowerLoss
-from scenarios.faults.restart import Restart
-from scenarios.faults.slow_fsync import SlowFsync
-from scenarios.faults.torn_write import TornWrite
+from scenarios.faults.disk import BitRot, Full, LostFsync, PowerLoss, SlowFsync, TornWrite
+from scenarios.faults.process import Crash, Restart
 from tests.unit.simulation.dummies import MS, SECOND, Stage, on_timer, ping
 
 FSYNC_US = 2 * MS

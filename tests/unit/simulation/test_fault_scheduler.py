@@ -17,12 +17,8 @@ from nodes.block import Block, Header
 from nodes.effects import BlockExecuted
 from scenarios.faults import Fault
 from scenarios.faults.base import When
-from scenarios.faults.crash import Crash
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.link import Link
-from scenarios.faults.partition import Partition
-from scenarios.faults.restart import Restart
-from scenarios.faults.slow import SlowCpu
+from scenarios.faults.network import Isolate, Link, Partition
+from scenarios.faults.process import Crash, Restart, SlowCpu
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Reaction, Stage, on_timer, ping
 
 LATENCY_US = 10 * MS

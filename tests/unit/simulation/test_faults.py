@@ -12,14 +12,9 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.faults.base import When
 from scenarios.faults.byzantine import ByzantineFault as Liar
 from scenarios.faults.clock import Drift, Jump, Skew
-from scenarios.faults.crash import Crash
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.link import Link
-from scenarios.faults.partition import Partition
+from scenarios.faults.network import Isolate, Link, Partition, Priorities
 from scenarios.faults.primitives import Cut, Down, Primitive, Slow
-from scenarios.faults.priorities import Priorities
-from scenarios.faults.restart import Restart
-from scenarios.faults.slow import SlowCpu
+from scenarios.faults.process import Crash, Restart, SlowCpu
 
 
 def test_fault_registry_is_keyed_by_kind() -> None:

@@ -31,9 +31,7 @@ from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Request
 from nodes.effects import RequestFinal, RequestSigned
 from scenarios.faults.base import When
-from scenarios.faults.crash import Crash
-from scenarios.faults.restart import Restart
-from scenarios.faults.slow import SlowCpu
+from scenarios.faults.process import Crash, Restart, SlowCpu
 from tests.unit.simulation.dummies import (
     ANYTHING,
     MS,

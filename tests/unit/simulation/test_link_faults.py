@@ -14,12 +14,7 @@ from consensus.effects import Broadcast, Effect, SetTimer
 from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Message, Prepare
 from scenarios.faults import Fault
-from scenarios.faults.clog import Clog
-from scenarios.faults.flapping import Flapping
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.link import Link
-from scenarios.faults.mangle import Mangle
-from scenarios.faults.priorities import Priorities
+from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Priorities
 from tests.unit.protocol.strategies import MESSAGES
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage
 

@@ -21,14 +21,8 @@ from consensus.events import Boot, Event, LinkChanged, Receive, TimerFired
 from consensus.messages import Request
 from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults import Fault
-from scenarios.faults.clog import Clog
-from scenarios.faults.crash import Crash
-from scenarios.faults.flapping import Flapping
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.link import Link
-from scenarios.faults.mangle import Mangle
-from scenarios.faults.partition import Partition
-from scenarios.faults.pause import Pause
+from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Partition
+from scenarios.faults.process import Crash, Pause
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Ping, Stage, ping
 
 ORDERED = msgspec.structs.replace(declaration_of(DEFAULT), links="ordered")

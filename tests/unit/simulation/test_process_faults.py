@@ -24,10 +24,7 @@ from nodes.node import Node
 from scenarios.faults import Fault
 from scenarios.faults.base import When
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.crash import Crash
-from scenarios.faults.late_start import LateStart
-from scenarios.faults.pause import Pause
-from scenarios.faults.restart import Restart
+from scenarios.faults.process import Crash, LateStart, Pause, Restart
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, on_timer, ping
 from tests.unit.simulation.test_fault_scheduler import chat
 

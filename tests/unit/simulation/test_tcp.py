@@ -19,8 +19,8 @@ from chainsim.trace.recorder import Recorder
 from consensus.effects import Effect, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired
 from scenarios.faults import Fault
-from scenarios.faults.crash import Crash
-from scenarios.faults.link import Link
+from scenarios.faults.network import Link
+from scenarios.faults.process import Crash
 from scenarios.loader import load_text
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, ping
 

@@ -13,25 +13,10 @@ from consensus.effects import Compute, Effect, Persist, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired
 from scenarios.faults import Fault
 from scenarios.faults.base import When
-from scenarios.faults.bit_rot import BitRot
 from scenarios.faults.clock import Drift, Jump, Skew
-from scenarios.faults.clog import Clog
-from scenarios.faults.crash import Crash
-from scenarios.faults.flapping import Flapping
-from scenarios.faults.full import Full
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.late_start import LateStart
-from scenarios.faults.link import Link
-from scenarios.faults.lost_fsync import LostFsync
-from scenarios.faults.mangle import Mangle
-from scenarios.faults.partition import Partition
-from scenarios.faults.pause import Pause
-from scenarios.faults.power_loss import PowerLoss
-from scenarios.faults.priorities import Priorities
-from scenarios.faults.restart import Restart
-from scenarios.faults.slow import SlowCpu
-from scenarios.faults.slow_fsync import SlowFsync
-from scenarios.faults.torn_write import TornWrite
+from scenarios.faults.disk import BitRot, Full, LostFsync, PowerLoss, SlowFsync, TornWrite
+from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Partition, Priorities
+from scenarios.faults.process import Crash, LateStart, Pause, Restart, SlowCpu
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, ping
 
 EVERY_US = 100 * MS

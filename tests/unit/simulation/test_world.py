@@ -19,9 +19,8 @@ from chainsim.trace.records import FaultChanged, NodeChanged, Signed
 from consensus.effects import Broadcast, Compute, Effect, Milestone, Persist, Send, SetTimer
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.messages import Reply, Request
-from scenarios.faults.crash import Crash
-from scenarios.faults.isolate import Isolate
-from scenarios.faults.link import Link
+from scenarios.faults.network import Isolate, Link
+from scenarios.faults.process import Crash
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, on_timer, ping, quiet
 
 # Who may be there

@@ -1,0 +1,278 @@
+"""Faults of the network: links are cut, degraded or delayed, or single messages are affected."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from consensus.declaration import Declaration
+from scenarios.faults import primitives
+from scenarios.faults.base import Ends, Fault, LineFault, NodeFault, Selector, Whole, several
+from scenarios.faults.primitives import EVERYBODY, Cut, Flap, Primitive
+from scenarios.units import PPM, Bandwidth, Duration, Probability
+
+_CHANGES = ("loss", "latency", "bandwidth", "duplicate", "reorder", "corrupt")
+_ACTIONS = ("drop", "delay", "duplicate", "replay", "corrupt")
+_MAX_COPIES = 8
+
+
+class Partition(Fault, frozen=True, kw_only=True, tag="partition"):
+    """The network splits into groups that can't reach each other. Messages between groups are lost;
+    within a group they arrive.
+
+    Unlisted validators form one more group. An unlisted client joins its institution's validator,
+    or reaches all nodes if there is none. ``bridge`` nodes reach every group. With ``asymmetric``,
+    the first group still receives from the others but cannot send to them.
+    """
+
+    PHRASE = "{who} {was} cut off from the others"
+    OUTAGE = True
+    CUTS_LINKS = True
+
+    groups: tuple[tuple[Selector, ...], ...]
+    """The groups of nodes; messages pass only within a group."""
+    asymmetric: bool = False
+    """Only messages from the first group to the others are lost."""
+    bridge: tuple[Selector, ...] = ()
+    """Nodes that reach every group."""
+
+    def check(self) -> None:
+        if not self.groups or not all(self.groups):
+            raise ValueError("groups needs at least one group, and none may be empty")
+        named = self.selectors()
+        twice = sorted({name for name in named if named.count(name) > 1})
+        if twice:
+            raise ValueError(f"named twice: {', '.join(twice)}")
+
+    def selectors(self) -> tuple[str, ...]:
+        return (*(name for group in self.groups for name in group), *self.bridge)
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (
+            primitives.Partition(groups=self.groups, bridge=self.bridge, one_way=self.asymmetric),
+        )
+
+
+class Isolate(NodeFault, frozen=True, kw_only=True, tag="isolate"):
+    """Nodes are cut off from the network. Each named node loses all incoming and outgoing messages,
+    even among the named nodes."""
+
+    PHRASE = "{who} {was} cut off"
+    CONDITION = ("is", "isolated")
+    OUTAGE = True
+    CUTS_LINKS = True
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        nodes = self.selectors()
+        return (
+            Cut(sources=nodes, targets=(EVERYBODY,)),
+            Cut(sources=(EVERYBODY,), targets=nodes),
+        )
+
+
+class Link(LineFault, frozen=True, kw_only=True, tag="link"):
+    """Degraded links between nodes. Only the direction ``from`` some nodes ``to`` others is
+    affected."""
+
+    PHRASE = "some connections were bad"
+    CUTS_LINKS = True
+
+    loss: Probability | None = None
+    """The probability of message loss, in addition to ``network.loss``."""
+    latency: Duration | None = None
+    """The one-way latency, replacing ``network.latency``; jitter still applies."""
+    bandwidth: Bandwidth | None = None
+    """The bandwidth of each link; the limit of the sender's network card also applies."""
+    duplicate: Probability | None = None
+    """The probability that a message arrives twice, replacing the network's setting."""
+    reorder: Probability | None = None
+    """The probability of an extra delay that reorders a message, replacing the network's setting.
+    """
+    corrupt: Probability | None = None
+    """The probability that one field is corrupted in transit, invalidating the signature."""
+
+    def check(self) -> None:
+        if not self.from_ and not self.to:
+            raise ValueError("wanted from, to or both")
+        if all(getattr(self, name) is None for name in _CHANGES):
+            raise ValueError(f"wanted at least one of {', '.join(_CHANGES)}")
+
+    def is_outage(self) -> bool:
+        return PPM in (self.loss, self.corrupt)
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        link = primitives.Link(
+            sources=self.sources(),
+            targets=self.targets(),
+            loss_ppm=self.loss,
+            latency_us=self.latency,
+            bandwidth_bps=self.bandwidth,
+            duplicate_ppm=self.duplicate,
+            reorder_ppm=self.reorder,
+        )
+        if self.corrupt is None:
+            return (link,)
+        corrupt = primitives.Corrupt(
+            sources=self.sources(), targets=self.targets(), ppm=self.corrupt
+        )
+        return (link, corrupt)
+
+
+class Clog(LineFault, frozen=True, kw_only=True, tag="clog"):
+    """Links buffer all messages, then release them at once. Messages sent during the fault arrive
+    together when it ends, or at their normal time if that is later. Messages already in flight are
+    unaffected."""
+
+    PHRASE = "some connections held everything back"
+    OUTAGE = True
+    CUTS_LINKS = True
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (primitives.Clog(sources=self.sources(), targets=self.targets()),)
+
+
+class Flapping(LineFault, frozen=True, kw_only=True, tag="flapping"):
+    """Links repeatedly fail and recover. While down, they lose messages in both directions."""
+
+    PHRASE = "some connections kept failing"
+    CUTS_LINKS = True
+
+    down: Duration
+    """The duration of each outage. The fault begins with an outage."""
+    up: Duration
+    """The time between outages."""
+    one_way: bool = False
+    """Whether only the direction from ``from`` to ``to`` is affected."""
+
+    def check(self) -> None:
+        if not self.down or not self.up:
+            raise ValueError("down and up must be above zero")
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        there = Flap(
+            sources=self.sources(), targets=self.targets(), down_us=self.down, up_us=self.up
+        )
+        back = replace(there, sources=there.targets, targets=there.sources)
+        return (there,) if self.one_way else (there, back)
+
+
+class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
+    """Only messages that match are lost, delayed, repeated or damaged. A message must match all
+    given fields. If several such faults match a message, all of them act on it."""
+
+    PHRASE = "some messages were lost, late or damaged"
+    PICKS_MESSAGES = True
+
+    type: Ends = ()
+    """Message types (``prepare``, ``new-view`` …). Left out: all."""
+    view: Whole | None = None
+    """Match messages of this view; types without a view count as 0."""
+    sequence: Whole | None = None
+    """Match messages with this sequence or request number; types without one count as 0."""
+    nth: Whole | None = None
+    """Affect only the nth matching message, counted from 1 over all links since the fault began. A
+    broadcast counts once for each receiver."""
+    probability: Probability = 1_000_000
+    """The share of matching messages that are affected."""
+
+    drop: bool = False
+    """The message is lost."""
+    delay: Duration | None = None
+    """The message takes this much longer."""
+    duplicate: Whole | None = None
+    """This many further copies arrive (1 to 8), each at its own time."""
+    replay: Duration | None = None
+    """The message arrives, and a second time this much later."""
+    corrupt: str | None = None
+    """The name of a field to corrupt in transit; the signature is left unchanged."""
+
+    def _may_be_everywhere(self) -> bool:
+        return True
+
+    def check(self) -> None:
+        given = [name for name in _ACTIONS if getattr(self, name) not in (None, False)]
+        if len(given) != 1:
+            raise ValueError(f"wanted exactly one of {', '.join(_ACTIONS)}")
+        if self.nth == 0:
+            raise ValueError("nth counts from 1")
+        if self.duplicate is not None and not 1 <= self.duplicate <= _MAX_COPIES:
+            raise ValueError(f"wanted 1 to {_MAX_COPIES} copies (duplicate)")
+        if not self.probability:
+            raise ValueError("probability must be above zero")
+
+    def is_outage(self) -> bool:
+        always = self.probability == PPM and self.nth is None and self.view is None
+        return always and bool(self.drop or self.corrupt)
+
+    def meant_for(self, protocol: Declaration) -> Mangle:
+        own = tuple(map(protocol.own_type, several(self.type)))
+        return self if own == several(self.type) else replace(self, type=own)
+
+    def check_messages(self, protocol: Declaration) -> None:
+        protocol.check_types(several(self.type))
+        if self.corrupt is None:
+            return
+        kinds = several(self.type) or protocol.types
+        fields = sorted({n for kind in kinds for n in protocol.types[kind].__struct_fields__})
+        if self.corrupt not in fields:
+            raise ValueError(f'no field "{self.corrupt}" to corrupt; one of {", ".join(fields)}')
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (
+            primitives.Mangle(
+                sources=self.sources(),
+                targets=self.targets(),
+                types=several(self.type),
+                view=self.view,
+                sequence=self.sequence,
+                nth=self.nth,
+                ppm=self.probability,
+                drop=self.drop,
+                delay_us=self.delay or 0,
+                copies=self.duplicate or 0,
+                replay_us=self.replay,
+                field=self.corrupt,
+            ),
+        )
+
+
+class Priorities(Fault, frozen=True, kw_only=True, tag="priorities"):
+    """Nodes are ranked; messages to lower ranks take longer, and the ranking changes. Messages to
+    the first node of ``order`` take their usual time, and messages to each next one ``step`` longer
+    than to the one before. Messages to other nodes take their usual time.
+
+    After PCT (Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees of Finding
+    Bugs", ASPLOS 2010): the task with the highest priority runs first, and at a few change points
+    the running one gets the lowest. Here delays replace the strict order, as clocks and time-outs
+    continue. No message is lost.
+    """
+
+    PHRASE = "some messages were held back"
+
+    order: tuple[Selector, ...]
+    """The nodes, from the highest priority to the lowest."""
+    step: Duration
+    """The extra delay for each place further down ``order``."""
+    changes: tuple[Whole, ...] = ()
+    """Change points: the receiver of the message with this number becomes the last. Messages to
+    these nodes are counted from 1 since the fault began."""
+
+    def check(self) -> None:
+        if len(self.order) < 2:
+            raise ValueError("order needs at least two nodes")
+        if len(set(self.order)) < len(self.order):
+            raise ValueError("order names a node twice")
+        if not self.step:
+            raise ValueError("step must be above zero")
+        if 0 in self.changes:
+            raise ValueError("changes count from 1")
+
+    def selectors(self) -> tuple[str, ...]:
+        return self.order
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (primitives.Priorities(nodes=self.order, step_us=self.step, changes=self.changes),)
+
+
+FAMILY: Final = (Partition, Isolate, Link, Clog, Flapping, Mangle, Priorities)

@@ -1,0 +1,125 @@
+"""Faults of a node's process: it is down, frozen or slow."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from scenarios.faults.base import NodeFault
+from scenarios.faults.primitives import Down, Freeze, Primitive, Slow
+from scenarios.units import Duration, Factor
+
+DOWNTIME_US = 100_000
+"""The default time between a process stopping and booting again."""
+
+
+class Crash(NodeFault, frozen=True, kw_only=True, tag="crash"):
+    """A process dies; it boots again when the fault ends, if it ends. It loses all memory,
+    unstarted work and unsent effects.
+
+    A validator that finds its disk empty, without even the superblock from its first boot, knows
+    that it has forgotten what it signed. It stays down and reports that (PBFT rule 25).
+    """
+
+    PHRASE = "{who} {was} down"
+    OUTAGE = True
+    REBOOTS = True
+
+    mode: Literal["durable", "amnesia"] = "durable"
+    """``durable`` keeps the disk up to the last fsync. ``amnesia`` loses all of it, and the
+    validator counts as Byzantine."""
+    rejoins: bool = False
+    """With amnesia: an operator breaks rule 25 and gives the validator a new disk under its old
+    key. The validator can't notice."""
+
+    def check(self) -> None:
+        if self.rejoins and self.mode != "amnesia":
+            raise ValueError("rejoins requires mode = amnesia")
+
+    def makes_hostile(self) -> bool:
+        return self.mode == "amnesia"
+
+    def exceeds_crash_model(self) -> bool:
+        return self.rejoins
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Down(nodes=self.selectors(), mode="rejoins" if self.rejoins else self.mode),)
+
+
+class Restart(NodeFault, frozen=True, kw_only=True, tag="restart"):
+    """A process ends and boots again; a process that is down boots. It is gone for ``downtime`` and
+    boots from its disk.
+
+    Memory is lost as in a crash, but the operating system keeps running, so everything written is
+    kept, synced or not. A node that is down because of a crash boots at once, and its crash ends.
+    """
+
+    PHRASE = "{who} restarted"
+    SUDDEN = True
+    REBOOTS = True
+
+    downtime: Duration = DOWNTIME_US
+    """The time between the process stopping and booting again."""
+
+    def length_us(self) -> int | None:
+        return self.downtime
+
+    def check(self) -> None:
+        if self.for_ is not None:
+            raise ValueError("restart takes downtime, not for")
+        if self.until is not None and self.every is None:
+            raise ValueError("restart takes downtime, not until (unless with every)")
+        if not self.downtime:
+            raise ValueError("downtime must be above zero")
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Down(nodes=self.selectors(), mode="restart"),)
+
+
+class Pause(NodeFault, frozen=True, kw_only=True, tag="pause"):
+    """A process is alive but frozen, as under a debugger or a stalled hypervisor. It does nothing
+    and loses nothing. Arriving messages wait in its queues, timers that expire fire when it
+    continues, and a running fsync of its disk completes."""
+
+    PHRASE = "{who} {was} paused"
+    CONDITION = ("is", "frozen")
+    OUTAGE = True
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Freeze(nodes=self.selectors()),)
+
+
+class SlowCpu(NodeFault, frozen=True, kw_only=True, tag="slow"):
+    """All CPU work of a node takes longer. Work that starts during the fault takes ``factor`` times
+    as long."""
+
+    PHRASE = "{who} worked slowly"
+    CONDITION = ("is", "slow")
+
+    factor: Factor
+    """The multiplier of CPU time; 10.0 is ten times as slow."""
+
+    def check(self) -> None:
+        if self.factor == 0:
+            raise ValueError("factor must be above zero")
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Slow(nodes=self.selectors(), factor_ppm=self.factor),)
+
+
+class LateStart(NodeFault, frozen=True, kw_only=True, tag="late-start"):
+    """A node boots for the first time while the others already run. It boots ``at`` a time, or
+    ``when`` something happens."""
+
+    PHRASE = "{who} had not started yet"
+    OUTAGE = True
+    ENDS_THEN = True
+
+    def check(self) -> None:
+        if self.for_ is not None or self.until is not None or self.every is not None:
+            raise ValueError("late-start takes only at or when, the moment when it starts")
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Down(nodes=self.selectors(), mode="durable"),)
+
+
+FAMILY: Final = (Crash, Restart, Pause, SlowCpu, LateStart)
