@@ -1,4 +1,4 @@
-"""Builds the PBFT and QBFT comparison table by running the command on its page."""
+"""Builds the PBFT and QBFT comparison table by running the command in the reference."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import NamedTuple
 from chainsim.text.quantities import seconds
 from tests.docs.pages import ROOT, Session, blocks, listed
 
-PAGE = ROOT / "docs/guides/which-consensus.md"
+PAGE = ROOT / "docs/reference/protocols.md"
 WAITS = (
     "no faults",
     "v0 crashes",

@@ -46,6 +46,9 @@ SLOW = {
     "docs/guides/scenarios.md",
     "docs/guides/tutorial.md",
     "docs/guides/which-consensus.md",
+    "docs/reference/outputs.md",
+    "docs/reference/protocols.md",
+    "docs/reference/settings.md",
 }
 """Pages whose transcripts or tables need long simulations."""
 every_page_marked = pytest.mark.parametrize(
@@ -222,7 +225,7 @@ def test_documented_round_trips_match_the_latency_matrix() -> None:
     assert [(a.lower(), b.lower(), ms) for a, b, ms in shown] == [tuple(row) for row in reader]
 
 
-@pytest.mark.parametrize("page", ["docs/reference/simulation.md", "docs/guides/planning.md"])
+@pytest.mark.parametrize("page", ["docs/reference/simulation.md", "docs/reference/settings.md"])
 def test_documented_setting_defaults_match_the_loader(page: str) -> None:
     scenario = loader.load_text('name = "defaults"\nduration = "1s"\nvalidators = 4\n[clients]\n')
     resolved = tomllib.loads(loader.resolved_toml(scenario))
@@ -234,8 +237,8 @@ def test_documented_setting_defaults_match_the_loader(page: str) -> None:
         assert tomllib.loads(f"value = {value}")["value"] == resolved[table][field], field
 
 
-def test_planning_page_lists_every_consensus_setting() -> None:
-    text = (ROOT / "docs/guides/planning.md").read_text("utf-8")
+def test_settings_page_lists_every_consensus_setting() -> None:
+    text = (ROOT / "docs/reference/settings.md").read_text("utf-8")
     shown = re.findall(r"^\| `consensus\.(\w+)` \|", text, re.MULTILINE)
     assert sorted(shown) == sorted({*Consensus.__struct_fields__} - {"protocol"})
 

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/guides/python.md, and compares its columns with the tables."""
+"""Runs the examples of docs/guides/python.md, and checks the reference's lists of columns."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import pytest
 from tests.docs.pages import ROOT, blocks
 
 PAGE = (ROOT / "docs/guides/python.md").read_text("utf-8")
+REFERENCE = (ROOT / "docs/reference/python.md").read_text("utf-8")
 
 
 @pytest.mark.slow
@@ -24,10 +25,10 @@ def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
     assert (tmp_path / "settled.png").read_bytes().startswith(b"\x89PNG")
     assert names["axes"].lines[0].get_ydata()[-1] == sum(names["paid"]["amount_minor"]) / 100
     assert list(names["latency"].index) == [0, 0.05]
-    rows = re.findall(r"^\| `([a-z]+)` \| [^|]+ \| (.*) \|$", PAGE, re.MULTILINE)
+    rows = re.findall(r"^\| `([a-z]+)` \| [^|]+ \| (.*) \|$", REFERENCE, re.MULTILINE)
     assert len(rows) == 10
     for table, columns in rows:
-        if table == "requests":  # the page refers to the reference
+        if table == "requests":  # its columns are on another page
             reference = (ROOT / "docs/reference/figures.md").read_text("utf-8")
             section = reference.partition("## Requests")[2].partition("\n## ")[0]
             named = re.findall(r"`(\w+)`", "".join(re.findall(r"^\| [^|]+", section, re.M)))

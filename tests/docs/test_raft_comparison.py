@@ -1,4 +1,4 @@
-"""The comparison with Raft in docs/guides/which-consensus.md."""
+"""The comparison with Raft in docs/guides/which-consensus.md and docs/reference/protocols.md."""
 
 from __future__ import annotations
 
@@ -12,9 +12,10 @@ import pytest
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from tests.docs.consensus import PAGE, Run
 from tests.docs.generated import table
-from tests.docs.pages import Session, blocks, listed
+from tests.docs.pages import ROOT, Session, blocks, listed
 from tests.etcd import TARGET, adapter, needs_etcd
 
+GUIDE = ROOT / "docs/guides/which-consensus.md"
 MEASURED = re.compile(r"(?<=<!-- measured with etcd -->\n).*?(?=<!-- end -->)", re.DOTALL)
 PROTOCOLS = {"pbft": "PBFT", f"exec:{TARGET}": "Raft (etcd)"}
 ROWS: tuple[tuple[str, bool, Callable[[Run], str]], ...] = (
@@ -77,4 +78,4 @@ def test_documented_quorums_and_tolerances_match_the_code() -> None:
         ("Byzantine validators tolerated", max_byzantine),
     ):
         row = f"| {label} | {cell(count, 'byzantine')} | {cell(count, 'crash')} |"
-        assert row in PAGE.read_text("utf-8")
+        assert row in GUIDE.read_text("utf-8")
