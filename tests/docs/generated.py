@@ -31,6 +31,7 @@ from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 from scenarios.syntax.descriptions import descriptions
 from scenarios.workload import WORKLOADS
+from scenarios.workload.market.features import _SKIPPED_WITHOUT, FEATURES
 from tests.campaigns import report as bug_report
 from tests.campaigns.table import BugTable
 from tests.docs import (
@@ -108,6 +109,19 @@ def transactions() -> str:
     later = sorted({row.transaction for row in access.ROWS} - set(BODIES))
     note = f"\nIn `roles.csv` but not executed yet: {', '.join(f'`{name}`' for name in later)}.\n"
     return table(("transaction", "what it does"), rows) + (note if later else "")
+
+
+def market_features() -> str:
+    """Tabulates the features of the ``market`` workload with what they need in genesis."""
+    rows = []
+    for name, feature in FEATURES.items():
+        needs = list(feature.needs)
+        if name in _SKIPPED_WITHOUT:
+            part, need = _SKIPPED_WITHOUT[name]
+            needs.append(need if part == name else f"{need} (only for {part})")
+        kinds = ", ".join(f"`{kind}`" for kind in feature.kinds.split())
+        rows.append((f"`{name}`", ", ".join(needs) or "nothing", kinds))
+    return table(("feature", "needs in genesis", "main transactions"), rows)
 
 
 def properties() -> str:
@@ -332,6 +346,7 @@ GENERATED: dict[str, Callable[[], str]] = {
         for name, summary, rows in transaction_reference.sections()
     ),
     "workloads": lambda: registry_table(WORKLOADS, "workload"),
+    "market-features": market_features,
     "behaviours": lambda: registry_table({**BEHAVIOURS, "twins": Twins}, "behaviour"),
     "fault-examples": faults.examples,
     "fault-usage": faults.usage,
