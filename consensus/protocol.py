@@ -17,48 +17,27 @@ from consensus.errors import ConfigurationError
 from consensus.events import Event
 from consensus.external import command_of, declaration_in
 from consensus.messages import CertifiedState, Message, Request
+from consensus.parameters import CLOCK_DRIFT_US, Parameters, QbftOptions
 from consensus.types import Committee, NodeId, Sequence, View
 
-CLOCK_DRIFT_US: Final = 500_000
-"""The drift bound: a validator whose clock is wrong by more counts as Byzantine."""
-
-
-class QbftOptions(msgspec.Struct, frozen=True, kw_only=True):
-    """The rules in which implementations of QBFT differ; ``consensus/qbft/README.md`` has them."""
-
-    early_round_change: bool = True
-    remember_round: bool = True
-    strict_block_interval: bool = False
-    adaptive_timeout: bool = True
-    flow_control: bool = True
-    gossip: bool = False
-    resend: bool = True
-    empty_block_interval_us: int | None = None
-    max_round_timeout_us: int | None = None
-
-    def capped(self, timeout_us: int) -> int:
-        """A round's doubled time-out, limited to the cap if there is one."""
-        return min(timeout_us, self.max_round_timeout_us or timeout_us)
-
-
-class Parameters(msgspec.Struct, frozen=True, kw_only=True):
-    """Tuning that all validators share; times in microseconds of local clock."""
-
-    block_max_txs: int = 200
-    block_interval_us: int = 100_000
-    checkpoint_interval: int = 10
-    """K: a checkpoint is taken at every multiple of this sequence number."""
-    window: int = 20
-    """L: slots that may be in flight above the stable checkpoint; at least 2K."""
-    request_timeout_us: int = 2_000_000
-    view_change_timeout_us: int = 2_000_000
-    status_interval_us: int = 1_000_000
-    clock_drift_us: int = CLOCK_DRIFT_US
-    """Maximum lead of a proposal's block time over the local clock; later ones are postponed."""
-    block_max_bytes: int | None = None
-    """Maximum wire size of the requests in an honest block of several; None: the limit is
-    ``limits.BATCH_BYTES``, and reaching it doesn't make a block full."""
-    qbft: QbftOptions = QbftOptions()
+__all__ = [
+    "CLOCK_DRIFT_US",
+    "DEFAULT",
+    "PROTOCOLS",
+    "ConsensusProtocol",
+    "Environment",
+    "FullProtocol",
+    "Parameters",
+    "QbftOptions",
+    "RequestPool",
+    "Shipped",
+    "StateStore",
+    "completed",
+    "declaration_of",
+    "find_protocol",
+    "known",
+    "log_record_of",
+]
 
 
 class RequestPool(Protocol):

@@ -4,23 +4,33 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 import msgspec
 
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
+from consensus.limits import MAX_PAYLOAD_BYTES
+from consensus.parameters import Positive
 from consensus.protocol import DEFAULT, ConsensusProtocol, Environment, Parameters, declaration_of
 from consensus.types import Committee, NodeId
 from nodes.ledger.genesis import Genesis
 
+PayloadBytes = Annotated[int, msgspec.Meta(ge=0, le=MAX_PAYLOAD_BYTES)]
 
-class ClientSettings(msgspec.Struct, frozen=True, kw_only=True):
-    """The payloads of requests and replies, and the replies that make a result final."""
 
-    replies: Literal["f+1", "quorum"] | int = "f+1"
-    payload_bytes: int = 0
-    reply_payload_bytes: int = 0
+class Clients(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The size of requests and replies, and the replies that make a result final."""
+
+    replies: Literal["f+1", "quorum"] | Positive = "f+1"
+    """The equal replies that a client waits for: ``f+1``, ``quorum``, or a number between the two.
+    If the protocol tolerates only crashes, ``f+1`` means one."""
+    payload_bytes: PayloadBytes = 0
+    """Bytes added to every transaction. They count on the wire, in blocks and on disk. A signed
+    transfer without payload has about 350 bytes (300 with ``signatures = "fast"``), before
+    transport headers."""
+    reply_payload_bytes: PayloadBytes = 0
+    """Bytes added to every reply."""
 
     def replies_needed(self, committee: Committee) -> int:
         """The equal replies to wait for. Whatever the committee has become, they include an honest
@@ -52,7 +62,7 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     """All nodes that keep the ledger, whether or not they are in the validator set."""
     replica: Callable[[Environment], ConsensusProtocol] | None = None
     """Makes the replicas of an external protocol; None: ``protocol`` names the factory."""
-    clients: ClientSettings = ClientSettings()
+    clients: Clients = Clients()
 
     @property
     def declared(self) -> Declaration:

@@ -43,14 +43,15 @@ def _wire_bytes(request: Request) -> int:
     return request.wire_size
 
 
-def _byte_limit(max_bytes: int | None) -> tuple[int, Callable[[Request], int]]:
+def _byte_limit(parameters: Parameters) -> tuple[int, Callable[[Request], int]]:
     """The limit on a block's bytes, and how much of it a request takes."""
+    max_bytes = parameters.block_max_bytes
     return (BATCH_BYTES, _content_bytes) if max_bytes is None else (max_bytes, _wire_bytes)
 
 
 def block_room(parameters: Parameters, request: Request) -> int:
     """The number of requests of this size that fit into a block's bytes."""
-    limit, size_of = _byte_limit(parameters.block_max_bytes)
+    limit, size_of = _byte_limit(parameters)
     return max(1, limit // max(1, size_of(request)))
 
 
@@ -58,7 +59,7 @@ def limit_reached(parameters: Parameters, requests: Sequence[Request]) -> str:
     """The parameter that leaves a block no room for another request of average size, or ""."""
     if len(requests) >= parameters.block_max_txs:
         return "block_max_txs"
-    limit, size_of = _byte_limit(parameters.block_max_bytes)
+    limit, size_of = _byte_limit(parameters)
     is_full = sum(map(size_of, requests)) * (len(requests) + 1) > limit * len(requests)
     return "block_max_bytes" if is_full else ""
 
@@ -96,10 +97,10 @@ class Mempool:
         acceptable: Callable[[Request], bool] = _anything,
         per_client_limit: int = PER_CLIENT_LIMIT,
         total_limit: int = TOTAL_LIMIT,
-        block_max_bytes: int | None = None,
+        parameters: Parameters = Parameters(),  # noqa: B008 - it is frozen
     ) -> None:
-        self._max_bytes, self._size_of = _byte_limit(block_max_bytes)
-        self._counts_bytes = block_max_bytes is not None
+        self._max_bytes, self._size_of = _byte_limit(parameters)
+        self._counts_bytes = parameters.block_max_bytes is not None
         self._fresh_bytes = 0
         """The wire size of the unproposed requests; 0 without ``block_max_bytes``."""
         self._acceptable = acceptable

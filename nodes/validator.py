@@ -81,9 +81,7 @@ class Validator:
             Install: self._install,
             Settle: self._settle,
         }
-        self.mempool: Final = Mempool(
-            self._acceptable, block_max_bytes=spec.parameters.block_max_bytes
-        )
+        self.mempool: Final = Mempool(self._acceptable, parameters=spec.parameters)
         self._genesis_hash: Final = genesis.hash
         signer, *further = signers
         environment = Environment(

@@ -34,6 +34,7 @@ MOVED: Final = {
     "hostile_parties": "plan.attackers",
     "licences": "plan.submissions",
     "line_numbers": "syntax.line_numbers",
+    "machine_spec": "schema",
     "membership": "plan.membership",
     "overrides": "syntax.overrides",
     "seating": "syntax.shorthands",

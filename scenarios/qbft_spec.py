@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 
 from consensus.limits import MAX_BLOCK_BYTES
 from consensus.protocol import QbftOptions
 from scenarios.errors import ScenarioError
+from scenarios.syntax.settings import with_settings
 from scenarios.table import Table
-from scenarios.units import Duration, UnitError, parse_duration
+from scenarios.units import UnitError, parse_duration
 
 PRESET: Final = "besu"
 MAX_SECONDS: Final = 10**6
@@ -20,46 +21,13 @@ Seconds = Annotated[int, msgspec.Meta(ge=0, le=MAX_SECONDS)]
 PositiveSeconds = Annotated[int, msgspec.Meta(ge=1, le=MAX_SECONDS)]
 
 
+@with_settings(QbftOptions)
 class Qbft(Table, frozen=True, kw_only=True):
     """The rules in which implementations of QBFT differ. ``protocol = "besu"`` sets Besu's."""
 
-    early_round_change: bool = True
-    """Join a later round as soon as f+1 validators ask for one. If false, it takes a quorum."""
-    remember_round: bool = True
-    """Keep the round and the votes across a restart. If false, a validator starts again in round
-    0 and counts against f at that height, so restarts alone can fork the chain."""
-    strict_block_interval: bool = False
-    """Make full blocks wait for ``block_interval`` too, counted from the last block's time."""
-    adaptive_timeout: bool = True
-    """Extend round 0 after slow blocks. If false, it lasts ``request_timeout`` from the end of
-    the block interval."""
-    flow_control: bool = True
-    """Propose smaller blocks after slow blocks and round changes."""
-    gossip: bool = False
-    """Relay the proposals, votes and round changes of other validators."""
-    resend: bool | None = None
-    """Send proposals, votes and round changes again to a validator that lacks them. If false, each
-    is sent once, and a loss can cost the round. Left out: true."""
-    empty_block_interval: Duration | None = None
-    """The time after a block at which an empty one follows; never less than ``block_interval``.
-    Left out: no empty blocks."""
-    max_round_timeout: Duration | None = None
-    """The cap on the doubling time-out of later rounds. Validators that are in different rounds
-    at the cap meet only through ``early_round_change``. Left out: no cap."""
+    if TYPE_CHECKING:
 
-    def options(self) -> QbftOptions:
-        """These settings as a replica takes them."""
-        return QbftOptions(
-            early_round_change=self.early_round_change,
-            remember_round=self.remember_round,
-            strict_block_interval=self.strict_block_interval,
-            adaptive_timeout=self.adaptive_timeout,
-            flow_control=self.flow_control,
-            gossip=self.gossip,
-            resend=self.resend is not False,
-            empty_block_interval_us=self.empty_block_interval,
-            max_round_timeout_us=self.max_round_timeout,
-        )
+        def __init__(self, **settings: int | None) -> None: ...
 
 
 class Besu(Table, frozen=True, kw_only=True):

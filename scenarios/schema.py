@@ -2,7 +2,7 @@
 
 ``chainsim schema`` prints the field docstrings. Durations are integer microseconds and
 probabilities are parts per million (see ``scenarios.units``). Rules that span several fields are in
-``scenarios.validation``.
+``scenarios.validation``. The simulated world reads ``Network``, ``Cpu`` and ``Disk`` as they are.
 """
 
 from __future__ import annotations
@@ -10,21 +10,21 @@ from __future__ import annotations
 import datetime
 from collections.abc import Collection, Iterator
 from decimal import Decimal
-from typing import Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import msgspec
 
 from consensus.declaration import Declaration
-from consensus.limits import MAX_BLOCK_BYTES
-from consensus.protocol import DEFAULT, known
+from consensus.protocol import DEFAULT, Parameters, known
+from nodes.chain_spec import Clients
 from scenarios.expect_spec import Expect
 from scenarios.explore_spec import Explore
 from scenarios.faults import Fault
 from scenarios.genesis_spec import GenesisSpec
-from scenarios.machine_spec import Clients, CoreCount, OwnCpu, OwnDisk
 from scenarios.qbft_spec import Besu, Qbft
 from scenarios.reliability_spec import Reliability
 from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.settings import with_settings
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.table import Name, Positive, Role, Table
 from scenarios.units import (
@@ -35,6 +35,8 @@ from scenarios.units import (
     takes_file,
 )
 from scenarios.workload import Workload
+
+CoreCount = Annotated[int, msgspec.Meta(ge=1, le=1024)]
 
 
 class Calendar(Table, frozen=True, kw_only=True):
@@ -47,34 +49,21 @@ class Calendar(Table, frozen=True, kw_only=True):
     """Virtual time of one business day. Market measures are scaled by it."""
 
 
+@with_settings(Parameters, place=1)
 class Consensus(Table, frozen=True, kw_only=True):
     """The protocol and its tuning; the same for all validators."""
 
     protocol: str = DEFAULT
     """``pbft``, ``qbft``, the preset ``besu`` (QBFT with Besu's rules), or a protocol of your own
     as ``package.module:Name``. The option ``--exec`` sets it to a command."""
-    block_max_txs: Positive = 200
-    """Maximum number of transactions in one block."""
-    block_max_bytes: Annotated[int, msgspec.Meta(ge=1, le=MAX_BLOCK_BYTES)] | None = None
-    """Maximum size of the signed transactions in one block, as sent; a larger transaction gets a
-    block of its own. Left out: 256 KiB of operations and payloads, about 2,200 transfers."""
-    block_interval: Duration = 100_000
-    """The shortest time between two proposals of a primary, unless a block is full. A longer one
-    gives fewer and larger blocks."""
-    checkpoint_interval: Positive = 10
-    """K: validators take a checkpoint every K blocks."""
-    window: Positive = 20
-    """L: the maximum number of blocks in progress above the last checkpoint; at least twice
-    ``checkpoint_interval``."""
-    request_timeout: Duration = 2_000_000
-    """The time a request may wait for execution before validators replace the primary. A client
-    sends a request again after the same time."""
-    view_change_timeout: Duration = 2_000_000
-    """The time a new view may take to execute a request, before validators go to the next
-    one. It doubles with each view that fails."""
-    status_interval: Duration = 1_000_000
-    """The interval at which a validator requests missing messages; more than twice the largest
-    round trip."""
+    if TYPE_CHECKING:  # the types of the inserted fields that code reads from a scenario
+        block_max_txs: int = 0
+        block_interval: int = 0
+        checkpoint_interval: int = 0
+        window: int = 0
+        request_timeout: int = 0
+        view_change_timeout: int = 0
+        status_interval: int = 0
     signatures: Literal["ed25519", "fast"] = "ed25519"
     """``ed25519``, or ``fast``: a keyed hash that no simulated node can forge. Runs are
     quicker, and the charged CPU time is the same."""
@@ -195,6 +184,15 @@ class Cpu(Table, frozen=True, kw_only=True):
     cores: CoreCount | None = None
     """The number of cores that sign and verify; execution uses one. Left out: 1."""
 
+    @property
+    def weights(self) -> tuple[int, int, int]:
+        """The relative costs of one signature, one verification and one executed transaction.
+
+        Signing and verifying are spread over all cores. Execution is serial, so its cost is
+        multiplied by ``cores``.
+        """
+        return self.sign, self.verify, self.execute * (self.cores or 1)
+
 
 class Disk(Table, frozen=True, kw_only=True):
     """Modelled disk."""
@@ -204,6 +202,26 @@ class Disk(Table, frozen=True, kw_only=True):
     rewrite_after: Positive = 512
     """Number of blocks and transactions a validator appends to its block file before it compacts
     the file, at the next stable checkpoint."""
+
+
+class OwnCpu(Table, frozen=True, kw_only=True):
+    """The values in which a node's CPU differs from ``[cpu]``."""
+
+    sign: Duration | None = None
+    """CPU time of one signature."""
+    verify: Duration | None = None
+    """CPU time to verify one signature."""
+    execute: Duration | None = None
+    """CPU time to execute one transaction."""
+    cores: CoreCount | None = None
+    """The number of cores that sign and verify."""
+
+
+class OwnDisk(Table, frozen=True, kw_only=True):
+    """The values in which a node's disk differs from ``[disk]``."""
+
+    fsync: Duration | None = None
+    """The shortest duration of one fsync."""
 
 
 class Validator(Table, frozen=True, kw_only=True):
@@ -319,15 +337,22 @@ def ledger_nodes(scenario: Scenario) -> list[Validator]:
     return [*seats(scenario), *followers(scenario)]
 
 
+def own_settings(node: Validator) -> Iterator[tuple[str, str, Any]]:
+    """Yield (table, field, value) for each setting in which a node overrides its scenario."""
+    tables = ("cpu", Cpu, node.cpu), ("disk", Disk, node.disk), ("network", Network, node)
+    for table, cls, own in tables:
+        for name in cls.__struct_fields__:
+            if (value := getattr(own, name, None)) is not None:
+                yield table, name, value
+
+
 def own_values(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
     """Yield (path, node id, setting) for each hardware value that a node has of its own."""
-    names = "cpu.sign", "cpu.verify", "cpu.execute", "cpu.cores", "disk.fsync"
     for field in ("validators", "observers"):
         for index, node in enumerate(getattr(scenario, field)):
-            for name in (*names, "bandwidth", "downlink"):
-                table, _, key = name.rpartition(".")
-                if getattr(getattr(node, table) if table else node, key, None) is not None:
-                    yield f"{field}[{index}].{name}", node.id, name
+            for table, key, _ in own_settings(node):
+                name = f"{table}.{key}".removeprefix("network.")
+                yield f"{field}[{index}].{name}", node.id, name
 
 
 def selected(scenario: Scenario, selector: str) -> list[str] | None:

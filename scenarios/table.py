@@ -6,6 +6,8 @@ from typing import Annotated, Final, Literal, get_args
 
 import msgspec
 
+from consensus.parameters import Positive as Positive  # noqa: PLC0414
+
 Name = Annotated[
     str,
     msgspec.Meta(
@@ -15,7 +17,6 @@ Name = Annotated[
     ),
 ]
 Count = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
-Positive = Annotated[int, msgspec.Meta(ge=1, le=10**9)]
 
 Role = Literal["ministry", "central-bank", "licensor", "registrar", "exchange", "bank", "other"]
 ROLES: Final[tuple[str, ...]] = get_args(Role)

@@ -15,15 +15,10 @@ from consensus.declaration import Declaration
 from scenarios.errors import ScenarioError, did_you_mean, join
 from scenarios.syntax.conversion import Converter, struct_type
 from scenarios.syntax.descriptions import descriptions
-from scenarios.units import UNITS, Duration, Probability
+from scenarios.syntax.settings import written
+from scenarios.units import UNITS
 
 PATH: Final = "consensus.tuning"
-
-_UNITS: Final = {
-    "_us": ("duration", inspect.type_info(Duration)),
-    "_ppm": ("probability", inspect.type_info(Probability)),
-}
-"""The scenario unit and type implied by each field-name suffix."""
 
 
 class Setting(msgspec.Struct, frozen=True):
@@ -44,10 +39,9 @@ def settings(protocol: Declaration) -> dict[str, Setting]:
         return found
     texts = descriptions(protocol.tuning)
     for field in struct_type(protocol.tuning).fields:
-        name, unit, type_ = field.name, "", field.type
-        for end, (its_unit, written) in _UNITS.items():
-            if name.endswith(end):
-                name, unit, type_ = name.removesuffix(end), its_unit, written
+        name, quantity = written(field.name, None)
+        type_ = inspect.type_info(quantity) if quantity else field.type
+        unit = (getattr(type_, "extra", None) or {}).get("unit", "")
         meaning = texts.get(field.name, "")
         found[name] = Setting(field.name, type_, unit, field.default, meaning)
     return found

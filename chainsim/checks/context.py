@@ -12,7 +12,7 @@ from consensus.crypto import Verifier
 from consensus.declaration import Declaration
 from consensus.protocol import DEFAULT, Parameters, declaration_of
 from consensus.types import Committee, NodeId, Sequence, View
-from nodes.chain_spec import ClientSettings
+from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
 
 BalanceKey = tuple[str, str, str]
@@ -64,7 +64,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     """The most by which clock faults may move a clock."""
     link_recovery_us: int = 0
     """The longest time that ordered links need after a fault to reconnect or retransmit."""
-    client_settings: ClientSettings = ClientSettings()
+    client_settings: Clients = Clients()
     block_room: int | None = None
     """The number of planned requests that are sure to fit a block's bytes; None if unknown."""
     clock: Clock = Clock()

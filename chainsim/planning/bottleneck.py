@@ -170,9 +170,7 @@ def _setting(measured: Utilisation, settings: list[str], text: str, node: str = 
     """A bottleneck that blames ``settings``, and also fsync if that dominates the latency."""
     simulation = measured.simulation
     committee = simulation.world.committee() or simulation.genesis.committee
-    disks = sorted(
-        (simulation.world.settings.machine(it).disk.fsync_us, it) for it in committee.ids
-    )
+    disks = sorted((simulation.world.settings.machine(it).disk.fsync, it) for it in committee.ids)
     # A block waits for its proposer and for the slowest disk of the fastest quorum.
     needed = (*disks[: committee.quorum], *(it for it in disks if it[1] in measured.proposers))
     fsync_us, slowest = max(needed)

@@ -21,6 +21,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
+from consensus.parameters import QbftOptions
 from consensus.protocol import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
@@ -28,6 +29,7 @@ from scenarios.faults.process import Crash
 from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.reliability_spec import Reliability
 from scenarios.schema import Scenario, Validator
+from scenarios.syntax.settings import settings_of
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.transfers import Transfers
 
@@ -74,11 +76,11 @@ def yearly_downtime(
         for failure, gap in zip(failures, gaps or [None] * len(failures), strict=True)
     ]
     quorum = no_quorum(ids, units, scenario.seed, fault_model)
-    rules = scenario.consensus.qbft
-    climbs = rules is not None and not rules.early_round_change
-    if rules is not None and climbs and rules.max_round_timeout is not None:
+    rules = settings_of(QbftOptions, scenario.consensus.qbft)
+    climbs = not rules.early_round_change
+    if climbs and rules.max_round_timeout_us is not None:
         problem = problem or "with max_round_timeout, rounds may never meet after a quorum loss"
-    if rules is not None and not climbs and rules.resend is False:
+    if not climbs and not rules.resend:
         problem = problem or "without resend, the wait for a round after a quorum loss is left out"
     return downtime(units, quorum, failovers, problem, rotating=rotating, climbs=climbs)
 

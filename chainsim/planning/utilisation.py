@@ -148,7 +148,7 @@ class Utilisation:
 
     def _on_received(self, record: MessageMoved) -> None:
         """Adds the part of the message's reception that is within the period to its downlink."""
-        bandwidth = self.simulation.world.network.hosts[record.node].machine.downlink_bps
+        bandwidth = self.simulation.world.network.hosts[record.node].machine.network.downlink
         if bandwidth and record.node != record.peer:
             start_ns = 1000 * record.at_us - 8 * self._wire_bytes(record.size) * BIT_NS // bandwidth
             busy_ns = 1000 * min(record.at_us, self.until_us) - max(start_ns, 1000 * self.since_us)
@@ -161,7 +161,7 @@ class Utilisation:
         rules = hosts[record.node].rules.get(hosts[record.peer].instance, ())
         narrowest = min((rule.bandwidth_bps for rule in rules if rule.bandwidth_bps), default=0)
         start_ns = max(1000 * record.at_us, hosts[record.node].card_free_ns)
-        card = hosts[record.node].machine.uplink_bps
+        card = hosts[record.node].machine.network.bandwidth
         end_ns = self._transmit(record, "", start_ns, card, sign)
         if narrowest:
             link = record.node, record.peer

@@ -174,7 +174,7 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
     if summary.first_violation is not None:
         moments.append(summary.first_violation.at_us)
     world = world_settings(scenario)
-    own_costs = {node: machine.cpu.weights for node, machine in world.machines.items()}
+    own_costs = {node: world.machine(node).cpu.weights for node in world.nodes}
     # Leaders depend on names, not on keys.
     first = Committee(0, (Member(validator.id, b"") for validator in scenario.validators))
     hostile = {id_ for fault in summary.faults if fault.hostile for id_ in fault.nodes}

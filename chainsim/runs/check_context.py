@@ -68,10 +68,8 @@ def check_context(
         delay_us=setup.world.network.longest_us(),
         loss_ppm=0 if is_simulated and not setup.spec.declared.opaque else scenario.network.loss,
         link_recovery_us=setup.world.network.recovery_us(),
-        fsync_us=max(it.disk.longest_us for it in machines) if is_simulated else REAL_FSYNC_US,
-        cpu_us=max(
-            it.cpu.sign_us + committee.n * it.cpu.verify_us + it.cpu.execute_us for it in machines
-        ),
+        fsync_us=max(2 * it.disk.fsync for it in machines) if is_simulated else REAL_FSYNC_US,
+        cpu_us=max(it.cpu.sign + committee.n * it.cpu.verify + it.cpu.execute for it in machines),
         client_settings=setup.spec.clients,
         block_room=block_room(setup.parameters, _largest_request(setup)),
         clock_error_us=total_clock_error_us(scenario),

@@ -136,10 +136,10 @@ class HostBase:
         # Network state, kept here to save a look-up per message.
         self.occurrences: Final = Occurrences()
         self.machine: Final = world.settings.machine(spec.id)
-        self.ns_per_kbyte: Final = ns_per_kbyte(self.machine.uplink_bps)
+        self.ns_per_kbyte: Final = ns_per_kbyte(self.machine.network.bandwidth)
         """The time that the network card takes to send 1,000 bytes; 0: no limit."""
         self.downlink: Downlink | None = None
-        if downlink_bps := self.machine.downlink_bps:
+        if downlink_bps := self.machine.network.downlink:
             self.downlink = Downlink(downlink_bps, Meter(self.id, "downlink", timeout_us, emit))
         self.card_free_ns = 0
         self.send_queue: Final = SendQueue()

@@ -55,8 +55,9 @@ class Processor(HostBase):
         super().__init__(world, spec)
         self._world = world
         self._cpu: Final = self.machine.cpu
-        self.cores: Final = Cores(self._cpu) if self._cpu.cores > 1 else None
-        self.verify_us: Final = self._cpu.verify_us
+        cores = self._cpu.cores or 1
+        self.cores: Final = Cores(self._cpu, cores) if cores > 1 else None
+        self.verify_us: Final = self._cpu.verify
         self.node: Node | None = None
         self.handler: Callable[[Event], list[do.Effect]] = dead_handler
         self.count: Callable[[Message, int], int] = no_fast_path
@@ -232,9 +233,9 @@ class Processor(HostBase):
             if type(effect) is Compute:
                 prices = self._cpu
                 cost_us += (
-                    effect.verifications * prices.verify_us
-                    + effect.signatures * prices.sign_us
-                    + effect.transactions * prices.execute_us
+                    effect.verifications * prices.verify
+                    + effect.signatures * prices.sign
+                    + effect.transactions * prices.execute
                 )
         if cost_us and self.slowed_by:
             cost_us = self.slowed(cost_us)
@@ -266,7 +267,7 @@ class Processor(HostBase):
 
     def _spend(self, now_us: int, verifications: int) -> None:
         """Occupy the CPU with signature verifications that have no other effect."""
-        cost_us = verifications * self._cpu.verify_us
+        cost_us = verifications * self._cpu.verify
         if cost_us:
             if self.slowed_by:
                 cost_us = self.slowed(cost_us)

@@ -111,11 +111,11 @@ class World:
 
     def _network(self, declared: bool) -> Network:
         scheduler, settings, recorder = self.scheduler, self.settings, self.recorder
-        if self.MODELS_CONNECTIONS and settings.network.tcp:
+        if self.MODELS_CONNECTIONS and settings.network.transport == "tcp":
             return TcpNetwork(scheduler, settings, self.draws, recorder, reports=declared)
-        if self.MODELS_CONNECTIONS and (declared or settings.network.ordered):
+        if self.MODELS_CONNECTIONS and (declared or settings.network.transport == "ordered"):
             return OrderedNetwork(scheduler, settings, self.draws, recorder, reports=declared)
-        return Network(scheduler, settings.network, self.draws, recorder)
+        return Network(scheduler, settings, self.draws, recorder)
 
     def add_node(self, spec: NodeSpec) -> None:
         """Add a node. Raises ``SimulationError`` for a duplicate name, an unknown city, too many
@@ -129,7 +129,7 @@ class World:
         if kind == "validator" and len(self.validators) < len(self.hosts) - 1:
             raise SimulationError(f'validator "{id_}" comes after nodes of other kinds')
         host = self._host(spec)
-        if not self.settings.network.latency.knows(city):
+        if not self.settings.latency.knows(city):
             raise SimulationError(f'node "{id_}": the latency matrix knows no city "{city}"')
         self.hosts.append(host)
         self.network.has_downlinks |= host.downlink is not None
@@ -373,7 +373,7 @@ class World:
 
     def fsync_us(self, host: Host, mark: int) -> int:
         """Duration of the fsync that makes a host's first ``mark`` writes durable."""
-        min_us = host.machine.disk.fsync_us
+        min_us = host.machine.disk.fsync
         if not min_us:
             return 0
         time_us = min_us + self.draws.below(b"fsync/%d/%d" % (host.instance, mark), min_us + 1)

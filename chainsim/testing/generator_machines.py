@@ -11,9 +11,9 @@ from chainsim.runs.settings import world_settings
 from chainsim.testing.generator_faults import SECOND, spread
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.types import quorum_size, weak_quorum_size
-from scenarios.machine_spec import Clients, OwnCpu, OwnDisk
+from nodes.chain_spec import Clients
 from scenarios.rng import Stream
-from scenarios.schema import Scenario, Validator, declared
+from scenarios.schema import OwnCpu, OwnDisk, Scenario, Validator, declared
 
 T = TypeVar("T")
 
@@ -35,9 +35,11 @@ def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
         validators=tuple(_validator(stream, scenario, it) for it in scenario.validators),
     )
     world, n = world_settings(scenario), len(scenario.validators)
-    machines = [world.machine(""), *world.machines.values()]
-    slowest_bps = min(bps for it in machines for bps in (it.uplink_bps, it.downlink_bps) if bps)
-    broadcast_us = max(it.cpu.sign_us + n * it.cpu.verify_us for it in machines)
+    machines = [world, *map(world.machine, world.nodes)]
+    slowest_bps = min(
+        bps for it in machines for bps in (it.network.bandwidth, it.network.downlink) if bps
+    )
+    broadcast_us = max(it.cpu.sign + n * it.cpu.verify for it in machines)
     broadcast_us += n * MESSAGE_BITS * SECOND // slowest_bps
     # The copies of one payload take at most a quarter of a second, or of a time-out.
     sending_us = min(SECOND, scenario.consensus.request_timeout) // 4

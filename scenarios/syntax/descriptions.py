@@ -11,6 +11,8 @@ import sys
 from collections.abc import Mapping
 from functools import cache
 
+from scenarios.syntax.settings import written
+
 
 def descriptions(cls: type) -> dict[str, str]:
     """Field name -> its docstring on one line, those of base classes included.
@@ -18,6 +20,8 @@ def descriptions(cls: type) -> dict[str, str]:
     Fields without one are left out; so are all, if the source isn't installed.
     """
     found: dict[str, str] = {}
+    if settings := getattr(cls, "SETTINGS", None):  # see ``with_settings``
+        found = {written(name, None)[0]: text for name, text in descriptions(settings).items()}
     for base in reversed(cls.__mro__[:-1]):
         found |= _in_module(base.__module__).get(base.__name__, {})
     return found

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus.types import quorum_size, weak_quorum_size
+from nodes.chain_spec import Clients
 from scenarios.errors import ScenarioError
-from scenarios.machine_spec import Clients
 from scenarios.schema import Scenario, declared, seats
 
 

@@ -12,6 +12,7 @@ from consensus.protocol import (
     PROTOCOLS,
     Environment,
     Parameters,
+    QbftOptions,
     declaration_of,
     find_protocol,
 )
@@ -23,6 +24,7 @@ from scenarios.keys import Keys
 from scenarios.qbft_spec import PRESET
 from scenarios.schema import Scenario, declared
 from scenarios.syntax.conversion import whole
+from scenarios.syntax.settings import settings_of
 from scenarios.tuning import tuning
 
 PATH = "consensus.protocol"
@@ -59,7 +61,8 @@ def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         return
     if not declared(scenario).qbft_rules:
         yield ScenarioError("consensus.qbft", 'needs protocol = "qbft"; set that, or leave it out')
-    if rules.max_round_timeout is not None and rules.max_round_timeout < timeout_us:
+    cap_us = settings_of(QbftOptions, rules).max_round_timeout_us
+    if cap_us is not None and cap_us < timeout_us:
         wanted = f"wanted no less than request_timeout ({timeout_us // 1000} ms)"
         yield ScenarioError("consensus.qbft.max_round_timeout", wanted)
 

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from chainsim.trace.records import Hindered, NodeChanged
 from consensus.types import Committee, NodeId
-from nodes.chain_spec import ClientSettings
+from nodes.chain_spec import Clients
 
 _Link = tuple[NodeId, NodeId]
 
@@ -36,14 +36,14 @@ class Connectivity:
         committee: Committee,
         honest: Collection[NodeId],
         clients: Collection[NodeId] = (),
-        client_settings: ClientSettings | None = None,
+        client_settings: Clients | None = None,
         *,
         gossip: bool = False,
     ) -> None:
         self._gossip: Final = gossip
         self.committee = committee
         self._clients: Final = clients
-        self._client_settings: Final = client_settings or ClientSettings()
+        self._client_settings: Final = client_settings or Clients()
         self.running: Final[set[NodeId]] = set()
         self._honest: Final = honest
         self._slow: frozenset[NodeId] = frozenset()

@@ -11,9 +11,9 @@ from __future__ import annotations
 from heapq import heapreplace
 from typing import Final, NamedTuple
 
-from chainsim.simulation.settings import CpuPrices
 from chainsim.trace.records import Worked
 from scenarios.rng import PPM
+from scenarios.schema import Cpu
 
 
 class Scheduled(NamedTuple):
@@ -31,16 +31,16 @@ class Cores:
 
     __slots__ = ("_free_us", "_loaded_us", "_prices", "_remainder", "_taken")
 
-    def __init__(self, prices: CpuPrices) -> None:
+    def __init__(self, prices: Cpu, count: int) -> None:
         self._prices: Final = prices
-        self._free_us = [0] * prices.cores
+        self._free_us = [0] * count
         """A heap of the times at which the cores are free."""
         self._taken = (-1, 0)
         self._loaded_us = self._remainder = 0
 
     def stop(self, now_us: int) -> None:
         """Drop the work in progress, because the process has ended."""
-        self._free_us = [now_us] * self._prices.cores
+        self._free_us = [now_us] * len(self._free_us)
         self._loaded_us = min(self._loaded_us, now_us)
 
     def dequeued(self, now_us: int, since_us: int) -> None:
@@ -49,19 +49,19 @@ class Cores:
 
     def schedule(self, now_us: int, work: Worked, factor_ppm: int) -> Scheduled:
         """Occupy the cores with the work of the current event, slowed by ``factor_ppm``."""
-        prices = self._prices
-        verify_us = prices.verify_us * factor_ppm // PPM
-        sign_us = prices.sign_us * factor_ppm // PPM
-        execute_us = work.transactions * prices.execute_us * factor_ppm // PPM
+        prices, count = self._prices, len(self._free_us)
+        verify_us = prices.verify * factor_ppm // PPM
+        sign_us = prices.sign * factor_ppm // PPM
+        execute_us = work.transactions * prices.execute * factor_ppm // PPM
         since_us = self._taken[1] if self._taken[0] == now_us else now_us
         self._taken = (-1, 0)
         end_us = max(now_us, self._spread(since_us, work.verifications, verify_us))
         if execute_us:
             end_us += execute_us
-            self._free_us = [end_us] * prices.cores
+            self._free_us = [end_us] * count
         end_us = self._spread(end_us, work.signatures, sign_us)
         shared_us = work.verifications * verify_us + work.signatures * sign_us + self._remainder
-        load_us, self._remainder = divmod(shared_us, prices.cores)
+        load_us, self._remainder = divmod(shared_us, count)
         from_us = max(now_us, self._loaded_us)
         self._loaded_us = from_us + load_us + execute_us
         return Scheduled(end_us, from_us, load_us + execute_us)

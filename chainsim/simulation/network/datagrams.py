@@ -29,7 +29,7 @@ from chainsim.simulation.scheduler import (
     Scheduler,
 )
 from chainsim.simulation.send_queue import BUFFER_NS
-from chainsim.simulation.settings import NetworkSettings
+from chainsim.simulation.settings import WorldSettings
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Lost, MessageMoved
 from consensus.messages import Message, Reply, Request
@@ -50,7 +50,7 @@ class Network:
     """Whether messages travel in connections, which need both directions of a link."""
 
     def __init__(
-        self, scheduler: Scheduler, settings: NetworkSettings, draws_: Draws, recorder: Recorder
+        self, scheduler: Scheduler, settings: WorldSettings, draws_: Draws, recorder: Recorder
     ) -> None:
         self._heap = scheduler.heap
         self._settings = settings
@@ -256,7 +256,7 @@ class Network:
     def longest_us(self) -> int:
         """The 99.9th percentile of latency on the slowest fault-free link."""
         cities = {host.city: None for host in self.hosts.values()}
-        return self._settings.latency.longest_us(cities, self._settings.jitter_ppm)
+        return self._settings.latency.longest_us(cities, self._settings.network.jitter)
 
     def recovery_us(self) -> int:
         """The longest time that links need after the end of a fault to carry messages again."""
@@ -338,7 +338,7 @@ class Network:
         if host is None:
             return None
         settings = self._settings
-        link = settings.latency.between(sender.city, host.city, settings.jitter_ppm)
+        link = settings.latency.between(sender.city, host.city, settings.network.jitter)
         recorder = self._recorder
         arrive = host.arrive_recorded if recorder.arriving else host.arrive
         if recorder.messages:

@@ -48,11 +48,11 @@ class OrderedNetwork(Network):
         *,
         reports: bool,
     ) -> None:
-        super().__init__(scheduler, settings.network, draws, recorder)
+        super().__init__(scheduler, settings, draws, recorder)
         self._reports: Final = reports
         self._always_slow_path = True
         self.allows_look_ahead = False
-        self._paths = self.PATHS(self._heap, settings.network, draws, self.drop)
+        self._paths = self.PATHS(self._heap, settings, draws, self.drop)
         self.transmission = self._paths
         self._paths.lost = self.count_loss
         self._waits: Final = Meter("", "link", settings.timeout_us, recorder.detail)

@@ -94,7 +94,7 @@ class Paths(Transmission):
             return None
         link: LinkLatency = route.target
         if flight.latency_us is not None:
-            link = fixed_latency(flight.latency_us, self._settings.jitter_ppm)
+            link = fixed_latency(flight.latency_us, self._settings.network.jitter)
         detour_us = self._detour_us(flight, identity, link)
         flight.acts = [act for act in flight.acts if act[1] != COPIED]
         flight.arrives(copied=False, detoured=detour_us > 0, rules=rules)
@@ -121,7 +121,7 @@ class Paths(Transmission):
         slow_us = [rule.latency_us for rule in route.rules if rule.latency_us is not None]
         if not slow_us:
             return self.latency_us(route.target, word)
-        return fixed_latency(max(slow_us), self._settings.jitter_ppm).delay_us(word)
+        return fixed_latency(max(slow_us), self._settings.network.jitter).delay_us(word)
 
     def loses_signal(self, route: Route, word: int) -> bool:
         """Whether random loss or damage takes a packet without data."""

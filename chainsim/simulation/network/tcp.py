@@ -60,9 +60,9 @@ class TcpNetwork(OrderedNetwork):
         self._scheduler: Final = scheduler
         self._flows: Final[dict[int, Flow]] = {}
         """The latest flow, by ``sender.id_base | receiver.packed``."""
-        self._loss: Final = chance(settings.network.loss_ppm)
-        self._is_plain: Final = not reports and not settings.network.reorder_ppm
-        self._jitters: Final = settings.network.latency.spreads and settings.network.jitter_ppm > 0
+        self._loss: Final = chance(settings.network.loss)
+        self._is_plain: Final = not reports and not settings.network.reorder
+        self._jitters: Final = settings.latency.spreads and settings.network.jitter > 0
         self._connections.backoff_us = timing.syn_backoff_us
         self.allows_look_ahead = not reports
 

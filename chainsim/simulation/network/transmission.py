@@ -20,7 +20,7 @@ from chainsim.simulation.links import Target, chance
 from chainsim.simulation.mangling import Clogged
 from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT, Flight, Identity, flight_of
 from chainsim.simulation.scheduler import COPIES, MESSAGE, Entry
-from chainsim.simulation.settings import NetworkSettings
+from chainsim.simulation.settings import WorldSettings
 from consensus.messages import Message
 
 _JITTER_SHIFT: Final = 12
@@ -35,16 +35,16 @@ class Transmission:
     """The slow path of the network: applies loss, delay and duplication to each message."""
 
     def __init__(
-        self, heap: list[Entry], settings: NetworkSettings, draws_: Draws, drop: Drop
+        self, heap: list[Entry], settings: WorldSettings, draws_: Draws, drop: Drop
     ) -> None:
         self._heap: Final = heap
         self._settings: Final = settings
         self._draws: Final = draws_
         self._drop: Final = drop
-        self._loss: Final = chance(settings.loss_ppm)
-        self._duplicate: Final = chance(settings.duplicate_ppm)
-        self._reorder: Final = chance(settings.reorder_ppm)
-        self._model_jitters: Final = settings.latency.spreads and settings.jitter_ppm > 0
+        self._loss: Final = chance(settings.network.loss)
+        self._duplicate: Final = chance(settings.network.duplicate)
+        self._reorder: Final = chance(settings.network.reorder)
+        self._model_jitters: Final = settings.latency.spreads and settings.network.jitter > 0
         self.everywhere: Final = bool(
             self._loss or self._duplicate or self._reorder or self._model_jitters
         )
@@ -81,7 +81,7 @@ class Transmission:
                 self._drop(now_us, sender.id, target.host.id, message, flight.cause, event_id)
                 return
             if flight.latency_us is not None:
-                link = fixed_latency(flight.latency_us, self._settings.jitter_ppm)
+                link = fixed_latency(flight.latency_us, self._settings.network.jitter)
             if flight.duplicate is not None:
                 duplicate = flight.duplicate
             if flight.reorder is not None:
@@ -180,6 +180,6 @@ class Transmission:
     def latency_us(self, link: LinkLatency, word: int) -> int:
         delay_us = link.delay_us(word)
         if self._model_jitters and isinstance(link, Target):
-            jittering = fixed_latency(delay_us, self._settings.jitter_ppm)
+            jittering = fixed_latency(delay_us, self._settings.network.jitter)
             delay_us = jittering.delay_us(word >> _JITTER_SHIFT)
         return delay_us

@@ -6,15 +6,10 @@ from collections.abc import Callable, Iterable
 from typing import Any, ClassVar
 
 import msgspec
+from msgspec.structs import replace
 
-from chainsim.simulation.latency import constant
 from chainsim.simulation.place import NodeSpec
-from chainsim.simulation.settings import (
-    CpuPrices,
-    DiskSettings,
-    NetworkSettings,
-    WorldSettings,
-)
+from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
@@ -23,6 +18,7 @@ from consensus.effects import Area, Effect
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.messages import Message
 from nodes.durable import Format
+from scenarios.schema import ConstantLatency, Cpu, Disk, Network
 
 ANYTHING: dict[Area, Format] = {
     "log": Format(msgspec.msgpack.Decoder(), binds=True),
@@ -85,6 +81,20 @@ def quiet(_node: Dummy, _event: Event) -> list[Effect]:
     return []
 
 
+def constant(value_us: int) -> ConstantLatency:
+    return ConstantLatency(value=value_us)
+
+
+def links(**settings: Any) -> Network:
+    """A network with a latency of 1 ms, and no jitter or bandwidth limit unless given."""
+    return replace(Network(latency=constant(MS), jitter=0, bandwidth=0), **settings)
+
+
+def prices(**settings: int) -> Cpu:
+    """A CPU on which work takes no time unless given."""
+    return replace(Cpu(sign=0, verify=0, execute=0), **settings)
+
+
 class Stage:
     """A world of dummies, with what happened to each."""
 
@@ -94,8 +104,8 @@ class Stage:
         react: Reaction | dict[str, Reaction] = quiet,
         *,
         seed: int = 1,
-        network: NetworkSettings | None = None,
-        cpu: CpuPrices | None = None,
+        network: Network | None = None,
+        cpu: Cpu | None = None,
         fsync_us: int = 0,
         clients: Iterable[str] = (),
         roles: dict[str, str] | None = None,
@@ -105,9 +115,9 @@ class Stage:
     ) -> None:
         settings = WorldSettings(
             seed=seed,
-            network=network or NetworkSettings(latency=constant(10 * MS)),
-            cpu=cpu or CpuPrices(),
-            disk=DiskSettings(fsync_us=fsync_us),
+            network=network or links(latency=constant(10 * MS)),
+            cpu=cpu or prices(),
+            disk=Disk(fsync=fsync_us),
         )
         self.recorder = recorder or Recorder()
         self.records: list[Record] = []

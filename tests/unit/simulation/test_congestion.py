@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, Ingress
-from chainsim.simulation.latency import constant
-from chainsim.simulation.settings import NetworkSettings
 from consensus.effects import Broadcast, Send, SetTimer
 from consensus.messages import Request
-from tests.unit.simulation.dummies import MS, SECOND, Stage, on_boot, on_timer, ping
+from tests.unit.simulation.dummies import (
+    MS,
+    SECOND,
+    Stage,
+    constant,
+    links,
+    on_boot,
+    on_timer,
+    ping,
+)
 
-SLOW = NetworkSettings(latency=constant(MS), bandwidth_bps=80_000)
+SLOW = links(latency=constant(MS), bandwidth=80_000)
 """A message of 1,000 bytes takes 0.1 s."""
 
 

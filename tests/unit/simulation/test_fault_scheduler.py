@@ -6,9 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from chainsim.simulation import latency
-from chainsim.simulation.latency import constant
-from chainsim.simulation.settings import NetworkSettings, SimulationError
+from chainsim.simulation.settings import SimulationError
 from chainsim.trace.records import FaultChanged, NodeChanged
 from consensus.effects import Broadcast, Effect, Milestone, Persist, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired
@@ -19,10 +17,21 @@ from scenarios.faults import Fault
 from scenarios.faults.base import When
 from scenarios.faults.network import Isolate, Link, Partition
 from scenarios.faults.process import Crash, Restart, SlowCpu
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Reaction, Stage, on_timer, ping
+from scenarios.schema import ExponentialLatency, Network, UniformLatency
+from tests.unit.simulation.dummies import (
+    MS,
+    SECOND,
+    Dummy,
+    Reaction,
+    Stage,
+    constant,
+    links,
+    on_timer,
+    ping,
+)
 
 LATENCY_US = 10 * MS
-FAST = NetworkSettings(latency=constant(LATENCY_US))
+FAST = links(latency=constant(LATENCY_US))
 
 
 def chatter(names: Sequence[str], every_us: int) -> Reaction:
@@ -44,7 +53,7 @@ def chat(
     *,
     every_us: int = 100 * MS,
     until_us: int = SECOND,
-    network: NetworkSettings = FAST,
+    network: Network = FAST,
     clients: str = "",
     houses: dict[str, str] | None = None,
     roles: dict[str, str] | None = None,
@@ -204,7 +213,7 @@ def test_properties_of_several_link_faults_combine() -> None:
 
 def test_losses_of_several_faults_add_up_with_the_networks() -> None:
     def lost(faults: list[Fault], loss_ppm: int = 0) -> int:
-        network = NetworkSettings(latency=constant(1), loss_ppm=loss_ppm)
+        network = links(latency=constant(1), loss=loss_ppm)
         stage = chat("ab", faults, every_us=MS, until_us=2 * SECOND, network=network)
         return 2001 - len(stage.received("b"))
 
@@ -315,9 +324,7 @@ def test_a_crash_at_the_start_comes_before_the_first_boot() -> None:
     ids=["partition", "isolate", "link", "link-bandwidth", "slow"],
 )
 def test_healed_network_behaves_like_a_fault_free_one(fault: Fault) -> None:
-    network = NetworkSettings(
-        latency=latency.uniform(1000, 9000), loss_ppm=100_000, bandwidth_bps=10_000_000
-    )
+    network = links(latency=UniformLatency(low=1000, high=9000), loss=100_000, bandwidth=10_000_000)
 
     def later(faults: list[Fault]) -> dict[str, list[tuple[int, str, int]]]:
         stage = chat("abcd", faults, every_us=7 * MS, network=network)
@@ -331,7 +338,7 @@ def test_healed_network_behaves_like_a_fault_free_one(fault: Fault) -> None:
 
 
 def test_adding_a_fault_does_not_change_the_draws_of_another() -> None:
-    network = NetworkSettings(latency=latency.exponential(5000), loss_ppm=100_000)
+    network = links(latency=ExponentialLatency(mean=5000), loss=100_000)
     lossy = Link(at=0, from_="a", to="b", loss=300_000)
 
     def run(faults: list[Fault]) -> Stage:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from chainsim.simulation.devices.disk import Disk
-from chainsim.simulation.settings import CpuPrices
 from chainsim.trace.records import (
     Final,
     NodeChanged,
@@ -42,6 +41,7 @@ from tests.unit.simulation.dummies import (
     on_boot,
     on_timer,
     ping,
+    prices,
 )
 
 FSYNC_US = 2 * MS
@@ -223,7 +223,7 @@ def test_a_timer_that_waits_for_the_cpu_can_still_be_cancelled() -> None:
             return [Compute(signatures=1), CancelTimer(("late",))]
         return []
 
-    stage = Stage("a", {"a": react}, cpu=CpuPrices(sign_us=100))
+    stage = Stage("a", {"a": react}, cpu=prices(sign=100))
     stage.listen(TimerExpired)
     stage.world.run(SECOND)
     assert [r.key for r in stage.records if isinstance(r, TimerExpired)] == ["work"]
@@ -260,8 +260,8 @@ def answering(cost: Compute) -> dict[str, object]:
 def test_events_queue_for_the_cpu_and_their_effects_apply_when_their_work_ends() -> None:
     react = answering(Compute(signatures=1, verifications=2, transactions=3))
     react["a"] = on_boot(*(Send("b", ping("a", number)) for number in (1, 2)))
-    prices = CpuPrices(sign_us=100, verify_us=10, execute_us=1)
-    stage = Stage("abz", react, cpu=prices)  # type: ignore[arg-type]
+    cpu = prices(sign=100, verify=10, execute=1)
+    stage = Stage("abz", react, cpu=cpu)  # type: ignore[arg-type]
     stage.world.run(SECOND)
     assert stage.times("b") == [10 * MS, 10 * MS + 123]
     assert stage.times("z") == [20 * MS + 123, 20 * MS + 246]
@@ -272,10 +272,10 @@ def test_an_idle_cpu_takes_a_message_at_arrival_and_work_without_effects_needs_n
         return [Compute(verifications=1)] if isinstance(event, Receive) else []
 
     sends = [Send("b", ping("a", number)) for number in range(5)]
-    stage = Stage("ab", {"a": on_boot(*sends[:1]), "b": react}, cpu=CpuPrices(verify_us=50))
+    stage = Stage("ab", {"a": on_boot(*sends[:1]), "b": react}, cpu=prices(verify=50))
     stage.world.run(SECOND)
     assert stage.world.scheduler.events == 3  # two boots, one arrival
-    stage = Stage("ab", {"a": on_boot(*sends), "b": react}, cpu=CpuPrices(verify_us=50))
+    stage = Stage("ab", {"a": on_boot(*sends), "b": react}, cpu=prices(verify=50))
     stage.world.run(SECOND)
     assert stage.times("b") == [10 * MS + 50 * k for k in range(5)]
 
@@ -287,7 +287,7 @@ def test_slow_cpu_multiplies_work_time_only_during_the_fault() -> None:
     }
     at = {"early": 999_999, "first": SECOND, "last": 1_999_999, "after": 2 * SECOND}
     boot: list[Effect] = [SetTimer((key,), delay) for key, delay in at.items()]
-    stage = Stage("ab", {"a": on_timer(timers, boot)}, cpu=CpuPrices(sign_us=1))
+    stage = Stage("ab", {"a": on_timer(timers, boot)}, cpu=prices(sign=1))
     stage.world.add_faults([SlowCpu(at=SECOND, for_=SECOND, node="a", factor=3_500_000)])
     stage.world.run(5 * SECOND)
     costs = [us - 10 * MS - at[key] for us, key in zip(stage.times("b"), at, strict=True)]
@@ -300,7 +300,7 @@ def test_factors_of_two_slow_cpu_faults_multiply() -> None:
     stage = Stage(
         "ab",
         {"a": on_timer({"t": [Compute(signatures=1), Send("b", ping("a"))]}, boot)},
-        cpu=CpuPrices(sign_us=10),
+        cpu=prices(sign=10),
     )
     stage.world.add_faults(
         [SlowCpu(at=5, node="a", factor=2_000_000), SlowCpu(at=0, node="a", factor=9_000_000)]
@@ -329,7 +329,7 @@ def test_cpu_serves_consensus_before_clients_and_senders_round_robin() -> None:
             "c": on_boot(*asks),
             "z": react,
         },
-        cpu=CpuPrices(verify_us=100),
+        cpu=prices(verify=100),
         clients=["c"],
     )
     stage.world.run(SECOND)
@@ -345,7 +345,7 @@ def test_queued_timer_is_handled_before_queued_messages() -> None:
         return [Compute(verifications=1)]
 
     sends = [Send("b", ping("a", number)) for number in range(4)]
-    stage = Stage("ab", {"a": on_boot(*sends), "b": react}, cpu=CpuPrices(verify_us=100))
+    stage = Stage("ab", {"a": on_boot(*sends), "b": react}, cpu=prices(verify=100))
     stage.world.run(SECOND)
     kinds = [type(event).__name__ for event in stage.memory["b"]]
     assert kinds == ["Boot", "Receive", "TimerFired", "Receive", "Receive", "Receive"]
@@ -364,7 +364,7 @@ def test_overflow_drops_only_the_flooders_messages(monkeypatch: pytest.MonkeyPat
             "b": on_boot(*(Send("z", ping("b", number)) for number in range(3))),
             "z": react,
         },
-        cpu=CpuPrices(verify_us=100),
+        cpu=prices(verify=100),
     )
     stage.world.run(SECOND)
     senders = [sender for _, sender, _ in stage.received("z")]
@@ -382,7 +382,7 @@ def test_a_crash_discards_unreleased_effects_and_unstarted_work() -> None:
         return []
 
     sends = [Send("b", ping("a", number)) for number in (1, 2, 3)]
-    stage = Stage("abz", {"a": on_boot(*sends), "b": react}, cpu=CpuPrices(sign_us=100))
+    stage = Stage("abz", {"a": on_boot(*sends), "b": react}, cpu=prices(sign=100))
     # 1 is done at +100; at +150 the work on 2 is under way, 3 waits.
     stage.world.add_faults([Crash(node="b", at=10 * MS + 150, for_=SECOND)])
     stage.world.run(5 * SECOND)
@@ -429,7 +429,7 @@ def test_events_of_a_crashed_process_do_not_reach_its_successor(at_us: int, what
     stage = Stage(
         "abz",
         {"a": on_timer(timers, boot), "b": reviving},
-        cpu=CpuPrices(sign_us=100),
+        cpu=prices(sign=100),
         fsync_us=FSYNC_US,
     )
     stage.world.add_faults([Crash(node="b", at=at_us, for_=10)])

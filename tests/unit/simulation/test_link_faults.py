@@ -7,16 +7,14 @@ from collections.abc import Sequence
 import pytest
 from hypothesis import given
 
-from chainsim.simulation.latency import constant
 from chainsim.simulation.mangling import corrupted
-from chainsim.simulation.settings import NetworkSettings
 from consensus.effects import Broadcast, Effect, SetTimer
 from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Message, Prepare
 from scenarios.faults import Fault
 from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Priorities
 from tests.unit.protocol.strategies import MESSAGES
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage
+from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, constant, links
 
 LATENCY_US = 10 * MS
 EVERY_US = 100 * MS
@@ -36,7 +34,7 @@ def talk(faults: Sequence[Fault], *, names: str = "abc", until_us: int = SECOND)
         number = event.now_us // EVERY_US
         return [Broadcast(others, vote(node.id, number)), SetTimer(("talk",), EVERY_US)]
 
-    stage = Stage(names, react, network=NetworkSettings(latency=constant(LATENCY_US)))
+    stage = Stage(names, react, network=links(latency=constant(LATENCY_US)))
     stage.world.add_faults(faults)
     stage.world.run(until_us)
     return stage

@@ -5,11 +5,10 @@ import pytest
 from chainsim.runs.build import build
 from chainsim.simulation import world
 from chainsim.simulation.meter import Meter
-from chainsim.simulation.settings import CpuPrices, NetworkSettings
 from chainsim.trace.records import Persisted
 from consensus.effects import Broadcast, Compute, Persist
 from tests.unit.explore.test_short_ways import BUSY, load_text
-from tests.unit.simulation.dummies import MS, SECOND, Stage, on_boot, ping
+from tests.unit.simulation.dummies import MS, SECOND, Stage, links, on_boot, ping, prices
 
 
 def test_busy_shares_and_link_wait_equal_the_cost_of_the_work():
@@ -18,9 +17,9 @@ def test_busy_shares_and_link_wait_equal_the_cost_of_the_work():
     stage = Stage(
         "abc",
         {"a": work},
-        cpu=CpuPrices(sign_us=MS),
+        cpu=prices(sign=MS),
         fsync_us=MS,
-        network=NetworkSettings(bandwidth_bps=8_000_000),
+        network=links(bandwidth=8_000_000),
     )
     synced = stage.listen(Persisted)
     stage.world.run(SECOND)
@@ -32,7 +31,7 @@ def test_busy_shares_and_link_wait_equal_the_cost_of_the_work():
 
 @pytest.mark.parametrize(("crash", "busy_us"), [(True, 4 * MS), (False, 10 * MS)])
 def test_a_crash_cancels_cpu_work_and_a_pause_defers_it(crash, busy_us):
-    stage = Stage("a", on_boot(Compute(signatures=10)), cpu=CpuPrices(sign_us=MS))
+    stage = Stage("a", on_boot(Compute(signatures=10)), cpu=prices(sign=MS))
     host = stage.world.hosts[1]
     stage.world.run(4 * MS)
     if crash:

@@ -7,30 +7,41 @@ from functools import partial
 import pytest
 
 from chainsim.simulation import latency
-from chainsim.simulation.latency import LatencyModel, constant
 from chainsim.simulation.links import chance
 from chainsim.simulation.place import NodeSpec
-from chainsim.simulation.settings import NetworkSettings, SimulationError, WorldSettings
+from chainsim.simulation.settings import SimulationError, WorldSettings
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved
 from consensus.effects import Broadcast, Effect, Send, SetTimer
 from consensus.events import Event, Receive
+from scenarios.schema import (
+    Disk,
+    ExponentialLatency,
+    Latency,
+    LognormalLatency,
+    Network,
+    NormalLatency,
+    UniformLatency,
+)
 from tests.unit.simulation.dummies import (
     MS,
     SECOND,
     Dummy,
     Stage,
+    constant,
+    links,
     on_boot,
     on_timer,
     ping,
+    prices,
     quiet,
 )
 
 COUNT = 4000
 
 
-def many(network: NetworkSettings, seed: int = 1, count: int = COUNT) -> list[tuple[int, int]]:
+def many(network: Network, seed: int = 1, count: int = COUNT) -> list[tuple[int, int]]:
     """(when, number) of pings 1..count that leave at time 0 over one line."""
     sends = [Send("b", ping("a", number)) for number in range(1, count + 1)]
     stage = Stage("ab", {"a": on_boot(*sends)}, network=network, seed=seed)
@@ -38,8 +49,8 @@ def many(network: NetworkSettings, seed: int = 1, count: int = COUNT) -> list[tu
     return [(at_us, number) for at_us, _, number in stage.received("b")]
 
 
-def quantiles(model: LatencyModel, jitter_ppm: int = 0) -> list[int]:
-    times = sorted(at for at, _ in many(NetworkSettings(latency=model, jitter_ppm=jitter_ppm)))
+def quantiles(model: Latency, jitter_ppm: int = 0) -> list[int]:
+    times = sorted(at for at, _ in many(links(latency=model, jitter=jitter_ppm)))
     return [times[len(times) * percent // 100] for percent in (1, 25, 50, 75, 99)]
 
 
@@ -54,21 +65,21 @@ def near(got: list[int], wanted: list[int], percent: int = 10) -> bool:
     ("model", "wanted"),
     [
         (constant(5000), [5000] * 5),
-        (latency.uniform(1000, 9000), [1080, 3000, 5000, 7000, 8920]),
-        (latency.normal(50_000, 10_000), [26_737, 43_255, 50_000, 56_745, 73_263]),
-        (latency.lognormal(20_000, 100_000), [4_000, 12_540, 20_000, 31_900, 100_000]),
-        (latency.exponential(10_000, 5_000), [5_100, 7_877, 11_931, 18_863, 51_052]),
+        (UniformLatency(low=1000, high=9000), [1080, 3000, 5000, 7000, 8920]),
+        (NormalLatency(mean=50_000, deviation=10_000), [26_737, 43_255, 50_000, 56_745, 73_263]),
+        (LognormalLatency(median=20_000, p99=100_000), [4_000, 12_540, 20_000, 31_900, 100_000]),
+        (ExponentialLatency(mean=10_000, floor=5_000), [5_100, 7_877, 11_931, 18_863, 51_052]),
     ],
     ids=["constant", "uniform", "normal", "lognormal", "exponential"],
 )
 def test_latency_draws_follow_the_configured_distribution(
-    model: LatencyModel, wanted: list[int]
+    model: Latency, wanted: list[int]
 ) -> None:
     assert near(quantiles(model), wanted)
 
 
 def test_normal_latency_is_clamped_at_zero() -> None:
-    assert quantiles(latency.normal(100, 1000))[0] == 0
+    assert quantiles(NormalLatency(mean=100, deviation=1000))[0] == 0
 
 
 def test_jitter_adds_an_exponential_share_of_the_latency() -> None:
@@ -79,8 +90,8 @@ def test_jitter_adds_an_exponential_share_of_the_latency() -> None:
 
 
 def test_jitter_is_added_to_a_latency_distribution() -> None:
-    plain = quantiles(latency.uniform(50_000, 50_100))
-    jittered = quantiles(latency.uniform(50_000, 50_100), 100_000)
+    plain = quantiles(UniformLatency(low=50_000, high=50_100))
+    jittered = quantiles(UniformLatency(low=50_000, high=50_100), 100_000)
     assert min(plain) >= 50_000
     assert max(plain) <= 50_100
     assert near(jittered, [50_100, 51_490, 53_515, 57_000, 73_000], 2)
@@ -89,7 +100,7 @@ def test_jitter_is_added_to_a_latency_distribution() -> None:
 def test_the_city_matrix_gives_half_the_round_trip() -> None:
     world = World(
         WorldSettings(
-            seed=1, network=NetworkSettings(latency=latency.city_matrix("pakistan-gulf"))
+            seed=1, network=links(latency="pakistan-gulf"), cpu=prices(), disk=Disk(fsync=0)
         ),
         Recorder(),
     )
@@ -112,8 +123,10 @@ def test_the_city_matrix_gives_half_the_round_trip() -> None:
 
 
 def test_city_missing_from_the_latency_matrix_is_rejected() -> None:
-    settings = NetworkSettings(latency=latency.city_matrix("pakistan-gulf"))
-    world = World(WorldSettings(seed=1, network=settings), Recorder())
+    settings = links(latency="pakistan-gulf")
+    world = World(
+        WorldSettings(seed=1, network=settings, cpu=prices(), disk=Disk(fsync=0)), Recorder()
+    )
     with pytest.raises(SimulationError, match='no city "atlantis"'):
         world.add_node(
             NodeSpec("a", lambda: Dummy("a", quiet, []), kind="validator", city="atlantis")
@@ -129,7 +142,7 @@ def test_longest_latency_is_that_of_the_slowest_link() -> None:
     assert gulf.longest_us(("islamabad", "karachi", "dubai"), 0) == 27_500
     assert near([gulf.longest_us(("karachi", "islamabad"), 100_000)], [12_500 + 6_900 * 5 // 4], 1)
     assert latency.uniform(1_000, 9_000).longest_us(("",), 100_000) == 8_991
-    assert constant(5_000).longest_us((), 0) == 0
+    assert latency.constant(5_000).longest_us((), 0) == 0
 
 
 # Chance
@@ -137,9 +150,7 @@ def test_longest_latency_is_that_of_the_slowest_link() -> None:
 
 def test_loss_is_about_as_configured_and_counted() -> None:
     sends = [Send("b", ping("a", number)) for number in range(COUNT)]
-    stage = Stage(
-        "ab", {"a": on_boot(*sends)}, network=NetworkSettings(latency=constant(1), loss_ppm=200_000)
-    )
+    stage = Stage("ab", {"a": on_boot(*sends)}, network=links(latency=constant(1), loss=200_000))
     stage.world.run(SECOND)
     counts = stage.world.messages()
     lost = counts.dropped_by_cause["loss"]
@@ -149,7 +160,7 @@ def test_loss_is_about_as_configured_and_counted() -> None:
 
 
 def test_duplicates_arrive_twice_with_a_latency_each() -> None:
-    network = NetworkSettings(latency=latency.uniform(1000, 9000), duplicate_ppm=100_000)
+    network = links(latency=UniformLatency(low=1000, high=9000), duplicate=100_000)
     arrivals = many(network)
     twice = [n for n in range(1, COUNT + 1) if sum(1 for _, m in arrivals if m == n) == 2]
     assert 340 < len(twice) < 460
@@ -159,13 +170,13 @@ def test_duplicates_arrive_twice_with_a_latency_each() -> None:
 
 
 def test_probabilities_of_zero_and_one_are_exact() -> None:
-    assert many(NetworkSettings(latency=constant(1), loss_ppm=1_000_000)) == []
-    doubled = many(NetworkSettings(latency=constant(1), duplicate_ppm=1_000_000))
+    assert many(links(latency=constant(1), loss=1_000_000)) == []
+    doubled = many(links(latency=constant(1), duplicate=1_000_000))
     assert len(doubled) == 2 * COUNT
 
 
 def test_reorder_adds_a_further_delay() -> None:
-    arrivals = many(NetworkSettings(latency=constant(7000), reorder_ppm=250_000))
+    arrivals = many(links(latency=constant(7000), reorder=250_000))
     late = [at for at, _ in arrivals if at != 7000]
     assert 900 < len(late) < 1100
     assert set(late) == {14_000}
@@ -177,7 +188,7 @@ def test_reorder_adds_a_further_delay() -> None:
 def test_sender_bandwidth_serialises_the_copies_of_a_broadcast() -> None:
     message = ping("a", 1, "x" * 1000)
     bits = message.wire_size * 8
-    network = NetworkSettings(latency=constant(10 * MS), bandwidth_bps=1_000_000)
+    network = links(latency=constant(10 * MS), bandwidth=1_000_000)
     boot = [Broadcast(("b", "c"), message), Send("b", ping("a", 2, "x" * 1000))]
     stage = Stage(
         "abc", {"a": on_boot(*boot), "c": on_boot(Send("b", ping("c", 9)))}, network=network
@@ -193,7 +204,7 @@ def test_sender_bandwidth_serialises_the_copies_of_a_broadcast() -> None:
 def test_message_waits_for_earlier_sends_and_leaves_on_a_whole_microsecond() -> None:
     message = ping("a", 1, "x" * 1000)
     bits = message.wire_size * 8
-    network = NetworkSettings(latency=constant(10 * MS), bandwidth_bps=3_000_000)
+    network = links(latency=constant(10 * MS), bandwidth=3_000_000)
     boot = [Broadcast(("b",), message), Broadcast(("b",), ping("a", 2, "x" * 1000))]
     stage = Stage("ab", {"a": on_boot(*boot)}, network=network)
     stage.world.run(SECOND)
@@ -206,7 +217,7 @@ def test_small_probabilities_are_not_rounded_to_zero() -> None:
 
 
 def test_loopback_has_no_latency_and_an_unknown_receiver_counts_as_a_drop() -> None:
-    network = NetworkSettings(latency=constant(10 * MS), bandwidth_bps=1000, loss_ppm=1_000_000)
+    network = links(latency=constant(10 * MS), bandwidth=1000, loss=1_000_000)
     boot = [Send("a", ping("a", 1)), Broadcast(("nobody", "a"), ping("a", 2))]
     stage = Stage("a", {"a": on_boot(*boot)}, network=network)
     stage.world.run(SECOND)
@@ -223,7 +234,7 @@ def test_naming_a_receiver_twice_sends_twice() -> None:
 # Identity
 
 
-RANDOM = NetworkSettings(latency=latency.uniform(1000, 90_000), loss_ppm=300_000)
+RANDOM = links(latency=UniformLatency(low=1000, high=90_000), loss=300_000)
 
 
 def test_draws_depend_on_the_seed() -> None:
@@ -271,7 +282,7 @@ def test_broadcast_draws_a_separate_latency_for_each_receiver(loss_ppm: int) -> 
     stage = Stage(
         names,
         {"n0": on_boot(Broadcast(tuple(names[1:]), ping("n0")))},
-        network=NetworkSettings(latency=latency.uniform(0, SECOND), loss_ppm=loss_ppm),
+        network=links(latency=UniformLatency(low=0, high=SECOND), loss=loss_ppm),
     )
     stage.world.run(2 * SECOND)
     times = {at for name in names for at in stage.times(name)}
@@ -289,7 +300,7 @@ def test_message_with_numbers_beyond_64_bits_is_delivered() -> None:
 
 
 def story(level: str) -> tuple[str, Stage]:
-    network = NetworkSettings(latency=constant(7000), jitter_ppm=500_000, bandwidth_bps=10_000_000)
+    network = links(latency=constant(7000), jitter=500_000, bandwidth=10_000_000)
     boot: list[Effect] = [Broadcast(("b", "c"), ping("a", n, "x" * n)) for n in range(1, 50)]
     timers: dict[str, list[Effect]] = {"t": [Send("c", ping("a", 99)), Send("down", ping("a", 98))]}
     stage = Stage(

@@ -13,9 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from chainsim.simulation.devices import cpu
-from chainsim.simulation.latency import constant
 from chainsim.simulation.network.timing import NOTICE_US, RESET_AFTER_US
-from chainsim.simulation.settings import CpuPrices, NetworkSettings
 from consensus.effects import Compute, Effect, Persist, Send, SetTimer
 from consensus.events import Boot, Event, LinkChanged, Receive, TimerFired
 from consensus.messages import Request
@@ -23,7 +21,17 @@ from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults import Fault
 from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash, Pause
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Ping, Stage, ping
+from tests.unit.simulation.dummies import (
+    MS,
+    SECOND,
+    Dummy,
+    Ping,
+    Stage,
+    constant,
+    links,
+    ping,
+    prices,
+)
 
 ORDERED = msgspec.structs.replace(declaration_of(DEFAULT), links="ordered")
 NAMES = "abc"
@@ -56,8 +64,8 @@ def talk(
         NAMES,
         react,
         seed=seed,
-        network=NetworkSettings(latency=constant(10 * MS), **network),
-        cpu=CpuPrices(verify_us=3 * MS),
+        network=links(latency=constant(10 * MS), **network),
+        cpu=prices(verify=3 * MS),
         fsync_us=fsync_us,
         protocol=ORDERED,
     )
@@ -125,7 +133,13 @@ def test_each_connection_delivers_a_prefix_of_its_sends_under_any_faults(
     tcp: bool, drawn: list[Fault], fsync_us: int, loss: int, seed: int
 ) -> None:
     stage = talk(
-        drawn, 20 * SECOND, fsync_us=fsync_us, seed=seed, loss_ppm=loss, jitter_ppm=10**6, tcp=tcp
+        drawn,
+        20 * SECOND,
+        fsync_us=fsync_us,
+        seed=seed,
+        loss=loss,
+        jitter=10**6,
+        transport="tcp" if tcp else None,
     )
     for node, peer in permutations(NAMES, 2):
         used = [pings for pings in connections_at(stage, node, peer) if pings]
@@ -175,7 +189,7 @@ def test_a_paused_receiver_keeps_order_across_priorities_and_past_the_queue_limi
     stage = Stage(
         "ab",
         {"a": lambda _, event: [Send("b", it) for it in sent if isinstance(event, Boot)]},
-        network=NetworkSettings(jitter_ppm=10**6, ordered=True),
+        network=links(jitter=10**6, transport="ordered"),
     )
     stage.world.add_faults([Pause(node="b", at=1, for_=SECOND)])
     stage.world.run(2 * SECOND)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from chainsim.simulation.settings import CpuPrices, SimulationError
+from chainsim.simulation.settings import SimulationError
 from chainsim.trace.records import FaultChanged, NodeChanged, Persisted
 from consensus.effects import (
     Broadcast,
@@ -25,7 +25,7 @@ from scenarios.faults import Fault
 from scenarios.faults.base import When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Crash, LateStart, Pause, Restart
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, on_timer, ping
+from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, on_timer, ping, prices
 from tests.unit.simulation.test_fault_scheduler import chat
 
 # pause
@@ -71,7 +71,7 @@ def test_a_paused_process_does_not_see_its_fsync_end() -> None:
 def test_paused_cpu_work_resumes_with_its_remaining_time() -> None:
     boot: list[Effect] = [SetTimer(("go",), SECOND)]
     go: list[Effect] = [Compute(signatures=100), Send("b", ping("a"))]
-    stage = Stage("ab", {"a": on_timer({"go": go}, boot)}, cpu=CpuPrices(sign_us=MS))
+    stage = Stage("ab", {"a": on_timer({"go": go}, boot)}, cpu=prices(sign=MS))
     stage.world.add_faults([Pause(at=SECOND + 30 * MS, for_=SECOND, node="a")])
     stage.world.run(5 * SECOND)
     assert stage.times("b") == [SECOND + 30 * MS + SECOND + 70 * MS + 10 * MS]

@@ -13,8 +13,6 @@ from chainsim.planning.bottleneck import identify
 from chainsim.planning.utilisation import Utilisation
 from chainsim.runs.build import build
 from chainsim.selftest.bench.network import steady
-from chainsim.simulation.latency import constant
-from chainsim.simulation.settings import NetworkSettings
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Effect, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired
@@ -22,7 +20,7 @@ from scenarios.faults import Fault
 from scenarios.faults.network import Link
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, ping
+from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, constant, links, ping
 
 MSS = 1448
 
@@ -43,7 +41,7 @@ def arrivals(
         number = int(event.key[1])
         return [Send("b", ping("a", number + 1, "x" * sends[number][1]))]
 
-    settings = NetworkSettings(latency=constant(latency_us), tcp=True, **network)
+    settings = links(latency=constant(latency_us), transport="tcp", **network)
     stage = Stage("ab", {"a": react}, network=settings)
     stage.world.add_faults(faults)
     stage.world.run(3600 * SECOND)
@@ -60,7 +58,7 @@ def cut(at_us: int, for_us: int, sender: str = "a", receiver: str = "b") -> Link
 def mathis_ratio(rtt_ms: int, loss: float, segments: int) -> float:
     """The throughput of a long transfer, relative to MSS / RTT * sqrt(3 / 2p)."""
     sends = [(MS, 100 * MSS)] * (segments // 100)
-    times_us = arrivals(sends, latency_us=rtt_ms * MS // 2, loss_ppm=round(loss * 10**6))
+    times_us = arrivals(sends, latency_us=rtt_ms * MS // 2, loss=round(loss * 10**6))
     first = len(times_us) // 4  # after slow start
     per_s = 100 * (len(times_us) - 1 - first) * SECOND / (times_us[-1] - times_us[first])
     return per_s / (1000 / rtt_ms * sqrt(1.5 / loss))
@@ -104,12 +102,12 @@ def test_slow_start_doubles_ten_segments_and_restarts_after_idling() -> None:
 
 def test_each_segment_carries_ninety_bytes_of_headers() -> None:
     size = ping("a", 1, "x" * 3000).wire_size
-    times_us = arrivals([(SECOND, 3000)], bandwidth_bps=8_000_000)
+    times_us = arrivals([(SECOND, 3000)], bandwidth=8_000_000)
     assert times_us == [SECOND + size + 3 * 90 + 10 * MS]
 
 
 def test_a_long_transfer_without_loss_fills_the_card() -> None:
-    times_us = arrivals([(MS, 100 * MSS)] * 40, bandwidth_bps=8_000_000)
+    times_us = arrivals([(MS, 100 * MSS)] * 40, bandwidth=8_000_000)
     assert times_us[-1] == pytest.approx(4000 * (MSS + 90), rel=0.02)
 
 

@@ -6,8 +6,6 @@ from collections.abc import Sequence
 
 import pytest
 
-from chainsim.simulation.latency import constant
-from chainsim.simulation.settings import CpuPrices, NetworkSettings
 from chainsim.trace.records import FaultTouched, Hindered
 from consensus.effects import Compute, Effect, Persist, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired
@@ -17,7 +15,7 @@ from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.disk import BitRot, Full, LostFsync, PowerLoss, SlowFsync, TornWrite
 from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Partition, Priorities
 from scenarios.faults.process import Crash, LateStart, Pause, Restart, SlowCpu
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, ping
+from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, constant, links, ping, prices
 
 EVERY_US = 100 * MS
 
@@ -40,8 +38,8 @@ def told(faults: Sequence[Fault], until_us: int = SECOND) -> list[FaultTouched]:
     stage = Stage(
         "abc",
         work,
-        network=NetworkSettings(latency=constant(MS)),
-        cpu=CpuPrices(sign_us=10),
+        network=links(latency=constant(MS)),
+        cpu=prices(sign=10),
         fsync_us=MS,
     )
     records = stage.listen(FaultTouched)
@@ -192,7 +190,7 @@ def test_link_counts_as_impaired_from_the_first_affected_message() -> None:
     """Whatever stands still before that, the fault isn't the reason."""
 
     def held(fault: Fault) -> list[tuple[int, tuple[tuple[str, str], ...]]]:
-        stage = Stage("abc", work, network=NetworkSettings(latency=constant(MS)))
+        stage = Stage("abc", work, network=links(latency=constant(MS)))
         records = stage.listen(Hindered)
         stage.world.add_faults([fault])
         stage.world.run(SECOND)

@@ -10,9 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.simulation import latency
 from chainsim.simulation.place import NodeSpec
-from chainsim.simulation.settings import CpuPrices, NetworkSettings, SimulationError
+from chainsim.simulation.settings import SimulationError
 from chainsim.simulation.world import STOP_CHECK_US, Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Signed
@@ -21,7 +20,18 @@ from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.messages import Reply, Request
 from scenarios.faults.network import Isolate, Link
 from scenarios.faults.process import Crash
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, on_timer, ping, quiet
+from scenarios.schema import LognormalLatency
+from tests.unit.simulation.dummies import (
+    MS,
+    SECOND,
+    Dummy,
+    Stage,
+    links,
+    on_timer,
+    ping,
+    prices,
+    quiet,
+)
 
 # Who may be there
 
@@ -219,15 +229,15 @@ def lively(seed: int = 1, recorder: Recorder | None = None) -> Stage:
         "abcde",
         chatty,
         seed=seed,
-        network=NetworkSettings(
-            latency=latency.lognormal(5_000, 20_000),
-            jitter_ppm=100_000,
-            loss_ppm=10_000,
-            duplicate_ppm=10_000,
-            reorder_ppm=10_000,
-            bandwidth_bps=10_000_000,
+        network=links(
+            latency=LognormalLatency(median=5_000, p99=20_000),
+            jitter=100_000,
+            loss=10_000,
+            duplicate=10_000,
+            reorder=10_000,
+            bandwidth=10_000_000,
         ),
-        cpu=CpuPrices(sign_us=60, verify_us=150),
+        cpu=prices(sign=60, verify=150),
         fsync_us=500,
         recorder=recorder,
     )

@@ -1,0 +1,69 @@
+"""Derives scenario tables from the settings structs of ``consensus``, and converts them back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from typing import Any, Final, TypeVar
+
+import msgspec
+from msgspec.structs import FieldInfo
+
+from consensus.parameters import FIXED, OPTIONAL
+from scenarios.table import Table
+from scenarios.units import Duration, Probability
+
+SUFFIXES: Final[dict[str, Any]] = {"_us": Duration, "_ppm": Probability}
+"""The scenario type implied by each field-name suffix."""
+
+T = TypeVar("T")
+
+
+def written(name: str, type_: Any) -> tuple[str, Any]:
+    """The name and type of a settings field in a scenario file."""
+    suffix = name[name.rfind("_") :]
+    return (name.removesuffix(suffix), SUFFIXES[suffix]) if suffix in SUFFIXES else (name, type_)
+
+
+@cache
+def settable(settings: Any) -> dict[str, FieldInfo]:
+    """The fields that a scenario can set, by their names in a file."""
+    fields = (it for it in msgspec.structs.fields(settings) if FIXED not in _marks(it))
+    return {written(it.name, it.type)[0]: it for it in fields}
+
+
+def with_settings(settings: type, place: int = 0) -> Callable[[type[T]], type[T]]:
+    """A class decorator that inserts the fields of ``settings`` after the first ``place`` fields
+    of a table. A field that the table declares itself is not inserted."""
+
+    def derive(table: Any) -> Any:
+        fields = [(it.name, it.type, it.default) for it in msgspec.structs.fields(table)]
+        missing = (it for name, it in settable(settings).items() if not hasattr(table, name))
+        fields[place:place] = map(_table_field, missing)
+        namespace = {"__doc__": table.__doc__, "__module__": table.__module__, "SETTINGS": settings}
+        return msgspec.defstruct(
+            table.__name__, fields, bases=(Table,), namespace=namespace, kw_only=True
+        )
+
+    return derive
+
+
+def settings_of(settings: Callable[..., T], table: Table | None) -> T:
+    """The ``settings`` that a derived table stands for, with defaults for what it leaves out."""
+    values = {
+        field.name: settings_of(field.type, value) if isinstance(value, Table) else value
+        for name, field in settable(settings).items()
+        if (value := getattr(table, name, None)) is not None
+    }
+    return settings(**values)
+
+
+def _table_field(field: FieldInfo) -> tuple[str, Any, Any]:
+    name, type_ = written(field.name, field.type)
+    if field.default is None or OPTIONAL in _marks(field):
+        return name, type_ | None, None
+    return name, type_, field.default
+
+
+def _marks(field: FieldInfo) -> tuple[object, ...]:
+    return getattr(field.type, "__metadata__", ())
