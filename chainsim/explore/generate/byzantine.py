@@ -84,7 +84,7 @@ IGNORED_TYPES: Final = tuple(
 
 def draw_hostile(draw: Draw) -> list[Fault]:
     """Draw Byzantine faults, active from the start, for at most ``draw.budget`` validators."""
-    if draw.budget < 1 or not draw.stream.chance(draw.model.hostile):
+    if draw.budget < 1 or not draw.stream.chance(draw.model.byzantine):
         return []
     byzantine = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
     named = any(name in LATER for name in behaviours_of(draw.model))  # else others were asked for

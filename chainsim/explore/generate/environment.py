@@ -58,8 +58,8 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
         base = resized(base, n)
     if base.faults and Budget(base).earliest_us:  # slower disks or links would act before then
         return msgspec.structs.replace(base, seed=seed)
-    if model.fsyncs_us:
-        changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs_us))
+    if model.fsyncs:
+        changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs))
     return _slowed(_with_drawn_policies(msgspec.structs.replace(base, **changes)), model)
 
 
@@ -98,7 +98,7 @@ def size_problem(base: Scenario, n: int) -> str:
 def _slowed(scenario: Scenario, model: FaultModel) -> Scenario:
     """Sometimes raise the scenario's network latency to between 0.5 and 4 consensus time-outs."""
     stream = Stream(scenario.seed, "explore/slow")
-    if not stream.chance(model.slow):
+    if not stream.chance(model.slow_network):
         return scenario
     high_us = cast_of(scenario).timeout_us * stream.pick(SLOWNESS) // 2
     latency = UniformLatency(low=high_us * 3 // 4, high=high_us)
@@ -109,7 +109,7 @@ def _slowed(scenario: Scenario, model: FaultModel) -> Scenario:
 
 
 def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
-    """With probability ``model.steady``, add regular transfers until long after the faults.
+    """With probability ``model.steady_traffic``, add regular transfers until long after the faults.
 
     Unless that probability is zero, they are always added with a censor, which hides behind other
     clients' requests, and on a slow network, where they test that time-outs stay long enough.
@@ -120,7 +120,7 @@ def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
     latency = scenario.network.latency
     high_us = latency.high if isinstance(latency, UniformLatency) else 0
     slow = 2 * high_us >= cast.timeout_us
-    if not model.steady or not (stream.chance(model.steady) or censored or slow):
+    if not model.steady_traffic or not (stream.chance(model.steady_traffic) or censored or slow):
         return scenario
     others: tuple[str, ...] = ()
     if censored:

@@ -6,7 +6,7 @@ Drawn faults end or leave an honest quorum, so every run must regain liveness.
 from __future__ import annotations
 
 from itertools import count
-from typing import Final
+from typing import Final, TypeAlias
 
 import msgspec
 
@@ -42,36 +42,18 @@ UNCOMMON: Final = (*RARE, *LATER, *SECONDARY)
 UNDRAWN: Final = ("wrong-allotment",)
 """Behaviours that exploring doesn't draw, because most runs have no auction."""
 
-_DEFAULT: Final = Explore()
-
-
-class FaultModel(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Limits and odds for random faults: a scenario's ``[explore]`` table. Sweep journals hash the
-    field names and their order."""
-
-    sizes: tuple[int, ...] = ()
-    kinds: tuple[str, ...] = ()
-    behaviours: tuple[str, ...] = ()
-    least: int = _DEFAULT.min_faults
-    most: int = _DEFAULT.max_faults
-    hostile: int = _DEFAULT.byzantine
-    triggered: int = _DEFAULT.triggered
-    aligned: int = _DEFAULT.aligned
-    fsyncs_us: tuple[int, ...] = _DEFAULT.fsyncs
-    begin_us: int = _DEFAULT.faults_before
-    slow: int = _DEFAULT.slow_network
-    steady: int = _DEFAULT.steady_traffic
-
+FaultModel: TypeAlias = Explore
+"""Limits and odds for random faults: a scenario's ``[explore]`` table."""
 
 MODELS: Final[dict[str, FaultModel]] = {
     "explore-base": FaultModel(
         sizes=(4, 4, 4, 4, 4, 4, 5, 5, 6, 6, 6, 7, 7, 10),
-        begin_us=1_500_000,
-        slow=40_000,
-        steady=20_000,
+        faults_before=1_500_000,
+        slow_network=40_000,
+        steady_traffic=20_000,
     ),
-    "explore-money": FaultModel(sizes=(4, 4, 4, 5, 6, 7), begin_us=2_250_000),
-    "explore-twins": FaultModel(begin_us=200_000),
+    "explore-money": FaultModel(sizes=(4, 4, 4, 5, 6, 7), faults_before=2_250_000),
+    "explore-twins": FaultModel(faults_before=200_000),
 }
 """Fault models of the base files of release 0.2.0, which have no ``[explore]`` table."""
 
@@ -84,21 +66,13 @@ majority from a half."""
 def model_of(scenario: Scenario) -> FaultModel:
     """Return the fault model that a scenario's ``[explore]`` table describes. The sizes and the
     slow networks of a shipped base are chosen for PBFT, so they follow the protocol."""
-    model, protocol = _described(scenario), declared(scenario)
     shipped = MODELS.get(scenario.name, FaultModel())
+    model, protocol = scenario.explore or shipped, declared(scenario)
     if protocol.fault_model == "crash" and model.sizes and model.sizes == shipped.sizes:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
-    if protocol.opaque and model.slow == shipped.slow:  # its time-outs needn't grow
-        model = msgspec.structs.replace(model, slow=0)
+    if protocol.opaque and model.slow_network == shipped.slow_network:  # its time-outs needn't grow
+        model = msgspec.structs.replace(model, slow_network=0)
     return model
-
-
-def _described(scenario: Scenario) -> FaultModel:
-    if scenario.explore is None:
-        return MODELS.get(scenario.name, FaultModel())
-    values = msgspec.structs.asdict(scenario.explore)
-    del values["policies"]  # they are no faults; ``draw_environment`` reads them from the base
-    return FaultModel(**dict(zip(FaultModel.__struct_fields__, values.values(), strict=True)))
 
 
 def behaviours_of(model: FaultModel) -> tuple[str, ...]:
@@ -164,7 +138,7 @@ def _firms(scenario: Scenario) -> tuple[str, ...]:
 
 def last_beginning_us(cast: Cast, model: FaultModel) -> int:
     """Return the end of the window in which timed faults start."""
-    return min(model.begin_us or cast.busy_us, cast.busy_us)
+    return min(model.faults_before or cast.busy_us, cast.busy_us)
 
 
 def resized(scenario: Scenario, n: int) -> Scenario:

@@ -157,12 +157,12 @@ def _faults(draw: Draw) -> list[Fault]:
     if BYZANTINE in kinds:
         kinds.remove(BYZANTINE)
         faults += draw_hostile(draw)
-    count = stream.between(model.least, model.most)
+    count = stream.between(model.min_faults, model.max_faults)
     if not kinds or len(draw.cast.ids) < 2:
         return faults
     if "mangle" in kinds and stream.chance(model.aligned):
         faults += draw_rounds(draw)
-        count = stream.between(0, max(0, model.least - 1))
+        count = stream.between(0, max(0, model.min_faults - 1))
     likely = weighted(kinds)
     for _ in range(count):
         faults += draw_faults(draw, stream.pick(likely))

@@ -16,6 +16,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.exit_codes import Refused
 from chainsim.explore.generate.guided import COVERAGE
+from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job
 from chainsim.text.json_input import decode_json
 from scenarios.loader import resolved_toml
@@ -28,6 +29,15 @@ FORMAT: Final = 2
 """The version of a line. Version 1 holds at most four failures and counts misses of
 ``expect.within`` among them, so its chunks with failures are run again. So are its chunks of one
 seed, which lack the digest of the run."""
+_HASHED_NAMES: Final = {
+    "min_faults": "least",
+    "max_faults": "most",
+    "byzantine": "hostile",
+    "fsyncs": "fsyncs_us",
+    "faults_before": "begin_us",
+    "slow_network": "slow",
+    "steady_traffic": "steady",
+}
 
 
 class WrongJournal(Refused):
@@ -48,9 +58,17 @@ def base_text(base: Scenario) -> str:
     return resolved_toml(msgspec.structs.replace(base, explore=None))
 
 
+def hashed(model: FaultModel) -> dict[str, object]:
+    """A fault model as journals hash it: with the field names of release 0.1.0, and without the
+    fields that are left out."""
+    values = msgspec.structs.asdict(model)
+    del values["policies"]  # they are no faults, and stored journals were hashed without them
+    return {_HASHED_NAMES.get(name, name): it for name, it in values.items() if it is not None}
+
+
 def job_digest(job: Job) -> str:
     """A digest of everything that influences the result of a seed, apart from the version."""
-    parts = [base_text(job.base), job.strategy, job.model, job.stop_on_failure, job.mutant]
+    parts = [base_text(job.base), job.strategy, hashed(job.model), job.stop_on_failure, job.mutant]
     if job.strategy == COVERAGE:
         parts.append(job.origin)
     if job.digests:

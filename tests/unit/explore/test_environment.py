@@ -34,7 +34,7 @@ def test_shipped_bases_have_traffic_after_the_fault_window(name: str) -> None:
 def test_the_fault_window_ends_with_the_workload_by_default() -> None:
     cast = cast_of(quick_base())
     assert last_beginning_us(cast, FaultModel()) == cast.busy_us
-    assert last_beginning_us(cast, FaultModel(begin_us=10**9)) == cast.busy_us
+    assert last_beginning_us(cast, FaultModel(faults_before=10**9)) == cast.busy_us
 
 
 def test_some_seeds_draw_a_latency_as_long_as_the_time_outs() -> None:
@@ -51,7 +51,7 @@ def test_some_seeds_draw_a_latency_as_long_as_the_time_outs() -> None:
 
 @pytest.mark.parametrize("mutant", [None, 116])
 def test_a_slow_network_livelocks_unless_time_outs_grow(mutant: int | None) -> None:
-    model = FaultModel(slow=PPM, hostile=0, least=0, most=1)
+    model = FaultModel(slow_network=PPM, byzantine=0, min_faults=0, max_faults=1)
     what = None if mutant is None else Planted("tests.mutants.further", mutant)
     with planted(what):
         found = (run_seed(shipped_base(), "random", model, seed).found for seed in range(3, 6))
@@ -62,8 +62,8 @@ def test_a_slow_network_livelocks_unless_time_outs_grow(mutant: int | None) -> N
 def test_steady_traffic_is_added_when_a_validator_censors() -> None:
     base = shipped_base()
     censor = FAULTS["byzantine"](node="v0", behaviour="censor")  # type: ignore[call-arg]
-    never = FaultModel(kinds=("crash",), hostile=0, least=0, most=0)
-    steady = msgspec.structs.replace(never, steady=1, begin_us=1_500_000)
+    never = FaultModel(kinds=("crash",), byzantine=0, min_faults=0, max_faults=0)
+    steady = msgspec.structs.replace(never, steady_traffic=1, faults_before=1_500_000)
     with_censor = msgspec.structs.replace(base, faults=(censor,))
     assert STRATEGIES["random"](with_censor, never, 1).workload == base.workload
     assert STRATEGIES["random"](base, steady, 1).workload == base.workload
@@ -78,7 +78,9 @@ def test_steady_traffic_excludes_the_censored_client() -> None:
     base = msgspec.structs.replace(shipped_base(), faults=(censor,))
     ignored = set()
     for seed in range(20):
-        model = FaultModel(hostile=0, least=0, most=0, steady=1, begin_us=1_500_000)
+        model = FaultModel(
+            byzantine=0, min_faults=0, max_faults=0, steady_traffic=1, faults_before=1_500_000
+        )
         scenario = STRATEGIES["random"](base, model, seed)
         assert not problems(scenario)
         (client,) = scenario.faults[0].clients
@@ -90,7 +92,14 @@ def test_steady_traffic_excludes_the_censored_client() -> None:
 
 
 def test_steady_traffic_on_a_slow_network_scales_with_the_latency() -> None:
-    model = FaultModel(slow=PPM, hostile=0, least=0, most=0, steady=1, begin_us=1_500_000)
+    model = FaultModel(
+        slow_network=PPM,
+        byzantine=0,
+        min_faults=0,
+        max_faults=0,
+        steady_traffic=1,
+        faults_before=1_500_000,
+    )
     for seed in range(6):
         scenario = STRATEGIES["random"](shipped_base(), model, seed)
         assert not problems(scenario)

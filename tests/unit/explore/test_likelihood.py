@@ -65,7 +65,7 @@ def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
 
 
 def test_reseeding_changes_the_trace_only_after_the_given_time() -> None:
-    scenario = STRATEGIES["random"](quick_base(), FaultModel(hostile=1_000_000), 1)
+    scenario = STRATEGIES["random"](quick_base(), FaultModel(byzantine=1_000_000), 1)
     at_us = 150_000
 
     def reseeding(name: str) -> Any:

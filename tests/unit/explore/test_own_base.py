@@ -48,8 +48,10 @@ def test_renaming_a_base_keeps_the_drawn_faults_and_the_verdict():
 def test_the_explore_table_of_a_scenario_sets_the_fields_of_the_fault_model():
     table = 'kinds=["crash"],behaviours=["silent"],min_faults=1,max_faults=2,byzantine=0.0'
     base = base_with(4, settings=[f"explore={{{table},triggered=1.0,aligned=0.5,fsyncs=[]}}"])
-    expected = FaultModel(kinds=("crash",), behaviours=("silent",), least=1, most=2, hostile=0)
-    assert model_of(base) == replace(expected, triggered=10**6, aligned=500_000, fsyncs_us=())
+    expected = FaultModel(
+        kinds=("crash",), behaviours=("silent",), min_faults=1, max_faults=2, byzantine=0
+    )
+    assert model_of(base) == replace(expected, triggered=10**6, aligned=500_000, fsyncs=())
 
 
 def test_a_maximum_below_the_minimum_number_of_faults_is_rejected():
@@ -139,7 +141,7 @@ def test_a_validator_count_that_conflicts_with_the_base_scenarios_faults_is_repo
 def test_random_faults_start_only_after_a_permanent_client_crash_in_the_base_scenario():
     base = base_with(4, fault("crash", "dealer-a", "1s"))
     for strategy in ("random", "twins", "byzzfuzz", "pct"):
-        scenario = drawn(base, strategy, FaultModel(slow=10**6, hostile=10**6), 1)
+        scenario = drawn(base, strategy, FaultModel(slow_network=10**6, byzantine=10**6), 1)
         assert (scenario.network, scenario.disk) == (base.network, base.disk)
         assert min(f.begins_us() for f in scenario.faults[1:]) > 1_000_000
 
@@ -155,4 +157,4 @@ def test_no_membership_change_is_allowed_if_an_operator_is_partitioned_permanent
 
 def test_no_traffic_is_added_if_a_client_crashes_permanently():
     base = base_with(4, fault("crash", "dealer-a", "1s"))
-    assert drawn(base, "random", FaultModel(steady=10**6), 1).workload == base.workload
+    assert drawn(base, "random", FaultModel(steady_traffic=10**6), 1).workload == base.workload

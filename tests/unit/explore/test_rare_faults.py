@@ -112,7 +112,7 @@ def test_a_spurious_view_change_for_a_locked_out_client_is_detected(
     bug: int, seed: int, loss: int
 ) -> None:
     """On lossy links, only the replaced key proves that no request is pending."""
-    scenario = drawn("random", seed, FaultModel(kinds=tuple(ATTACKS), begin_us=1_500_000))
+    scenario = drawn("random", seed, FaultModel(kinds=tuple(ATTACKS), faults_before=1_500_000))
     network = msgspec.structs.replace(scenario.network, loss=loss)
     scenario = msgspec.structs.replace(scenario, network=network)
     with further.MUTANTS[bug].apply():

@@ -67,7 +67,7 @@ def test_a_removed_validator_has_no_other_membership_change() -> None:
 
 @pytest.mark.parametrize("kind", CHANGES)
 def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
-    model = FaultModel(kinds=(kind,), sizes=(5,), hostile=0, least=1, most=1)
+    model = FaultModel(kinds=(kind,), sizes=(5,), byzantine=0, min_faults=1, max_faults=1)
     base = msgspec.structs.replace(quick_base(), duration=40_000_000)
     outcomes = [run_seed(base, "random", model, seed) for seed in range(3)]
     assert not [outcome.found for outcome in outcomes if outcome.found]
@@ -76,7 +76,7 @@ def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
 
 def test_committees_shrink_to_four_and_no_further() -> None:
     """Among seeds in which nothing else goes wrong: of six, two leave, and one is refused."""
-    model = FaultModel(kinds=LEAVING, sizes=(6,), hostile=0, least=0, most=0)
+    model = FaultModel(kinds=LEAVING, sizes=(6,), byzantine=0, min_faults=0, max_faults=0)
     draws = {seed: STRATEGIES["random"](shipped_base(), model, seed) for seed in SEEDS}
     rows = {seed: drawn for seed, drawn in draws.items() if drawn.faults}
     assert 2 <= len(rows) <= 20

@@ -219,7 +219,7 @@ def test_an_exception_in_a_run_is_reported_with_its_location_and_exits_70() -> N
 def test_a_sweep_lists_the_events_that_never_occurred() -> None:
     from chainsim.explore.generate.model import FaultModel
 
-    job = a_job(model=FaultModel(kinds=("slow",), least=1, most=1, fsyncs_us=()))
+    job = a_job(model=FaultModel(kinds=("slow",), min_faults=1, max_faults=1, fsyncs=()))
     done = report(job, 0, {}, sweep(job, 0, 4, Here()))
     assert {"view-change", "crash", "null-request"} <= set(done.never_seen)
     assert "checkpoint" not in done.never_seen

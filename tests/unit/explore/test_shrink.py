@@ -31,7 +31,7 @@ from tests.unit.explore.support import NETWORK_KINDS, quick_base
 from tests.unit.scenarios.bare_market import receipts_of
 
 EMPTY = '\nname = "faults"\nduration = "1s"\nvalidators = 4\n'
-MODEL = FaultModel(kinds=NETWORK_KINDS, sizes=(4, 5), least=3, most=5)
+MODEL = FaultModel(kinds=NETWORK_KINDS, sizes=(4, 5), min_faults=3, max_faults=5)
 
 
 def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
@@ -145,7 +145,7 @@ def test_shrinking_with_a_zero_time_limit_returns_the_scenario_unchanged_as_inco
 
 
 def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
-    model = FaultModel(sizes=(7,), hostile=1_000_000, kinds=("byzantine", "crash"))
+    model = FaultModel(sizes=(7,), byzantine=1_000_000, kinds=("byzantine", "crash"))
     scenarios = [STRATEGIES["random"](quick_base(), model, seed) for seed in range(30)]
     drawn = next(s for s in scenarios if len(hostile_in(s)) == 2)
 

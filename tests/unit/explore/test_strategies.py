@@ -58,7 +58,7 @@ def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:
     crash = FAULTS["crash"](node="v2", mode="amnesia", at=1000, for_=1000)  # type: ignore[call-arg]
     base = msgspec.structs.replace(base, faults=(crash,))
     for seed in SEEDS:
-        scenario = STRATEGIES["random"](base, FaultModel(hostile=1_000_000), seed)
+        scenario = STRATEGIES["random"](base, FaultModel(byzantine=1_000_000), seed)
         assert hostile_in(scenario) == ("v2",)
         assert scenario.faults[0] == crash
 
@@ -86,21 +86,23 @@ def test_every_kind_of_fault_has_one_drawer_or_a_stated_reason() -> None:
 
 def test_aligned_draws_drop_messages_in_successive_views() -> None:
     base = shipped_base()
-    only = msgspec.structs.replace(model_of(base), aligned=1_000_000, kinds=("mangle",), least=0)
+    only = msgspec.structs.replace(
+        model_of(base), aligned=1_000_000, kinds=("mangle",), min_faults=0
+    )
     for seed in SEEDS:
         scenario = STRATEGIES["random"](base, only, seed)
         views = [fault.view for fault in scenario.faults]  # type: ignore[attr-defined]
         assert None not in views
         assert views == sorted(views)
         assert all(fault.drop for fault in scenario.faults)  # type: ignore[attr-defined]
-    never = msgspec.structs.replace(only, aligned=0, most=8)
+    never = msgspec.structs.replace(only, aligned=0, max_faults=8)
     faults = [f for seed in SEEDS for f in STRATEGIES["random"](base, never, seed).faults]
     assert all(fault.view is None for fault in faults)  # type: ignore[attr-defined]
 
 
 def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     base = shipped_base()
-    model = FaultModel(sizes=(4, 7), behaviours=("equivocate",), hostile=1_000_000)
+    model = FaultModel(sizes=(4, 7), behaviours=("equivocate",), byzantine=1_000_000)
     shared = apart = 0
     for seed in range(100):
         for fault in STRATEGIES["random"](base, model, seed).faults:

@@ -108,7 +108,10 @@ def test_crash_keeps_a_prefix_of_unsynced_writes_only_if_the_disk_tears(
 
 
 def test_sweep_finds_that_a_lost_leader_is_never_replaced() -> None:
-    base, model = scenario(), FaultModel(kinds=("crash",), least=0, most=0, begin_us=500_000)
+    base, model = (
+        scenario(),
+        FaultModel(kinds=("crash",), min_faults=0, max_faults=0, faults_before=500_000),
+    )
     runs = (drawn(base, "random", model, seed) for seed in range(50))
     lost = next(
         run
