@@ -102,11 +102,15 @@ etcd: build/etcd-raft
 	@$(INSTALL) run
 	@$(PY) -m chainsim explore explore-base --exec build/etcd-raft $(ARGS)
 
-# Each release has a folder of its own, outside .venv.
+# Each release has a folder of its own, outside .venv. Those that the tests use have a lock.
 PYSYNCOBJ ?= 0.3.17
-pysyncobj:
+build/pysyncobj-%:
 	@$(INSTALL) run
-	@test -d build/pysyncobj-$(PYSYNCOBJ) || $(PY) -m pip install --quiet --no-deps --target build/pysyncobj-$(PYSYNCOBJ) pysyncobj==$(PYSYNCOBJ)
+	@$(PY) -m pip install --quiet --no-deps --use-pep517 --target $@ \
+		$(if $(wildcard requirements/$(@F).lock),--require-hashes -r requirements/$(@F).lock,pysyncobj==$*)
+
+pysyncobj: build/pysyncobj-$(PYSYNCOBJ)
+	@$(INSTALL) run
 	@$(PY) -m chainsim explore explore-base --exec "$(PY) -m chainsim.examples.pysyncobj build/pysyncobj-$(PYSYNCOBJ)" $(ARGS)
 
 scenarios:

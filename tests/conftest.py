@@ -12,7 +12,7 @@ from hypothesis import settings
 
 # The kit's fixtures, and pytest's own for tests of a plugin. An installed chainsim registers the
 # kit by itself, under the same name.
-pytest_plugins = ["chainsim.pytest_plugin", "pytester"]
+pytest_plugins = ["chainsim.pytest_plugin", "pytester", "tests.strictness"]
 
 GOLDEN = Path(__file__).parent / "golden"
 LONG = (

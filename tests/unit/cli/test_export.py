@@ -303,6 +303,7 @@ def test_goaml_settings_give_codes_and_firm_numbers(run: Path, chainsim: Chainsi
         assert done.returncode == 2
 
 
+@pytest.mark.optional
 @pytest.mark.skipif("GOAML_XSD" not in os.environ, reason="needs GOAML_XSD and xmllint")
 def test_goaml_reports_are_valid_against_the_xsd(run: Path, chainsim: Chainsim) -> None:
     """``CODES`` are from the United Arab Emirates' schema 5.0.2."""

@@ -93,7 +93,7 @@ def test_kept_scenario_fails_only_where_the_bug_applies(
 ) -> None:
     folder = ROOT / f"build/pysyncobj-{release}"
     if not folder.is_dir():
-        pytest.skip(f"needs make pysyncobj PYSYNCOBJ={release}")
+        pytest.skip(f"needs make build/pysyncobj-{release}")
     text = (ROOT / f"chainsim/examples/pysyncobj/bugs/{name}.toml").read_text("utf-8")
     command = shlex.join([*ADAPTER, str(folder), *options.split()])
     outcome = run_scenario(load_text(text, overrides=[setting(command)]))

@@ -97,6 +97,8 @@ def test_tickets_and_request_numbers_stay_one_to_one_across_restarts(
                     note(machine.again(ticket))
     while opened := sorted(set(signed) - set(done)):
         note(machine.final(opened[0]))
+        assert opened[0] in done, "two equal replies did not make the request final"
+        assert len(done) <= machine.tickets, "more requests are final than were submitted"
     assert {ticket: request.number for ticket, request in signed.items()} == {
         ticket: ticket for ticket in range(1, machine.tickets + 1)
     }
