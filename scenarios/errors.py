@@ -21,6 +21,10 @@ class ScenarioError(msgspec.Struct, frozen=True):
     path: str
     message: str
     line: int | None = None
+    has_remedy: bool = False
+    """Whether the message says what to do; if not, a data file's row is offered for skipping."""
+    file_option: str = ""
+    """The option of a data file, as TOML, that the message suggests with ``option_advice``."""
 
     def __str__(self) -> str:
         where = f"{self.path}: " if self.path else ""
@@ -41,6 +45,15 @@ class ScenarioErrors(Exception):
 
     def __reduce__(self) -> tuple[type[ScenarioErrors], tuple[object, ...]]:
         return type(self), (self.source, self.errors)
+
+
+class WithRemedy(ValueError):
+    """An invalid value whose message says what to do."""
+
+
+def option_advice(option: str) -> str:
+    """The end of a sentence that suggests an option of a data file."""
+    return f", add {option} beside the file"
 
 
 def nearest(wrong: str, known: Iterable[str]) -> str:

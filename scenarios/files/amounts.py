@@ -28,7 +28,7 @@ from scenarios.files.money_words import (
 )
 from scenarios.files.names import refuse_ignored
 from scenarios.files.options import FileTable, OptionNeeded, Reading, summary_of
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed
 from scenarios.files.table import Column, Entry, Record, Table, cell_at, text_of
 from scenarios.syntax.minor_units import from_minor
@@ -267,7 +267,10 @@ def _column_units(header: str, unit: str, key: str, options: FileTable) -> list[
     other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale
     other_currency = stated.currency and own.currency and not {*stated.currency} & {*own.currency}
     if is_clear and (other_scale or other_currency):
-        raise FileError(f'the header "{header}" contradicts units.{key} = "{options.units[key]}"')
+        raise FileError(
+            f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
+            remedy=Remedy.OPTION,
+        )
     return [stated, own]
 
 
@@ -312,7 +315,9 @@ def _title_currency(found: Table, key: str, own: str, usual: str) -> tuple[str, 
     named = next(iter(told.currencies), ())
     if not named and told.unknown is not None:
         text = f'"{text_of(told.unknown)[:80]}" names an unknown unit; give its currency code'
-        raise FileError(f'{text}: units = {{ {key} = "CODE" }}', told.unknown.line)
+        raise FileError(
+            f'{text}: units = {{ {key} = "CODE" }}', told.unknown.line, remedy=Remedy.STATED
+        )
     for meant, row in (told.currencies | told.mentioned).items():
         if not {*meant} & {*(named or (usual,))}:
             text = f'"{text_of(row)[:80]}" may give the currency; if the amounts are in {meant[0]}'

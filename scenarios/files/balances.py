@@ -23,7 +23,7 @@ from scenarios.files.holder_columns import bics_and_names, check_merged
 from scenarios.files.money_words import MONEY
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import FileError, Sheet
+from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.table import Column, Entry, Record, Table, cell_at
 from scenarios.units import CURRENCIES, parse_amount
 
@@ -78,7 +78,9 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         if asset in CURRENCIES and asset not in options.currencies:
             codes = ", ".join(f'"{code}"' for code in (*directory.currencies, asset))
             text = f"the amount is in {asset}, which the ledger lacks; set genesis.currencies"
-            raise FileError(f"{text} = [{codes}]", record.line, record.cells["amount"].column)
+            raise FileError(
+                f"{text} = [{codes}]", record.line, record.cells["amount"].column, Remedy.STATED
+            )
         holder = holders.of(record, "bonds" if asset in directory.series else "cash")
         return holder | {"amount": amount} | _freeze(record, options)
 
@@ -193,7 +195,7 @@ def _freeze(record: Record, options: Reading) -> Raw:
     authority = options.directory.authority
     if authority is None:
         text = "a frozen balance needs a party with the role pvara or sbp; add one to genesis"
-        raise FileError(text, cell.line, cell.column)
+        raise FileError(text, cell.line, cell.column, Remedy.STATED)
     options.summary.note(f'frozen rows stay frozen, by the order "opening" of {authority}')
     return {"frozen_by": authority}
 

@@ -24,7 +24,7 @@ from scenarios.files.header import words
 from scenarios.files.money_words import CURRENCY_WORDS, MONEY
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import FileError, Sheet
+from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.summary import listed
 from scenarios.files.table import SECTION, Column, Entry, Record, Table, cell_at, text_of
 from scenarios.units import CURRENCIES, Amount, UnitError, parse_amount, show_amount
@@ -163,7 +163,10 @@ def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
         if word in _FACTORS:
             return _FACTORS[word]
         if word not in _PER_YEAR:
-            raise FileError(f'unknown unit "{word}" of the {key}; use %, fraction, bp, per 1000')
+            raise FileError(
+                f'unknown unit "{word}" of the {key}; use %, fraction, bp, per 1000',
+                remedy=Remedy.STATED,
+            )
     cells = [
         r.cells[key] for r in found.records if key in r.cells and not _is_non_competitive(r, key)
     ]

@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from scenarios.errors import quoted
 from scenarios.files.options import FileTable, OptionNeeded
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.table import Entry, Table
 
 Moment = tuple[date | None, time]
@@ -66,7 +66,8 @@ class ClockTimes:
         if options.timezone and self._market is None:
             examples = '"Europe/Berlin" or "+05:00"'
             raise FileError(
-                f"unknown timezone {quoted(options.timezone)}; write it like {examples}"
+                f"unknown timezone {quoted(options.timezone)}; write it like {examples}",
+                remedy=Remedy.STATED,
             )
         unit = found.units.get("time", "").split()
         self._column_zone: Final = next((_region(w) for w in unit if w in HEADER_ZONES), None)
@@ -107,7 +108,7 @@ class ClockTimes:
             return day, clock
         if day is None:
             text = 'a time in another zone needs its date: defaults = { date = "YYYY-MM-DD" }'
-            raise FileError(text, cell.line, cell.column)
+            raise FileError(text, cell.line, cell.column, Remedy.STATED)
         try:
             local = datetime.combine(day, clock, zone).astimezone(self._market)
         except OverflowError:
@@ -155,7 +156,7 @@ class ClockTimes:
         if zone is None:
             text = f"the time zone {quoted(name)} is unknown or ambiguous; if all times are local, "
             text += f'set a time_format that ends in it, like "%Y-%m-%d %H:%M:%S {name}"'
-            raise FileError(text, cell.line, cell.column)
+            raise FileError(text, cell.line, cell.column, Remedy.STATED)
         return zone
 
 
@@ -170,4 +171,4 @@ def _not_a_time(text: str, cell: Entry, *, is_exception: bool) -> FileError:
             f"{wanted}; if it is {likely}", cell.line, cell.column, time_format=likely
         )
     remedy = 'state its layout, like time_format = "%d.%m.%Y %H.%M.%S"'
-    return FileError(f"{wanted}; {remedy}", cell.line, cell.column)
+    return FileError(f"{wanted}; {remedy}", cell.line, cell.column, Remedy.STATED)

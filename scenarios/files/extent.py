@@ -14,6 +14,8 @@ from typing import IO, Final
 from xml.parsers import expat
 from zipfile import ZipFile
 
+from scenarios.errors import WithRemedy
+
 Position = tuple[str, int, int]
 """A sheet's name or zip member, and the row and column of a value in it, from 1."""
 
@@ -85,11 +87,11 @@ class _Scanner:
     def _start(self, tag: str, attributes: dict[str, str]) -> None:
         self._left -= 1
         if self._left < 0 or int(attributes.get("uniqueCount", 0)) > self._left:
-            raise ValueError("it has too many cells; save the table alone")
+            raise WithRemedy("it has too many cells; save the table alone")
         name = tag.rpartition(":")[2]
         self._sheets += name == "sheet" or tag == "table:table"
         if self._sheets > self._max_sheets:
-            raise ValueError(f"it has more than {self._max_sheets} sheets; save the table alone")
+            raise WithRemedy(f"it has more than {self._max_sheets} sheets; save the table alone")
         if name == "c":
             self._column += 1
             if found := _REFERENCE.fullmatch(attributes.get("r", "")):

@@ -14,12 +14,18 @@ from typing import Final, Literal
 
 import msgspec
 
+from scenarios.errors import WithRemedy
+
 DecimalMark = Literal[".", ","]
 DateOrder = Literal["day-first", "month-first"]
 
 
 class Unclear(ValueError):
     """Raised for a cell that is ambiguous or cannot be parsed."""
+
+
+class Misformatted(Unclear, WithRemedy):
+    """Raised for a fault of the whole column, which skipping a row would not resolve."""
 
 
 class AmbiguousMark(Unclear):
@@ -107,7 +113,7 @@ class Numbers:
     def _plain(self, text: str, digits: str) -> str:
         if self._contrary:
             one, other = self._contrary
-            raise Unclear(f'"{one}" has one decimal mark and "{other}" another; {_SAY_MARK}')
+            raise Misformatted(f'"{one}" has one decimal mark and "{other}" another; {_SAY_MARK}')
         mark = self._mark or decimal_mark(digits)
         if mark == "?" and self._english and "." in digits:
             mark = "."  # commas between columns leave the point for decimals
@@ -171,7 +177,7 @@ class Dates:
             day, month = (second, first) if month_first else (first, second)
             return _date(text, int(found[4]), month, day)
         if re.fullmatch(r"[3-6]\d{4}(\.0*)?", alone):
-            raise Unclear(
+            raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
             )
         raise Unclear(f'wanted a date, like 2026-01-05, got "{text[:40]}"')

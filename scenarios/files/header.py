@@ -14,7 +14,7 @@ from scenarios.errors import did_you_mean, nearest
 from scenarios.files.formats import written
 from scenarios.files.headerless import bare_rows, header_needed, kind_of, numbered
 from scenarios.files.options import FileTable, OptionNeeded, SkippedLines
-from scenarios.files.sheets import Cell, FileError, Row, Sheet
+from scenarios.files.sheets import Cell, FileError, Remedy, Row, Sheet
 from scenarios.syntax.toml_writer import inline
 
 DEEPEST_HEADER: Final = 60
@@ -106,7 +106,10 @@ def find(
         _check_keys(columns, options)
     for (key, name), (other, again) in combinations(options.columns.items(), 2):
         if same(str(name), str(again)):
-            raise FileError(f'columns has "{name}" as both {key} and {other}; remove one of them')
+            raise FileError(
+                f'columns has "{name}" as both {key} and {other}; remove one of them',
+                remedy=Remedy.STATED,
+            )
     sheets, skipped = list(sheets), SkippedLines(options)
     best: list[Header] = []
     likeliest: tuple[tuple[int, int], Header | None] = ((-1, 0), None)
@@ -148,7 +151,7 @@ def _refuse_bare(sheets: list[Sheet], columns: tuple[Column, ...], options: File
     text = "has no header; name its columns by position: header = "
     text += f"{inline(numbered(rows[0]))}, with {', '.join(wanted)} in their places; "
     text += "without these it can't serve, so use another file"
-    raise header_needed(rows, wanted) or FileError(text, rows[0].line)
+    raise header_needed(rows, wanted) or FileError(text, rows[0].line, remedy=Remedy.STATED)
 
 
 def _check_keys(columns: tuple[Column, ...], options: FileTable) -> None:
@@ -157,7 +160,10 @@ def _check_keys(columns: tuple[Column, ...], options: FileTable) -> None:
         keys = [column.key for column in columns if column.numeric or option != "units"]
         for key in getattr(options, option):
             if key not in keys:
-                raise FileError(f'{option} has the unknown field "{key}"{did_you_mean(key, keys)}')
+                raise FileError(
+                    f'{option} has the unknown field "{key}"{did_you_mean(key, keys)}',
+                    remedy=Remedy.OPTION,
+                )
 
 
 def _lacking(header: Header, columns: tuple[Column, ...], options: FileTable) -> list[str]:
@@ -241,14 +247,16 @@ def _reference(row: Row, number: int) -> str | int:
 
 def _no_header(header: Header | None, columns: tuple[Column, ...], options: FileTable) -> FileError:
     if header is None:
-        return FileError("is empty")
+        return FileError("is empty", remedy=Remedy.EXPORT)
     row = header.sheet.rows[header.index]
     seen = [str(cell) for cell in row.cells if cell != ""]
     lacking = _lacking(header, columns, options)
     shown = f"the header is taken to be: {', '.join(seen)[:200]}"
     if lacking[0] in options.columns:
         name = str(options.columns[lacking[0]])
-        return FileError(f'no column "{name}"{nearest(name, seen)}; {shown}', row.line)
+        return FileError(
+            f'no column "{name}"{nearest(name, seen)}; {shown}', row.line, remedy=Remedy.OPTION
+        )
     wanted = [column for column in columns if column.key in lacking]
     hint = nearest(wanted[0].names[0], [words(cell) for cell in seen])
     text = f"no column for {', '.join(lacking)}{hint}; {shown}"
@@ -260,7 +268,7 @@ def _no_header(header: Header | None, columns: tuple[Column, ...], options: File
     if absent:
         blanks = ", ".join(f"{key} = {inline(name or 'HEADER')}" for key, name in remedy.items())
         text += f"{unfit}; otherwise name the columns: columns = {{ {blanks} }}"
-        return FileError(text, row.line)
+        return FileError(text, row.line, remedy=Remedy.STATED)
     if not all(_is_evident(name, columns, key) for key, name in remedy.items()):
         text += unfit
     return OptionNeeded(f"{text}; if these are the right columns", row.line, columns=remedy)

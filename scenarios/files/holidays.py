@@ -16,7 +16,7 @@ from scenarios.files.formats import Dates, Unclear
 from scenarios.files.header import same, words
 from scenarios.files.options import OptionNeeded, summary_of
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import Cell, FileError, Sheet
+from scenarios.files.sheets import Cell, FileError, Remedy, Sheet
 from scenarios.files.summary import listed
 from scenarios.files.table import Column, FileTable, Header, Record, Table, cell_at
 
@@ -58,7 +58,7 @@ def holidays(sheets: list[Sheet], options: FileTable) -> Days:
         records = [it for it in records if regions.applies(cell_at(it, index), wanted)]
         summary.ignored = [it for it in summary.ignored if not same(it, name)]
     if not records:
-        raise FileError("no holiday is left; choose another region in where")
+        raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
     summary.rows = len(records)
     _refuse_restrictions(found, records, options)
 
@@ -123,7 +123,7 @@ def _refuse_restrictions(found: Table, records: list[Record], options: FileTable
         if header == f"column {index + 1}":
             if regions.names_regions("", cells):
                 text = f'{header} may list regions; give it a header, or add ignore = ["{header}"]'
-                raise FileError(text)
+                raise FileError(text, remedy=Remedy.STATED)
         elif not is_flag and regions.names_regions(header, cells):
             regions.refuse_mixed(header, cells)
         elif is_flag or _OF_KIND.search(words(header)) or any(map(_PARTIAL.fullmatch, values)):
@@ -144,7 +144,7 @@ def _bare_list(sheets: list[Sheet]) -> Header | None:
         for row, found in zip(sheet.rows, dates, strict=True):
             if len(found) > 1:
                 text = 'a second date; put one in each row, or add the header "date, end date"'
-                raise FileError(text, row.line, found[1] + 1)
+                raise FileError(text, row.line, found[1] + 1, Remedy.STATED)
         return Header(sheet, first - 1, {dates[first][0]: ("date", "")})
     return None
 

@@ -14,13 +14,13 @@ from datetime import date, datetime, time, timedelta, tzinfo
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-from scenarios.errors import quoted
+from scenarios.errors import WithRemedy, quoted
 from scenarios.files import regions
 from scenarios.files.header import same
 from scenarios.files.holidays import Days, extent, span
 from scenarios.files.options import FileTable, OptionNeeded, summary_of
 from scenarios.files.recurrence import LAST_YEAR, Timing, Zones, listed
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed as first_few
 
 __all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]
@@ -54,9 +54,13 @@ def from_icalendar(text: str, options: FileTable | None = None) -> Days:
         try:
             reader.read(event, zones, line)
         except (ValueError, OverflowError, TypeError, IndexError) as error:
-            raise FileError(f"the event {quoted(_title(event))} {error}", line) from None
+            raise FileError(
+                f"the event {quoted(_title(event))} {error}",
+                line,
+                remedy=Remedy.EVENT.unless_stated(error),
+            ) from None
     if not events:
-        raise FileError("has no events")
+        raise FileError("has no events", remedy=Remedy.EXPORT)
     reader.check_regions()
     days, summary = reader.days(), summary_of(options)
     summary.rows = len(events)
@@ -76,7 +80,9 @@ def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
 
     lines = text.replace("\r\n", "\n").replace("\r", "\n").split("\n")
     if len(lines) > MAX_LINES:
-        raise FileError(f"has more than {MAX_LINES:,} lines; export fewer years")
+        raise FileError(
+            f"has more than {MAX_LINES:,} lines; export fewer years", remedy=Remedy.STATED
+        )
     starts = (n for n, line in enumerate(lines, 1) if line.strip().upper() == "BEGIN:VEVENT")
     # Hand-edited files have spaces after BEGIN and END lines.
     lines = [it.rstrip() if it.upper().startswith(("BEGIN:", "END:")) else it for it in lines]
@@ -85,9 +91,13 @@ def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
             calendars: Any = Calendar.from_ical("\r\n".join(lines).strip().encode(), multiple=True)
         walked = [(it, it.walk("VEVENT"), it.walk("VTIMEZONE")) for it in calendars]
     except Exception as error:  # the library raises various types for malformed input
-        raise FileError(f"can't be read as iCalendar: {str(error)[:200]}") from None
+        raise FileError(
+            f"can't be read as iCalendar: {str(error)[:200]}", remedy=Remedy.EXPORT
+        ) from None
     if not calendars or text.upper().count("BEGIN:VCALENDAR") > len(calendars):
-        raise FileError("is cut short: END:VEVENT or END:VCALENDAR is missing")
+        raise FileError(
+            "is cut short: END:VEVENT or END:VCALENDAR is missing", remedy=Remedy.EXPORT
+        )
     chosen = _zone(options.timezone or "")
     if options.timezone and chosen is None:
         raise FileError(
@@ -162,7 +172,7 @@ class _Reader:
                 raise ValueError(f"has an invalid {name}: {problem[:120]}")
         uid, changed = key = _identity(event)
         if any("RANGE" in it.params for it in listed(event, "RECURRENCE-ID")):
-            raise ValueError("changes all later occurrences: end the rule, and start another")
+            raise WithRemedy("changes all later occurrences: end the rule, and start another")
         forced = _mentions(event, self._options.closed)
         if uid and _revision(event) < self._latest[key]:
             why = "dates that were revised"
@@ -191,7 +201,11 @@ class _Reader:
             found += days
             self._count += len(days) or 1
             if self._count > MAX_DAYS:
-                raise FileError(f"has more than {MAX_DAYS:,} days; end its rules with UNTIL", line)
+                raise FileError(
+                    f"has more than {MAX_DAYS:,} days; end its rules with UNTIL",
+                    line,
+                    remedy=Remedy.STATED,
+                )
         if len(found) > before and not forced:
             self._places.append(places)
 
@@ -264,7 +278,7 @@ def _covered(start: datetime, end: datetime, line: int, *, partly: bool) -> Days
     if start == end and (partly or start.time() == time()):
         return [(start.date(), line)]
     if start == end:
-        raise ValueError('has a time but no end; list it in closed = ["…"] or open = ["…"]')
+        raise WithRemedy('has a time but no end; list it in closed = ["…"] or open = ["…"]')
     opens, closes = BUSINESS_HOURS
     first, last = start.date(), (end - timedelta(seconds=1)).date()
     if not partly:

@@ -21,7 +21,7 @@ from scenarios.files.log_parties import add_parties, question_sides
 from scenarios.files.money_words import MONEY
 from scenarios.files.options import FileTable, OptionNeeded, Reading, reading_of, summary_of
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import FileError, Sheet
+from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.summary import listed
 from scenarios.files.table import Column, Entry, Record, Table, cell_at
 from scenarios.units import CURRENCIES, parse_amount
@@ -296,7 +296,7 @@ class _Reader:
                     text = (
                         f'unknown currency {quoted(name)}; add names = {{ "{name}" = "ISO CODE" }}'
                     )
-                    raise FileError(text, cell.line, cell.column)
+                    raise FileError(text, cell.line, cell.column, Remedy.STATED)
                 elif not series:  # beside a known ISIN, a name is only a description
                     raise names.unknown_security(name, cell, self._directory)
             self._assets[key] = series, code
@@ -372,7 +372,9 @@ class _Reader:
         if all(row["time"] == "00:00:00" for row in rows) and isinstance(
             self._first("time"), datetime.date
         ):
-            raise FileError(f'"{headers["time"]}" has dates without times; add times')
+            raise FileError(
+                f'"{headers["time"]}" has dates without times; add times', remedy=Remedy.STATED
+            )
         kinds = Counter(map(_kind, rows))
         summary.note(", ".join(f"{kind}: {count:,}" for kind, count in kinds.items()))
         if self._direction:

@@ -20,7 +20,7 @@ from scenarios.files.formats import written
 from scenarios.files.headerless import bare_rows, kind_of
 from scenarios.files.options import OptionNeeded, SkippedLines, summary_of
 from scenarios.files.remedies import converted, skipping
-from scenarios.files.sheets import MAX_COLUMNS, FileError, Row, Sheet
+from scenarios.files.sheets import MAX_COLUMNS, FileError, Remedy, Row, Sheet
 from scenarios.files.summary import listed
 from scenarios.files.table import Column, Entry, FileTable, Header, Record, Table, words
 
@@ -74,7 +74,9 @@ def latencies(sheets: list[Sheet], options: FileTable) -> dict[str, Any]:
     pairs = _from_square(square, options) if square is not None else _from_rows(sheets, options)
     heading = _measurement(sheets)
     if heading and options.measured and heading != options.measured:
-        raise FileError(f"its header says {heading}, and measured = {options.measured!r}")
+        raise FileError(
+            f"its header says {heading}, and measured = {options.measured!r}", remedy=Remedy.OPTION
+        )
     measured = options.measured or heading
     if not measured:
         text = 'say how its times were measured: "one-way" or, like a ping, "round-trip"; if so'
@@ -177,7 +179,9 @@ def _unnamed(sheet: Sheet) -> _Square | None:
             own = str(each.cells[number]) if number < len(each.cells) else ""
             if own.strip("0.,-") and row.line:  # the option header states the order
                 text = f"the rows have no names, and {name} would be {own} from itself"
-                raise FileError(f"{text}; put each row's city before it", each.line, number + 1)
+                raise FileError(
+                    f"{text}; put each row's city before it", each.line, number + 1, Remedy.STATED
+                )
             blank = [""] * (side - len(each.cells))
             named.append(Row(each.line, (*each.cells, *blank, name)))
         return _Square(Sheet(sheet.name, tuple(named), sheet.separator), index, side)

@@ -12,7 +12,7 @@ from scenarios.files.directory import Directory
 from scenarios.files.header import same
 from scenarios.files.money_words import CURRENCY_WORDS
 from scenarios.files.options import FileTable, OptionNeeded, Reading
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed
 from scenarios.files.table import Column, Entry, Table, cell_at
 from scenarios.syntax.toml_writer import inline
@@ -64,7 +64,7 @@ def unknown_security(name: str, cell: Entry, directory: Directory) -> FileError:
     text = f'unknown asset "{name}"{did_you_mean(name, directory.series)}'
     text += "; add it to genesis.series" + (f' with isin = "{name}"' if ISIN.match(name) else "")
     if not directory.series:
-        return FileError(text, cell.line, cell.column)
+        return FileError(text, cell.line, cell.column, Remedy.STATED)
     first = next(iter(directory.series))
     return OptionNeeded(
         f"{text}, or, if it is {first}", cell.line, cell.column, names={name: first}
@@ -101,7 +101,8 @@ def refuse_unknown_assets(found: Table, options: Reading) -> None:
         if len(lacking) > 1:
             text = f"amounts are in {', '.join(lacking)}, which the ledger lacks; set "
             raise FileError(
-                f"{text}genesis.currencies = {inline([*directory.currencies, *lacking])}"
+                f"{text}genesis.currencies = {inline([*directory.currencies, *lacking])}",
+                remedy=Remedy.STATED,
             )
 
 

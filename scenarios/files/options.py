@@ -9,7 +9,7 @@ import msgspec
 
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import FileSummary
 
 
@@ -86,7 +86,10 @@ class SkippedLines:
         for text in (it for it in options.skip if isinstance(it, str)):
             ends = re.fullmatch(r"([1-9][0-9]{0,8})-([0-9]{1,9})", text)
             if ends is None or int(ends[1]) > int(ends[2]):
-                raise FileError(f'skip has "{text}"; write lines and ranges like [14, "23-80"]')
+                raise FileError(
+                    f'skip has "{text}"; write lines and ranges like [14, "23-80"]',
+                    remedy=Remedy.STATED,
+                )
             self._ranges.append(range(int(ends[1]), int(ends[2]) + 1))
 
     def __contains__(self, line: int) -> bool:
@@ -107,18 +110,18 @@ def summary_of(options: FileTable) -> FileSummary:
 
 class OptionNeeded(FileError):
     """An error that an option resolves. The loader appends the file's complete mapping, with the
-    ``remedy`` added, so the message should lead up to it: "…; to read its first tenor"."""
+    ``options`` added, so the message should lead up to it: "…; to read its first tenor"."""
 
-    def __init__(self, message: str, line: int = 0, column: int = 0, **remedy: Any) -> None:
-        super().__init__(message, line, column)
-        self.remedy = remedy
+    def __init__(self, message: str, line: int = 0, column: int = 0, **options: Any) -> None:
+        super().__init__(message, line, column, Remedy.STATED)
+        self.options = options
 
     def mapping(self, options: FileTable) -> dict[str, Any]:
         """The options that were given, with the remedy merged into them."""
         given = {name: getattr(options, name) for name in FileTable.__struct_fields__}
-        moved = self.remedy.get("columns", {}).values()  # these columns lose their earlier fields
+        moved = self.options.get("columns", {}).values()  # these columns lose their earlier fields
         given["columns"] = {key: it for key, it in options.columns.items() if it not in moved}
-        for name, value in self.remedy.items():
+        for name, value in self.options.items():
             if isinstance(value, dict):
                 given[name] = given[name] | value
             else:

@@ -12,6 +12,8 @@ from typing import Any, Final
 
 import msgspec
 
+from scenarios.errors import WithRemedy
+
 LAST_YEAR: Final = 2060
 """The last year to which a recurring event is expanded."""
 
@@ -52,7 +54,7 @@ class Timing:
             if len(listed(event, name)) > 1:
                 raise ValueError(f"has more than one {name}")
         if "EXRULE" in event:
-            raise ValueError(f"has EXRULE: {_EACH}")
+            raise WithRemedy(f"has EXRULE: {_EACH}")
         self._event: Final = event
         start = event["DTSTART"].dt
         self._own: Final[tzinfo | None] = getattr(start, "tzinfo", None)
@@ -74,7 +76,7 @@ class Timing:
         if not isinstance(start, datetime) or start.tzname() != "UTC":
             return self._own or zones.declared
         if zones.declared is None and start.time() != time():
-            raise ValueError(
+            raise WithRemedy(
                 "is in UTC, so its date depends on the market's time zone; "
                 'name it, like { file = "…", timezone = "Asia/Karachi" }'
             )
@@ -131,7 +133,7 @@ class Timing:
             or not supported
             or min(int(parts.get("INTERVAL", 1)), 1 if count is None else count) < 1
         ):
-            raise ValueError(f"{shown}, which isn't supported: {_EACH}")
+            raise WithRemedy(f"{shown}, which isn't supported: {_EACH}")
         text = ";".join(f"{name}={value}" for name, value in parts.items())
         start = None
         for start in islice(rrulestr(text, dtstart=self._first), count):
@@ -150,7 +152,7 @@ class Timing:
         unknown = until.tzinfo and not (self._own or self._market) and time(10) <= last.time()
         on_eve = (day_after.month, day_after.day) == (self._first.month, self._first.day)
         if unknown and on_eve and last.time() < time(23, 59):  # midnight somewhere east of UTC
-            raise ValueError(
+            raise WithRemedy(
                 "repeats until a time of day, whose date depends on the time zone: "
                 'write UNTIL as a date, or add an option like timezone = "Asia/Karachi"'
             )

@@ -14,7 +14,7 @@ from typing import Final
 from scenarios.errors import MAX_LISTED, did_you_mean
 from scenarios.files.header import words
 from scenarios.files.options import FileTable, OptionNeeded, summary_of
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed
 
 _HEADER: Final = re.compile(
@@ -85,7 +85,7 @@ def check_choice(header: str, cells: Collection[str], wanted: str, options: File
     for region in wanted.split("|"):
         if not _EVERYWHERE.fullmatch(words(region)) and not any(_lists(p, region) for p in parts):
             hint = did_you_mean(region, _regions(cells))
-            raise FileError(f'no holiday has {header} = "{region}"{hint}')
+            raise FileError(f'no holiday has {header} = "{region}"{hint}', remedy=Remedy.OPTION)
     others = [cell for cell in cells if not applies(cell, wanted)]
     text = f'{len(cells) - len(others):,} of {len(cells):,} holidays apply in {header} = "{wanted}"'
     summary_of(options).note(text + (f"; left out: {listed(_regions(others))}" if others else ""))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Sequence
 from itertools import groupby
 from typing import Final, TypeVar
@@ -10,7 +9,7 @@ from typing import Final, TypeVar
 from msgspec.structs import replace
 
 from scenarios.files.options import FileTable, OptionNeeded, SkippedLines, summary_of
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed
 from scenarios.files.table import Record, Table
 from scenarios.syntax.toml_writer import inline
@@ -20,47 +19,18 @@ T = TypeVar("T")
 MAX_SKIPPED: Final = 10
 """The most unreadable rows for which ``skip`` is suggested in place of ``unreadable``."""
 
-_INSTRUCTION: Final = re.compile(
-    r"[;:,?] (or )?(add|choose|correct|delete|end|export|give|keep|list|name|put|quote|remove|save"
-    r"|say|set|show|state|use|write) |needs its date: ",
-    re.IGNORECASE,
-)
-_BY_CAUSE: Final = {
-    r"no such file|not a file|can't be read: ": "correct the path, which is relative to the "
-    "scenario's folder and must name a readable file",
-    r"^is not \S+ text|^unknown encoding": 'set the file\'s encoding, like encoding = "cp1252"',
-    r"^(can't be read as|is cut short|is empty|has no events|has a header and no)": "export or "
-    "download the file again, or use another one",
-    r"more than .* columns": "delete the columns that aren't needed",
-    r"too large|more than .* (rows|cells)": "keep only the rows and columns that are needed, or "
-    "the first lines: head -n 20000 FILE > part.csv (save a workbook as CSV first)",
-    r"^the event ": "correct the event, or delete it from BEGIN:VEVENT to END:VEVENT",
-    r"unknown (field|column)|^no (row|holiday) has|^no column \"|no sheet|contradicts|measured =": (
-        "correct or remove that option"
-    ),
-}
-"""The remedies of errors that state none, by a pattern in their message."""
-
-
-def has_remedy(message: str) -> bool:
-    """Whether a message gives an instruction outside its quotations."""
-    return bool(_INSTRUCTION.search(re.sub(r'"[^"]*"', '""', message)))
-
 
 def explained(error: FileError, options: FileTable, field: str) -> str:
     """The message for an error in the file that ``field`` names, with its place and remedy."""
     text = f"{options.file}{error}"
     if isinstance(error, OptionNeeded):
         return f"{text}, write {field.rpartition('.')[2]} = {inline(error.mapping(options))}"
-    if has_remedy(error.message):
+    if error.remedy is Remedy.STATED:
         return text
     text += " Otherwise, " if text.endswith("?") else "; "
-    for cause, remedy in _BY_CAUSE.items():
-        if re.search(cause, error.message):
-            return text + remedy.replace("FILE", options.file)
-    if error.line and error.line not in SkippedLines(options):
+    if error.remedy is Remedy.GENERAL and error.line and error.line not in SkippedLines(options):
         return explained(skipping(error, [error.line]), options, field)
-    return f"{text}correct the file or its options, or use another file"
+    return text + error.remedy.format(file=options.file)
 
 
 def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) -> OptionNeeded:
@@ -104,7 +74,7 @@ def converted(
             values.append(convert(record))
             kept.append(record)
         except FileError as error:
-            if isinstance(error, OptionNeeded) or not error.line or has_remedy(error.message):
+            if not error.line or error.remedy is Remedy.STATED:
                 raise
             first = first or error
             lines.append(record.line)
@@ -114,7 +84,7 @@ def converted(
         if not kept:
             text = f"{first.message}; no row can be read: correct the cells, name other columns "
             text += "with the option columns, or use another file"
-            raise FileError(text, first.line, first.column)
+            raise FileError(text, first.line, first.column, Remedy.STATED)
         if not options.unreadable:
             raise skipping(first, lines, by_line=len(lines) <= MAX_SKIPPED)
         summary.rows = len(kept)

@@ -11,11 +11,14 @@ import re
 import unicodedata
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
+from enum import StrEnum
 from io import BytesIO
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import msgspec
+
+from scenarios.errors import WithRemedy
 
 if TYPE_CHECKING:
     from zipfile import ZipFile
@@ -39,11 +42,37 @@ Cell = str | Decimal | datetime.date
 """A cell's value: trimmed text, or a number or date from a workbook."""
 
 
+class Remedy(StrEnum):
+    """The advice that is appended to the message of a ``FileError``."""
+
+    STATED = ""  # the message gives its own
+    GENERAL = "correct the file or its options, or use another file"  # or skip the error's line
+    PATH = (
+        "correct the path, which is relative to the scenario's folder and must name a readable file"
+    )
+    ENCODING = 'set the file\'s encoding, like encoding = "cp1252"'
+    EXPORT = "export or download the file again, or use another one"
+    COLUMNS = "delete the columns that aren't needed"
+    SIZE = (
+        "keep only the rows and columns that are needed, or the first lines: "
+        "head -n 20000 {file} > part.csv (save a workbook as CSV first)"
+    )
+    EVENT = "correct the event, or delete it from BEGIN:VEVENT to END:VEVENT"
+    OPTION = "correct or remove that option"
+
+    def unless_stated(self, cause: Exception) -> Remedy:
+        """The remedy for an error that repeats the message of ``cause``."""
+        return Remedy.STATED if isinstance(cause, WithRemedy) else self
+
+
 class FileError(Exception):
     """An error in a data file, with line and column (from 1; 0 if not applicable)."""
 
-    def __init__(self, message: str, line: int = 0, column: int = 0) -> None:
+    def __init__(
+        self, message: str, line: int = 0, column: int = 0, remedy: Remedy = Remedy.GENERAL
+    ) -> None:
         super().__init__(message)
+        self.remedy: Final = remedy
         self.message: Final = message
         self.line: Final = line
         self.column: Final = column
@@ -77,13 +106,17 @@ def file_bytes(path: Path, times: int = 1) -> bytes:
     limit = MAX_BYTES * min(times, 8)
     try:
         if not path.is_file():
-            raise FileError("is not a file" if path.exists() else "there is no such file")
+            raise FileError(
+                "is not a file" if path.exists() else "there is no such file", remedy=Remedy.PATH
+            )
         size = path.stat().st_size
         if size > limit:
-            raise FileError(f"{size:,} bytes is too large (at most {limit:,})")
+            raise FileError(f"{size:,} bytes is too large (at most {limit:,})", remedy=Remedy.SIZE)
         return path.read_bytes()
     except (OSError, ValueError) as error:
-        raise FileError(f"can't be read: {getattr(error, 'strerror', None) or error}") from None
+        raise FileError(
+            f"can't be read: {getattr(error, 'strerror', None) or error}", remedy=Remedy.PATH
+        ) from None
 
 
 def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Sheet]:
@@ -93,9 +126,11 @@ def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Shee
         return _workbook(data)
     text = decoded(data, encoding)
     if text.lstrip()[:14].lower().startswith(("<!doctype", "<html", "<table", "<?xml")):
-        raise FileError("holds a web page or XML; save it as CSV or as a workbook")
+        raise FileError(
+            "holds a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
+        )
     if text.rstrip(",;\t\r\n ").count("\n") > (size + 1) * MAX_ROWS:
-        raise FileError(f"has more than {size * MAX_ROWS:,} rows")
+        raise FileError(f"has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
     return [Sheet("", tuple(_rows(text, mark, size)), mark) for mark in _separators(text)]
 
 
@@ -125,7 +160,9 @@ def decoded(data: bytes, encoding: str | None = None) -> str:
         pass
     text = _guessed(data)
     if text is None:
-        raise FileError('has an unknown encoding; set one, like encoding = "cp1252"')
+        raise FileError(
+            'has an unknown encoding; set one, like encoding = "cp1252"', remedy=Remedy.STATED
+        )
     return text
 
 
@@ -169,10 +206,12 @@ def _decoded_as(data: bytes, encoding: str) -> str:
     try:
         return data.decode(encoding)
     except LookupError:
-        raise FileError(f'unknown encoding "{encoding}"') from None
+        raise FileError(f'unknown encoding "{encoding}"', remedy=Remedy.ENCODING) from None
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
-        raise FileError(f"is not {encoding.removesuffix('-sig').upper()} text", line) from None
+        raise FileError(
+            f"is not {encoding.removesuffix('-sig').upper()} text", line, remedy=Remedy.ENCODING
+        ) from None
 
 
 _SEPARATOR_LINE: Final = re.compile(r'\s*"?sep=(.)"?\s*', re.IGNORECASE)
@@ -202,18 +241,20 @@ def _rows(text: str, separator: str, size: int) -> Iterator[Row]:
             line = reader.line_num + 1
             count += len(cells)
             if count > size * MAX_CELLS:
-                raise FileError(f"has more than {size * MAX_CELLS:,} cells", row.line)
+                raise FileError(
+                    f"has more than {size * MAX_CELLS:,} cells", row.line, remedy=Remedy.SIZE
+                )
             if _has_content(row) and not _SEPARATOR_LINE.fullmatch(separator.join(cells)):
                 yield _bounded(row, size)
     except csv.Error as error:
-        raise FileError(f"can't be read as a table: {error}", line) from None
+        raise FileError(f"can't be read as a table: {error}", line, remedy=Remedy.EXPORT) from None
 
 
 def _bounded(row: Row, size: int) -> Row:
     if row.line > (size + 1) * MAX_ROWS:
-        raise FileError(f"has more than {size * MAX_ROWS:,} rows", row.line)
+        raise FileError(f"has more than {size * MAX_ROWS:,} rows", row.line, remedy=Remedy.SIZE)
     if len(row.cells) > MAX_COLUMNS:
-        raise FileError(f"has more than {MAX_COLUMNS:,} columns", row.line)
+        raise FileError(f"has more than {MAX_COLUMNS:,} columns", row.line, remedy=Remedy.COLUMNS)
     return row
 
 
@@ -241,16 +282,23 @@ def _workbook(data: bytes) -> list[Sheet]:
             with zipfile.ZipFile(BytesIO(data)) as packed:
                 _check_extent(packed)
         elif (cells := xls_cells(data)) > MAX_XLS_CELLS:
-            raise FileError(f"its sheets span {cells:,} cells; delete stray cells, or {_ALONE}")
+            raise FileError(
+                f"its sheets span {cells:,} cells; delete stray cells, or {_ALONE}",
+                remedy=Remedy.STATED,
+            )
         with calamine.CalamineWorkbook.from_filelike(BytesIO(data)) as book:
             if len(book.sheet_names) > MAX_SHEETS:
-                raise FileError(f"has more than {MAX_SHEETS} sheets; {_ALONE}")
+                raise FileError(
+                    f"has more than {MAX_SHEETS} sheets; {_ALONE}", remedy=Remedy.STATED
+                )
             return [_worksheet(book.get_sheet_by_name(name), name) for name in book.sheet_names]
     except (
         calamine.CalamineError, zipfile.BadZipFile, zlib.error,
         OSError, ValueError, EOFError, RuntimeError,
     ) as error:  # fmt: skip
-        raise FileError(f"can't be read as a workbook: {error}") from None
+        raise FileError(
+            f"can't be read as a workbook: {error}", remedy=Remedy.EXPORT.unless_stated(error)
+        ) from None
 
 
 def _check_extent(packed: ZipFile) -> None:
@@ -259,7 +307,7 @@ def _check_extent(packed: ZipFile) -> None:
 
     size = sum(part.file_size for part in packed.infolist())
     if size > EXPANSION * MAX_BYTES:
-        raise FileError(f"unpacks to {size:,} bytes, which is too large")
+        raise FileError(f"unpacks to {size:,} bytes, which is too large", remedy=Remedy.SIZE)
     extents: dict[str, tuple[int, int]] = {}
     for part, row, column in positions(packed, max(4 * MAX_CELLS, 100_000), MAX_SHEETS):
         height, width = extents.get(part, (0, 0))
@@ -268,7 +316,10 @@ def _check_extent(packed: ZipFile) -> None:
             if _too_large(height, width):
                 raise _oversized(sheet_name(packed, part), height, width)
     if sum(height * width for height, width in extents.values()) > 4 * MAX_CELLS:
-        raise FileError(f"has more than {4 * MAX_CELLS:,} cells in all its sheets; {_ALONE}")
+        raise FileError(
+            f"has more than {4 * MAX_CELLS:,} cells in all its sheets; {_ALONE}",
+            remedy=Remedy.STATED,
+        )
 
 
 def _too_large(height: int, width: int) -> bool:
@@ -277,7 +328,10 @@ def _too_large(height: int, width: int) -> bool:
 
 def _oversized(sheet: str, height: int, width: int) -> FileError:
     size = f"{height:,} rows and {width:,} columns"
-    return FileError(f'sheet "{sheet}" reaches {size}: too many; delete stray cells, or {_ALONE}')
+    return FileError(
+        f'sheet "{sheet}" reaches {size}: too many; delete stray cells, or {_ALONE}',
+        remedy=Remedy.STATED,
+    )
 
 
 def _worksheet(sheet: object, name: str) -> Sheet:

@@ -17,7 +17,7 @@ from msgspec.structs import asdict
 
 from nodes.ledger.currencies import CURRENCIES, PKR
 from scenarios.data_files import shipped_calendars, shipped_holidays
-from scenarios.errors import ScenarioError
+from scenarios.errors import ScenarioError, option_advice
 from scenarios.files.countries import named_holidays
 from scenarios.files.directory import Directory
 from scenarios.files.headerless import with_header
@@ -27,8 +27,8 @@ from scenarios.files.log import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.references import Located, is_country_or_market, is_file
-from scenarios.files.remedies import explained, has_remedy, skipping
-from scenarios.files.sheets import WORKBOOK, FileError, decoded, file_bytes, sheets
+from scenarios.files.remedies import explained, skipping
+from scenarios.files.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report
 from scenarios.genesis import USUAL_START
 from scenarios.syntax.conversion import Converter
@@ -44,10 +44,6 @@ _MAX_ROW_ERRORS: Final = 5
 
 _ITEM: Final = re.compile(r"\[(\d+)\](?:\.(?:body\.)?(.+))?")
 
-
-_OPTION: Final = re.compile(r", add (\w+ = \{[^{}]*\}) beside the file(.*)")
-"""Matches the end of a validation error that an option of the file resolves."""
-
 Origins = dict[str, tuple[FileTable, tuple[Place, ...]]]
 """Maps an imported array's field path to its source file and the position of each item."""
 
@@ -57,7 +53,7 @@ def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioErro
     sources = [_source(origins, error) for error in errors]
     lines: dict[str, set[int]] = {path: set() for path in origins}
     for path, cause in filter(None, sources):
-        if not has_remedy(cause.message):
+        if cause.remedy is not Remedy.STATED:
             lines[path].add(cause.line)
     shown = Counter[str]()
     result = []
@@ -66,10 +62,10 @@ def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioErro
             result.append(_with_latency_file(origins, error))
             continue
         path, cause = source
-        if option := _OPTION.search(cause.message):
-            text = cause.message[: option.start()] + option[2]
-            cause = OptionNeeded(text, cause.line, cause.column, **tomllib.loads(option[1]))
-        elif not has_remedy(cause.message):
+        if option := error.file_option:
+            text = cause.message.replace(option_advice(option), "")
+            cause = OptionNeeded(text, cause.line, cause.column, **tomllib.loads(option))
+        elif cause.remedy is not Remedy.STATED:
             shown[path] += 1
             if shown[path] > _MAX_ROW_ERRORS:
                 continue
@@ -77,7 +73,7 @@ def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioErro
                 cause = skipping(cause, sorted(lines[path]))
             else:
                 text = f"{cause.message}; no row is valid: correct the file, its units or the "
-                cause = FileError(f"{text}scenario", cause.line, cause.column)
+                cause = FileError(f"{text}scenario", cause.line, cause.column, Remedy.STATED)
         result.append(ScenarioError(path, explained(cause, origins[path][0], path), error.line))
     return result
 
@@ -102,7 +98,8 @@ def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | N
             parts = re.findall(r"\w+", field) or [""]
             column = place.columns.get("_".join(parts)) or place.columns.get(parts[0], 0)
             named = f"{field}: " if error.message.startswith("missing") and not column else ""
-            return path, FileError(named + error.message, place.line, column)
+            remedy = Remedy.STATED if error.has_remedy else Remedy.GENERAL
+            return path, FileError(named + error.message, place.line, column, remedy)
     return None
 
 
@@ -220,7 +217,7 @@ def _read(use: str, options: FileTable, folder: Path) -> Content:
         if not found:
             known = ", ".join(filter(None, names))
             there = f"its sheets are {known}" if known else "only workbooks have sheets"
-            raise FileError(f'has no sheet "{options.sheet}"; {there}')
+            raise FileError(f'has no sheet "{options.sheet}"; {there}', remedy=Remedy.OPTION)
     if options.header:
         found = [with_header(sheet, options.header) for sheet in found]
     return KINDS[use](found, options)

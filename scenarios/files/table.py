@@ -20,7 +20,7 @@ from scenarios.errors import did_you_mean
 from scenarios.files.formats import AmbiguousMark, AmbiguousOrder, Dates, Numbers, Unclear, written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, find, same, words
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, summary_of
-from scenarios.files.sheets import MAX_ROWS, Cell, FileError, Row, Sheet
+from scenarios.files.sheets import MAX_ROWS, Cell, FileError, Remedy, Row, Sheet
 from scenarios.files.summary import listed
 
 __all__ = [
@@ -90,7 +90,7 @@ class Table(msgspec.Struct, frozen=True):
             for found in unit.finditer(" ".join(map(str, row.cells)).strip()):
                 if name and name.rstrip("s") != words(found[1]).rstrip("s"):
                     text = f'both "{name}" and "{found[1]}" may be the unit; put it in the header'
-                    raise FileError(text, row.line)
+                    raise FileError(text, row.line, remedy=Remedy.STATED)
                 name = words(found[1])
         return name
 
@@ -105,7 +105,9 @@ class Table(msgspec.Struct, frozen=True):
                 mark = self.numbers.likely_mark
                 text = f"{error}; for a decimal {'point' if mark == '.' else 'comma'}"
                 raise OptionNeeded(text, cell.line, cell.column, decimal=mark) from None
-            raise FileError(str(error), cell.line, cell.column) from None
+            raise FileError(
+                str(error), cell.line, cell.column, Remedy.GENERAL.unless_stated(error)
+            ) from None
 
     def date(self, cell: Entry) -> datetime.date:
         """A cell's date. Raises ``FileError``."""
@@ -117,7 +119,9 @@ class Table(msgspec.Struct, frozen=True):
             if isinstance(error, AmbiguousOrder):
                 text = f"{error}; if the day is first"
                 raise OptionNeeded(text, cell.line, cell.column, dates="day-first") from None
-            raise FileError(str(error), cell.line, cell.column) from None
+            raise FileError(
+                str(error), cell.line, cell.column, Remedy.GENERAL.unless_stated(error)
+            ) from None
 
 
 def read(header: Header, columns: tuple[Column, ...], options: FileTable, size: int = 1) -> Table:
@@ -136,9 +140,9 @@ def read(header: Header, columns: tuple[Column, ...], options: FileTable, size: 
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
     records = _records(header, rows, columns, options, remarks)
     if len(records) > size * MAX_ROWS:
-        raise FileError(f"has more than {size * MAX_ROWS:,} rows")
+        raise FileError(f"has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
     if not records:
-        raise FileError("has a header and no rows")
+        raise FileError("has a header and no rows", remedy=Remedy.EXPORT)
     numbers = _numbers(records, rows, columns, options, sheet)
     for key in (column.key for column in columns if column.summed):
         records = _without_sums(records, key, numbers, options)
@@ -180,7 +184,10 @@ def _records(
     for row in rows:
         if row.unclosed:
             raise FileError(
-                "a quotation mark is never closed; add or remove one", row.line, len(row.cells)
+                "a quotation mark is never closed; add or remove one",
+                row.line,
+                len(row.cells),
+                Remedy.STATED,
             )
         cells = {
             key: Entry(row.cells[number], row.line, number + 1)
@@ -264,7 +271,7 @@ def _selected(records: list[Record], title: tuple[Cell, ...], options: FileTable
         number = next((n for n, cell in enumerate(title) if same(cell, name)), None)
         if number is None and name != SECTION:
             hint = did_you_mean(name, (str(cell) for cell in title if cell != ""))
-            raise FileError(f'where names the unknown column "{name}"{hint}')
+            raise FileError(f'where names the unknown column "{name}"{hint}', remedy=Remedy.OPTION)
         cells = [r.section if number is None else cell_at(r, number) for r in records]
         labels = [cell for cell in cells if cell]
         if cells[0] and len(set(labels)) == len(labels) < len(cells):  # merged cells
@@ -273,7 +280,9 @@ def _selected(records: list[Record], title: tuple[Cell, ...], options: FileTable
             summary_of(options).note(f'empty cells of "{name}" repeat the cell above')
         kept = [r for r, cell in zip(records, cells, strict=True) if words(cell) == words(value)]
         if not kept:
-            raise FileError(f'no row has {name} = "{value}"{did_you_mean(value, cells)}')
+            raise FileError(
+                f'no row has {name} = "{value}"{did_you_mean(value, cells)}', remedy=Remedy.OPTION
+            )
         summary_of(options).note(f'{len(kept):,} of {len(records):,} rows have {name} = "{value}"')
         records = kept
     return records
@@ -290,7 +299,7 @@ def _refuse_split(row: Row, numbers: Iterable[Entry]) -> None:
         both = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
         if re.search(r"\d,\d", both) and written(both):
             text = f"the row has more cells than the header; if {both} is one number, quote it"
-            raise FileError(text, cell.line, cell.column)
+            raise FileError(text, cell.line, cell.column, Remedy.STATED)
 
 
 def _numbers(

@@ -11,6 +11,7 @@ from itertools import chain, product
 from typing import Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from consensus.types import Tolerance, max_faulty
 from nodes.ledger.genesis import Genesis
@@ -334,9 +335,7 @@ def _workloads(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Sce
             continue
         for problem in workload.problems(context):
             sound = False
-            yield ScenarioError(
-                f"{place}.{problem.path}" if problem.path else place, problem.message
-            )
+            yield replace(problem, path=f"{place}.{problem.path}" if problem.path else place)
     if sound and genesis.validators and whole(scenario.workload) and whole(scenario.faults):
         yield from _recovery_proposer(scenario, genesis, keys)
         yield from _evidence_senders(scenario, genesis, keys)

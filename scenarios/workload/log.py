@@ -18,7 +18,15 @@ from scenarios.syntax.conversion import whole
 from scenarios.table import Table
 from scenarios.units import Duration, Money, show_duration, takes_file
 from scenarios.workload.base import Context, Submission, Workload
-from scenarios.workload.log_lookup import ADD_PARTIES, CLOCK_DAY_US, BadRow, Clock, Directory
+from scenarios.workload.log_lookup import (
+    ADD_PARTIES,
+    CLOCK_DAY_US,
+    BadRow,
+    Clock,
+    Directory,
+    FixableRow,
+    UnknownName,
+)
 
 MAX_PROBLEMS: Final = 20
 """The maximum number of different errors that are reported for one log."""
@@ -113,18 +121,19 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
                 planner.transaction(index)
             except BadRow as error:
                 found.setdefault(error.cause, []).append((index, error.with_traceback(None)))
-        unknown = planner.unknown_names() if any(ADD_PARTIES in it for it in found) else []
+        causes = [cause for cause, alike in found.items() if isinstance(alike[0][1], UnknownName)]
+        unknown = planner.unknown_names() if causes else []
         if len(unknown) > _FEW_NAMES:
-            groups = [found.pop(cause) for cause in list(found) if ADD_PARTIES in cause]
+            groups = [found.pop(cause) for cause in causes]
             index, first = groups[0][0]
             shown = ", ".join(unknown[:MAX_PROBLEMS]) + (", …" if unknown[MAX_PROBLEMS:] else "")
             text = f"{len(unknown):,} names are no party or account: {shown}; add "
             text += f"them to genesis or a register, or translate them with names; {ADD_PARTIES}"
-            yield ScenarioError(f"rows[{index}].{first.field}", text)
+            yield first.at(index, text)
         for alike in list(found.values())[:MAX_PROBLEMS]:
             index, problem = max(alike, key=lambda item: item[1].rank)
             count = f" ({len(alike):,} such rows)" if len(alike) > 1 else ""
-            yield ScenarioError(f"rows[{index}].{problem.field}", f"{problem}{count}")
+            yield problem.at(index, f"{problem}{count}")
 
     def remarks(self, context: Context) -> Iterator[str]:
         """Describe how the clock times were placed in the run; requires a valid workload."""
@@ -214,7 +223,9 @@ class _Planner:
         due = max(day, row.settlement_date or day)
         if due > day and not self._clock.opens_days:
             remedy = 'add a workload of kind = "days"'
-            raise BadRow("settlement_date", f"settles on a later day, but no day opens; {remedy}")
+            raise FixableRow(
+                "settlement_date", f"settles on a later day, but no day opens; {remedy}"
+            )
         face = directory.securities(row.quantity)
         if row.amount is not None:
             cash = directory.cash(row.amount)

@@ -16,15 +16,13 @@ from nodes.ledger.records import MAX_AMOUNT, Account
 from nodes.ledger.transactions import Money
 from scenarios.business_days import CLOCK_DAY_US as CLOCK_DAY_US  # noqa: PLC0414
 from scenarios.business_days import Timetable
-from scenarios.errors import did_you_mean, nearest, quoted
+from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
 from scenarios.units import parse_amount, show_duration
 from scenarios.workload.base import Context
 from scenarios.workload.days import Days
 
-ADD_PARTIES: Final = (
-    'to add all unknown names as dealers without funds, add defaults = { role = "dealer" } '
-    "beside the file"
-)
+AS_DEALERS: Final = 'defaults = { role = "dealer" }'
+ADD_PARTIES: Final = f"to add all unknown names as dealers without funds{option_advice(AS_DEALERS)}"
 _OR_SKIP: Final = 'outside = "skip" in the workload'
 
 
@@ -37,6 +35,20 @@ class BadRow(Exception):
         self.field: Final = field
         self.cause: Final = cause or message
         self.rank: Final = rank
+
+    def at(self, index: int, message: str) -> ScenarioError:
+        """This error in the row ``index``, with a message that may cover further rows."""
+        option = AS_DEALERS if isinstance(self, UnknownName) else ""
+        path, has_remedy = f"rows[{index}].{self.field}", isinstance(self, WithRemedy)
+        return ScenarioError(path, message, has_remedy=has_remedy, file_option=option)
+
+
+class FixableRow(BadRow, WithRemedy):
+    """A bad row whose message says what to do."""
+
+
+class UnknownName(FixableRow):
+    """A row that names no party or account."""
 
 
 class Clock:
@@ -57,17 +69,17 @@ class Clock:
         run, and ``margin_us`` before the end."""
         if not is_business_day(day, self._timetable.closed):
             remedy = f"correct the date or genesis.calendar, or set {_OR_SKIP}"
-            raise BadRow("date", f"{day} is not a business day; {remedy}", "closed")
+            raise FixableRow("date", f"{day} is not a business day; {remedy}", "closed")
         if day < self.first:
             text = f"{day} is before the run's first day, {self.first}"
             remedy = f"set calendar.start = {day}, or {_OR_SKIP}"
-            raise BadRow("date", f"{text}; {remedy}", "early", -day.toordinal())
+            raise FixableRow("date", f"{text}; {remedy}", "early", -day.toordinal())
         at_us = self._timetable.time_on(day, clock_us)
         if at_us + margin_us >= self._context.duration_us:
             needed = show_duration(-(-(self.end_us(day) + margin_us) // 10**6) * 10**6)
             text = f"{day} at this time is after the end of the run, which begins on {self.first}"
             remedy = f'set duration = "{needed}", a later calendar.start, or {_OR_SKIP}'
-            raise BadRow("time", f"{text}; {remedy}", "late", at_us)
+            raise FixableRow("time", f"{text}; {remedy}", "late", at_us)
         return at_us
 
     def end_us(self, day: datetime.date) -> int:
@@ -109,7 +121,7 @@ class Directory:
         if money.asset not in self._genesis.currencies:
             known = ", ".join(self._genesis.currencies)
             text = f"{money.asset} is not in genesis.currencies ({known}); add it there"
-            raise BadRow("amount", text)
+            raise FixableRow("amount", text)
         return money
 
     def securities(self, text: str) -> Money:
@@ -168,7 +180,7 @@ class Directory:
                 text = f"{quoted(name)} is no party or account{hint}"
                 text += f"{' A' if hint else '; a'}dd it to genesis, or {remedy}; {ADD_PARTIES}"
             self._unknown[name] = text
-        raise BadRow(field, self._unknown[name])
+        raise (FixableRow if ids else UnknownName)(field, self._unknown[name])
 
     def _account_of(self, party: str, asset: str, field: str) -> Account:
         """A party's account with the usual name, unless that is for other currencies; else the
@@ -184,10 +196,10 @@ class Directory:
         if usual or len(owned) == 1:
             return (usual or owned)[0]
         if not owned:
-            raise BadRow(field, f'"{party}" has no account; add one to genesis')
+            raise FixableRow(field, f'"{party}" has no account; add one to genesis')
         example = f'{option} = "{owned[0].id.removeprefix(f"{party}/")}"'
         text = f'"{party}" has several accounts that could hold {asset}'
-        raise BadRow(field, f"{text}; name the account in the row, or all alike: {example}")
+        raise FixableRow(field, f"{text}; name the account in the row, or all alike: {example}")
 
 
 def _money(text: str, field: str) -> Money:

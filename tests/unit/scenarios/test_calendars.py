@@ -86,7 +86,7 @@ def test_regional_holidays_are_refused_with_options_that_work() -> None:
     )
     with pytest.raises(OptionNeeded) as asked:
         closed(text)
-    options = FileTable(file="", **asked.value.remedy)
+    options = FileTable(file="", **asked.value.options)
     assert closed(text, options) == "210325"
     assert closed(text, FileTable(file="", closed=("hesse",), open=options.open)) == "210324 210325"
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import re
 from decimal import Decimal
 from pathlib import Path
@@ -11,7 +10,7 @@ import pytest
 
 from scenarios.files import remedies
 from scenarios.files.options import FileTable
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.schema import MatrixLatency, Scenario
@@ -43,19 +42,23 @@ def followed(folder: Path, kind: str, text: str, options: str = "") -> tuple[Sce
     pytest.fail(f"the remedies go in a circle: {mapping}")
 
 
-def test_every_literal_refusal_in_the_readers_is_shown_with_a_remedy() -> None:
-    messages = [
-        ast.unparse(node.args[0]).removeprefix("f")[1:-1]
-        for file in Path(remedies.__file__).parent.glob("*.py")
-        for node in ast.walk(ast.parse(file.read_text(encoding="utf-8")))
-        if isinstance(node, ast.Call) and ast.unparse(node.func) == "FileError"
-        if isinstance(node.args[0], ast.Constant | ast.JoinedStr)
-    ]
-    assert len(messages) > 50
-    for message in messages:
-        for line in (0, 7):
-            shown = remedies.explained(FileError(message, line), FileTable(file="t.csv"), "rows")
-            assert remedies.has_remedy(shown), shown
+@pytest.mark.parametrize("message", ["no such file", "is wrong; correct it"])
+@pytest.mark.parametrize(
+    ("kind", "line", "advice"),
+    [
+        (Remedy.STATED, 7, ""),
+        (Remedy.OPTION, 7, "; correct or remove that option"),
+        (Remedy.SIZE, 0, "; keep only .* head -n 20000 t.csv > part.csv .*"),
+        (Remedy.GENERAL, 0, "; correct the file or its options, or use another file"),
+        (Remedy.GENERAL, 7, r"; correct the row or, to leave it out, write .* skip = \[7\] }"),
+    ],
+)
+def test_advice_depends_on_the_remedy_of_an_error_and_not_on_its_wording(
+    message: str, kind: Remedy, line: int, advice: str
+) -> None:
+    error = FileError(message, line, remedy=kind)
+    shown = remedies.explained(error, FileTable(file="t.csv"), "rows")
+    assert re.fullmatch(advice, shown.removeprefix(f"t.csv{error}"))
 
 
 GOOD = {
