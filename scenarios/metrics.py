@@ -45,6 +45,8 @@ class Metric(NamedTuple):
     """A place in ``summary.json`` that has it, besides ``figures``."""
     shows_zero: bool = True
     """Whether summaries show it when it is zero."""
+    repeats: str = ""
+    """Another figure; summaries omit this one where the two read alike."""
 
     @property
     def value(self) -> str:
@@ -125,6 +127,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="finality",
         short="p99",
         column="p99",
+        plain="was enough for 99 % of the answers",
         field="finality_us.p99",
     ),
     "finality_max": Metric(
@@ -147,6 +150,7 @@ METRICS: Final[dict[str, Metric]] = {
         label="longest wait",
         row="users",
         short="longest wait",
+        column="wait",
         plain="was the longest that a user waited",
     ),
     "submit_to_final_p50": Metric(
@@ -157,6 +161,10 @@ METRICS: Final[dict[str, Metric]] = {
     "submit_to_final_p99": Metric(
         "duration",
         "the 99th percentile of those times",
+        label="p99 wait",
+        row="users",
+        short="p99 wait",
+        repeats="finality_p99",
         field="settlement.market.submit_to_final_p99_us",
     ),
     "offered_rate": Metric(
@@ -186,6 +194,24 @@ METRICS: Final[dict[str, Metric]] = {
         short="final",
         column="final",
         field="load.final_per_hour",
+    ),
+    "main_offered_rate": Metric(
+        "rate",
+        "`offered_rate` of the workload with the most transactions, over its own period. Use it "
+        "with real days, where the opening of each day stretches the whole load over idle nights",
+        label="offered rate of the main workload",
+        row="main load",
+        short="offered",
+        repeats="offered_rate",
+    ),
+    "main_final_rate": Metric(
+        "rate",
+        "`final_rate` of the same workload",
+        label="final rate of the main workload",
+        row="main load",
+        short="final",
+        plain="was the rate at which the main workload was answered",
+        repeats="final_rate",
     ),
     "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),
     "uptime_ppm": Metric(

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.figures import measure
-from chainsim.results.measured import Measured
+from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.obligations.totals import summarise
 from chainsim.results.service.periods import Service
 from chainsim.results.tables import Tables
@@ -44,12 +44,14 @@ class Reading:
         """The figures to show by row, given the present ``service`` timeline."""
         present = Tables(requests=replace(self.requests, service=service))
         rows: dict[str, list[Measured]] = {
-            it.row: [] for it in METRICS.values() if it.row and it.shows_zero
+            it.row: [] for it in METRICS.values() if it.row and it.shows_zero and not it.repeats
         }
-        for name, read in self._figures.items():
-            figure = measure(name, present) if METRICS[name].row == SERVICE else read
-            if figure and (figure.value or figure.metric.shows_zero):
-                rows.setdefault(figure.metric.row, []).append(figure)
+        figures = {
+            name: measure(name, present) if METRICS[name].row == SERVICE else read
+            for name, read in self._figures.items()
+        }
+        for figure in worth_showing({name: it for name, it in figures.items() if it}):
+            rows.setdefault(figure.metric.row, []).append(figure)
         return rows
 
 

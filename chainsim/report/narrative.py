@@ -240,9 +240,12 @@ def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
 def _affected(summary: RunSummary, names: Names) -> Iterator[str]:
     owed = summary.obligations
     yield from wording.breaches(owed)
-    if owed.worst:
-        yield f"worst hit: {listed([*dict.fromkeys(it.creditor for it in owed.worst)][:MAX_NAMED])}"
     yield from wording.delays(owed, summary.clock)
+    if creditors := [*dict.fromkeys(it.creditor for it in owed.listed)]:
+        yield f"worst hit: {listed(creditors[:MAX_NAMED])}"
+    yield from wording.missed_days(summary.settlement.value_date, summary.clock)
+    if expired := summary.settlement.dvp.get("expired"):
+        yield f"{plural(expired, 'trade')} expired"
     yield from _work(summary)
     # The summary lists only the clients with the longest waits, so the others can't be counted.
     if waiting := [client.id for client in summary.clients if client.open]:

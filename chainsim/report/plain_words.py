@@ -53,7 +53,7 @@ MISSED: Final[dict[Subject | None, str]] = {
     "liveness": "the service did not turn out as expected ({got}; wanted: {wanted})",
     "min_height": "the ledger recorded less than it must",
     "max_view_changes": "the members changed their leader too often ({got}; wanted: {wanted})",
-    "finality_p99": "answers took too long ({got}; wanted: {wanted})",
+    "finality_p99": "answers took too long (99 % came within {got}; wanted: {wanted})",
     "obligations": "not every obligation was met in time",
     "culprits": "caught cheating: {got}; expected: {wanted}",
     "sometimes": "something that the scenario is about never happened",

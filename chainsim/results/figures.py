@@ -138,6 +138,14 @@ def _of_service(formula: Callable[[Service], Value]) -> Formula:
     return lambda t: formula(t.service) if t.service.periods and not t.service.unknown_us else None
 
 
+def _time_down(service: Service) -> Value:
+    down_us = service.time_us(*OUTAGE_STATES)
+    if service.periods[-1].state not in OUTAGE_STATES:
+        return down_us
+    last = service.outages()[-1]
+    return AtLeast(down_us, down_us + last.until_us - service.length_us if last.is_over else None)
+
+
 def _longest_outage(service: Service) -> Value:
     longest = service.longest_outage()
     if longest is None:
@@ -154,7 +162,14 @@ def _obligations(outcome: str, tables: Tables) -> Value:
 
 def _by_value_date(tables: Tables) -> Value:
     counts = tables.value_date
-    return PPM * counts.on_time // counts.total if counts.total else None
+    if not (total := counts.total + counts.waiting):
+        return None
+    share = PPM * counts.on_time // total
+    return (
+        AtLeast(share, PPM * (counts.on_time + counts.waiting) // total)
+        if counts.waiting
+        else share
+    )
 
 
 def _findings(check: str, category: str, tables: Tables) -> Value:
@@ -178,6 +193,8 @@ FORMULAS: Final[dict[str, Formula]] = {
     "offered_rate": partial(_rate, attrgetter("due_us")),
     "sent_rate": partial(_rate, attrgetter("sent_us")),
     "final_rate": partial(_rate, attrgetter("final_us")),
+    "main_offered_rate": lambda t: _rate(attrgetter("due_us"), t.of_main_workload),
+    "main_final_rate": lambda t: _rate(attrgetter("final_us"), t.of_main_workload),
     "throughput": lambda t: _rate(attrgetter("final_us"), t.of_workload),
     "finality_p50": partial(_finality, 50),
     "finality_p99": partial(_finality, 99),
@@ -187,7 +204,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "submit_to_final_p99": partial(_wait, 99),
     "longest_wait": _longest_wait,
     "uptime_ppm": _of_service(lambda it: it.share_ppm("serving", "saturated")),
-    "time_down": _of_service(lambda it: it.time_us(*OUTAGE_STATES)),
+    "time_down": _of_service(_time_down),
     "time_slow": _of_service(lambda it: it.time_us("saturated")),
     "time_no_quorum": _of_service(lambda it: it.time_us("no-quorum")),
     "availability_ppm": _of_service(lambda it: it.availability_ppm),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from chainsim.text.quantities import per_second, ppm_percent, seconds
@@ -56,3 +56,13 @@ class Measured(NamedTuple):
             and compare(high, bound)
             and high <= bound
         )
+
+
+def worth_showing(figures: Mapping[str, Measured]) -> list[Measured]:
+    """The figures without the zeros that need no mention, and those that only repeat another."""
+    return [
+        it
+        for it in figures.values()
+        if (it.value or it.metric.shows_zero)
+        and not (it.metric.repeats in figures and str(it) == str(figures[it.metric.repeats]))
+    ]

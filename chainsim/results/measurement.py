@@ -106,7 +106,7 @@ class Measurement:
 
     def tables(self, at_us: int) -> Tables:
         """The three tables of a run that is still under way, at the present time, ``at_us``."""
-        return self._tables("interrupted", at_us)
+        return self._with_value_date(self._tables("interrupted", at_us), "interrupted")
 
     def _issued(self) -> Iterable[tuple[Submission, Ticket]]:
         """Each planned submission with its client and the ticket that it got there."""
@@ -125,15 +125,19 @@ class Measurement:
             stops = (getattr(workload, "stop", None) or 0 for workload in scenario.workload)
             service = self.service.read(at_us, scenario.duration, max(stops, default=0))
         requests = self.requests(at_us, service)
-        is_idle = ended == "settled" and self._plan is not None
-        owed = self.obligations.read(at_us, scenario.duration if is_idle else None)
-        clock = self.obligations.clock()
-        add_plan(owed, requests.planned, clock, self.service.late_us)
-        paid = payments(requests, self.obligations.queued, by_execution=self._plan is None)
-        timely = value_date(
-            list(paid), owed, clock, clock.end_of_day_at(at_us) if is_idle else at_us
-        )
-        return Tables(requests=requests, obligations=owed, value_date=timely)
+        idle_until_us = scenario.duration if self._is_idle(ended) else None
+        owed = self.obligations.read(at_us, idle_until_us)
+        add_plan(owed, requests.planned, self.obligations.clock(), self.service.late_us)
+        return Tables(requests=requests, obligations=owed)
+
+    def _is_idle(self, ended: Ending) -> bool:
+        return ended == "settled" and self._plan is not None
+
+    def _with_value_date(self, tables: Tables, ended: Ending) -> Tables:
+        clock, at_us = self.obligations.clock(), tables.requests.end_us
+        paid = payments(tables.requests, self.obligations.queued, by_execution=self._plan is None)
+        until_us = clock.end_of_day_at(at_us) if self._is_idle(ended) else at_us
+        return replace(tables, value_date=value_date(paid, tables.obligations, clock, until_us))
 
     def judge(
         self,
@@ -150,7 +154,7 @@ class Measurement:
         checks = self._checks(
             last.end, instead, is_concluded=world.closed and ended != "interrupted"
         )
-        tables = self._sealed or self._tables(ended, at_us)
+        tables = self._with_value_date(self._sealed or self._tables(ended, at_us), ended)
         tables = replace(
             tables,
             requests=_resumed(tables.requests),

@@ -58,6 +58,11 @@ class RequestRow(msgspec.Struct, gc=False):
         return self.final_us is None and self.refused_us is None
 
     @property
+    def source(self) -> str:
+        """The workload or fault that plans the request, such as ``workload[1]``; else empty."""
+        return self.plan.path.partition(".")[0] if self.plan else ""
+
+    @property
     def executed_us(self) -> int | None:
         return self.batch.executed_us if self.batch else None
 

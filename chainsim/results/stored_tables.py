@@ -23,7 +23,12 @@ def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
         plan = row.plan
         yield (
             *(row.client, plan and plan.party, row.ticket, row.number or None, row.type),
-            *(plan and plan.path, requests.outcome(row), row.reason or row.code, row.digest.hex()),
+            *(
+                plan and plan.path.rstrip("."),
+                requests.outcome(row),
+                row.reason or row.code,
+                row.digest.hex(),
+            ),
             *(plan and plan.at_us, row.due_us, row.sent_us, row.executed_us, row.final_us),
             *(requests.wait_us(row), *next(parts[row.client])[1]),
             *(requests.outage_us(row), requests.uncounted_us(row), requests.finality_us(row)),
@@ -31,7 +36,7 @@ def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
         )
     for row in requests.planned:
         if row.plan and (row.client, row.ticket) in requests.not_due:
-            head = row.client, row.plan.party, None, None, row.type, row.plan.path
+            head = row.client, row.plan.party, None, None, row.type, row.plan.path.rstrip(".")
             yield (*head, requests.outcome(row), "", "", row.plan.at_us, *[None] * 16)
 
 

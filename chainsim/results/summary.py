@@ -10,7 +10,7 @@ from typing import Any, Final, Literal, get_args
 
 import msgspec
 
-from chainsim.results.measured import Measured
+from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.obligations.values import Obligations, ValueDate
 from chainsim.results.outcome_values import Outcome
 from chainsim.results.run_folder import FORMAT
@@ -516,9 +516,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         return found
 
     def shown(self, place: Literal["label", "row", "plain"]) -> list[Measured]:
-        """The figures that have a label of this kind, without the zeros that need no mention."""
-        labelled = (it for it in self.measured.values() if getattr(it.metric, place))
-        return [it for it in labelled if it.value or it.metric.shows_zero]
+        """The figures that have a label of this kind, and are worth showing."""
+        return [it for it in worth_showing(self.measured) if getattr(it.metric, place)]
 
     @property
     def effective_faults(self) -> list[FaultLine]:
@@ -531,7 +530,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         stalls = any(check.kind == "liveness" and not check.ok for check in self.checks)
         return {
             node.id: node.waits_for
-            for node in (*self.nodes, *self.observers)
+            for node in self.nodes
             if node.waits_for and (stalls or node.height < top or not node.active)
         }
 

@@ -46,10 +46,20 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def of_workload(self) -> Tables:
         """The same tables with only the workload's requests, and not those that faults send."""
-        rows = self.requests.rows
-        own = [row for row in rows if row.plan and not row.plan.path.startswith("faults[")]
-        return (
-            self
-            if len(own) == len(rows)
-            else replace(self, requests=replace(self.requests, rows=own))
-        )
+        return self._of({it for it in self.sources if it.startswith("workload[")})
+
+    @lazy
+    def of_main_workload(self) -> Tables:
+        """The same tables with only the requests of the workload that has the most."""
+        return self._of({it for it, _ in self.of_workload.sources.most_common(1)})
+
+    @lazy
+    def sources(self) -> Counter[str]:
+        """The number of requests by the workload or fault that plans them."""
+        return Counter(row.source for row in self.requests.rows)
+
+    def _of(self, sources: set[str]) -> Tables:
+        if sources == self.sources.keys():
+            return self
+        rows = [row for row in self.requests.rows if row.source in sources]
+        return replace(self, requests=replace(self.requests, rows=rows))

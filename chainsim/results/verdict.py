@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.results.obligations import wording
-from chainsim.results.outcome import Failure, Outcome, outcome_of
+from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.saturation import WINDOWS_FULL
@@ -50,6 +50,8 @@ def verdict(summary: RunSummary) -> str:
         *wording.breaches(summary.obligations),
         *(concerns(summary) if summary.exit_code else ()),
         *wording.delays(summary.obligations, summary.clock),
+        *wording.missed_days(summary.settlement.value_date, summary.clock),
+        *losses(summary),
         *summary.notes,
         *(fault.note for fault in summary.faults if fault.note),
         *full_windows(summary.service),
@@ -110,6 +112,18 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
         elif with_obligations:
             count = run.obligations.count(concern)
             yield f"{plural(count, 'obligation')} {MISSED[concern][count != 1]}"
+
+
+def losses(summary: RunSummary) -> Iterator[str]:
+    """What users suffered that no check, obligation or figure of finality accounts for."""
+    figures = summary.measured
+    waited, counted_us = figures.get("longest_wait"), summary.finality_us.max or 0
+    if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:
+        yield f"the longest wait was {waited}: finality leaves out users' own downtime"
+    if expired := summary.settlement.dvp.get("expired"):
+        yield f"{plural(expired, 'trade')} expired"
+    if any(line.subject == "refusals" and line.ok for line in summary.expectations):
+        yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
 
 
 def full_windows(service: Service) -> Iterator[str]:

@@ -13,7 +13,7 @@ from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, Obligations, Total
 from chainsim.results.service.periods import Service
 from chainsim.results.summary import OF_WORKLOAD, Auction, FaultLine, NodeLine, RunSummary
-from chainsim.results.verdict import headline, lag, saturation
+from chainsim.results.verdict import headline, lag, losses, saturation
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.obligations import STYLES
@@ -179,6 +179,8 @@ def _total(total: Total) -> str:
 
 def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
     yield from (note for note in summary.notes if note not in headline(summary))
+    yield from wording.missed_days(summary.settlement.value_date, summary.clock)
+    yield from losses(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
     yield from lag(summary.nodes, summary.faults, summary.observers)
     yield from saturation(summary.resources)

@@ -43,13 +43,13 @@ def _parts(owed: Obligations, clock: Clock, dot: str) -> Iterator[RenderableType
     if more := len(owed.totals[TOTALS_SHOWN:]) + owed.totals_left_out:
         yield Text(f"and {plural(more, 'more total')}", "dim")
     yield from (Text(words, STYLES["late"]) for words in wording.delays(owed, clock))
-    if not owed.worst:
+    if not owed.listed:
         return
     worst = grid("debtor", "creditor", "for", ">amount", "outcome")
-    groups = [list(rows) for _, rows in groupby(owed.worst, attrgetter("outcome"))]
+    groups = [list(rows) for _, rows in groupby(owed.listed, attrgetter("outcome"))]
     shown = [row for rows in groups for row in rows[: WORST_SHOWN // len(groups)]]
     for row in shown:
-        outcome = Text(wording.result(row), STYLES[row.outcome])
+        outcome = Text(wording.result(row), STYLES.get(row.outcome, STYLES["late"]))
         names = map(Text, (row.debtor, row.creditor, f"{row.kind} {row.reference}".strip()))
         worst.add_row(*names, wording.money(row), outcome)
     worst.columns[3].no_wrap = True
@@ -58,7 +58,7 @@ def _parts(owed: Obligations, clock: Clock, dot: str) -> Iterator[RenderableType
         column.overflow = "fold"
     yield Text("")
     yield worst
-    if more := owed.count(*BREACHES) - len(shown):
+    if more := owed.count(*BREACHES) + owed.delayed - len(shown):
         yield Text(f"and {more:,} more; chainsim export --format csv lists all", "dim")
     if (scale := wording.time_scale(owed.day_us)) and owed.count("unpaid", "late"):
         yield Text(scale, "dim")

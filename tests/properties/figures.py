@@ -265,7 +265,7 @@ def _figures(summary, expected):
     for name, value in expected.figures.items():
         if name in figures or not name.startswith("transactions_") or name.endswith("never_sent"):
             yield from _differs(f"figures.{name}", figures.get(name), value)
-    marked = [name for name in summary["at_least"] if name in LATENCIES]
+    marked = [name for name in summary["at_least"] if name in (*LATENCIES, "time_down")]
     yield from _differs("at_least", sorted(marked), sorted(expected.at_least))
 
 

@@ -110,6 +110,8 @@ def recount(folder: Path, *, borrow=True) -> Recount:
     ]
     latency, at_least, mean_us = _latency(requests)
     figures = latency | _counts(requests) | _rates(requests, end_us) | _service(periods)
+    if periods and periods[-1].state not in ("serving", "saturated"):
+        at_least.add("time_down")
     return Recount(requests, periods, no_quorum, figures, at_least, mean_us)
 
 

@@ -55,12 +55,44 @@ def test_downtime_of_clients_alone_is_in_the_longest_wait_but_not_in_finality():
     summary = run(faults, 'expect.finality_p99 = "2s"', TWO_CITIES, rate="1/s", stop="30s")
     assert (summary.exit_code, summary.outcome.tone) == (0, "good")
     assert summary.figures["longest_wait"] == about(19_600_000)
+    assert "finality leaves out users' own downtime" in verdict(summary)
+    assert "p99 wait" in [figure.metric.short for figure in summary.shown("row")]
+
+
+def test_the_main_workload_has_its_own_rates_beside_one_that_stretches_the_load():
+    text = """schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"
+    [[workload]]\nkind = "days"
+    [[workload]]\nkind = "transfers"\nrate = "5/s"\nstart = "22s"\nstop = "32s" """
+    figures = build(load_text(text)).run().metrics
+    assert figures["main_offered_rate"] == 5 * 3600 > 3 * figures["offered_rate"]
+    assert figures["main_final_rate"] == pytest.approx(5 * 3600, rel=0.02)
+
+
+def test_payments_that_wait_on_a_dead_network_make_lower_bounds_of_value_date_and_downtime():
+    faults = '{ kind = "crash", nodes = ["v1", "v2"], at = "2s" }'
+    figures = run(faults, 'calendar.day = "1h"', stop="5s", duration="10s").measured
+    assert str(figures["final_by_value_date_ppm"]) == "at least 25.00 %"
+    assert str(figures["time_down"]) == "at least 8 s"
+
+
+def test_trades_that_an_outage_ends_before_they_are_agreed_are_in_the_closing_line():
+    """Of four trades, those proposed at 2 s and 3 s expire, and the later two are proposed late."""
+    trades = 'series="BOND", between=["dealer-a","dealer-b"], start="2s", stop="6s", deadline="5s"'
+    settings = [
+        f'workload=[{{kind="days"}}, {{kind="dvp", rate="1/s", {trades}}}]',
+        'faults=[{kind="crash", nodes=["v1","v2"], at="3500ms", for="8s"}]',
+        "expect={}",
+    ]
+    scenario = load("explore-base", settings)
+    summary = summarise(scenario, build(scenario).run(), 0)
+    assert "; 2 trades expired; the ledger refused 10 transactions" in verdict(summary)
 
 
 def test_a_bound_on_finality_is_met_if_the_load_runs_until_the_end_and_all_is_served():
     summary = run("", 'expect.finality_p99 = "1s"', rate="50/s", stop="3s", duration="3s")
     assert summary.transactions.open
     assert (summary.exit_code, "finality_p99" in summary.at_least) == (0, True)
+    assert summary.figures["final_by_value_date_ppm"] == 1_000_000
 
 
 def test_an_outage_at_the_start_leaves_the_final_rate_below_the_offered_one():
@@ -184,6 +216,7 @@ def test_holders_who_are_paid_on_the_day_but_after_the_planned_time_show_that_de
         "12 payments (180.00 PHP) planned for 2027-03-29 10:20 to 10:40 settled at "
         "2027-03-29 12:15, up to 115 min later"
     )
+    assert [it.delay_us // MINUTE for it in found.summary.obligations.listed[::5]] == [115, 105, 95]
     minutes = [round(us / MINUTE) for us in found.obligations["delay_us"]]
     assert minutes == [0] * 10 + [115] * 5 + [105] * 5 + [95] * 2
     assert found.obligations["planned_at"][-1] == local("2027-03-29 10:40")

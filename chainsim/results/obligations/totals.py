@@ -40,7 +40,12 @@ def summarise(batches: Sequence[Batch], day_us: int) -> Obligations:
         counts={outcome: counts[outcome] for outcome in OUTCOMES if counts[outcome]},
         totals=tuple(kept),
         totals_left_out=len(totals[MAX_TOTALS:]),
-        worst=tuple(row for outcome in BREACHES for row in _worst(batches, outcome, day_us)),
+        worst=tuple(
+            row
+            for outcome in BREACHES
+            for row in _worst([it for it in batches if it.outcome == outcome], day_us)
+        ),
+        longest_delays=tuple(_worst([it for it in batches if it.is_delayed], day_us)),
         day_us=day_us,
         delayed=sum(total.delayed.count for total in totals if total.delayed),
     )
@@ -56,12 +61,16 @@ def late_coupon_days(batches: Iterable[Batch], day_us: int) -> int:
     return sum(-(-us // day_us) for us in longest_us.values())
 
 
-def _worst(batches: Sequence[Batch], outcome: Outcome, day_us: int) -> Iterator[Obligation]:
-    """The obligations with an outcome that have the longest delay, then the largest amount."""
+def _worst(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
+    """The obligations that have the longest delay, then the largest amount."""
     ranks = (
-        (-batch.late_us, -(amount or 0), place, account)
+        (
+            -(batch.delay_us or 0) if batch.is_delayed else -batch.late_us,
+            -(amount or 0),
+            place,
+            account,
+        )
         for place, batch in enumerate(batches)
-        if batch.outcome == outcome
         for account, amount in batch.amounts.items()
     )
     for *_, place, account in nsmallest(MAX_WORST, ranks):

@@ -8,7 +8,7 @@ settles when it leaves the queue.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from chainsim.results.obligations.clock import BusinessClock
@@ -32,11 +32,12 @@ class Payment(NamedTuple):
 def payments(
     requests: Requests, queued: Mapping[Digest, Batch], *, by_execution: bool
 ) -> Iterator[Payment]:
-    """Yield when each payment was requested, and its outcome. ``queued`` has the outcomes of queued
-    payments. With ``by_execution``, a receipt counts even if the client has no result: a deployed
-    client may have exited before it, or have lost the record of it."""
-    for row in requests.rows:
-        if row.type not in PAYMENTS or row.code == REPEAT:
+    """Yield when each payment was requested, and its outcome, even if that came while the run
+    settled. ``queued`` has the outcomes of queued payments. With ``by_execution``, a receipt
+    counts without a result: a deployed client may have exited first, or have lost its record."""
+    for measured in requests.rows:
+        row = requests.later.get((measured.client, measured.ticket), measured)
+        if (row.type or measured.type) not in PAYMENTS or row.code == REPEAT:
             continue
         known_us = row.executed_us if by_execution and row.final_us is None else row.final_us
         if batch := queued.get(row.digest):
@@ -48,21 +49,16 @@ def payments(
 
 
 def value_date(
-    paid: Sequence[Payment], batches: Iterable[Batch], clock: BusinessClock, end_us: int
+    paid: Iterable[Payment], batches: Iterable[Batch], clock: BusinessClock, end_us: int
 ) -> ValueDate:
     """Count payments and obligations as on time, late, refused or unsettled on their due day."""
     counts = Counter[str]()
-    ends = [clock.end_of_day_at(payment.offered_us) for payment in paid]
-    undecided = {
-        due_us
-        for payment, due_us in zip(paid, ends, strict=True)
-        if payment.settled_us is None and not payment.refused and due_us > end_us
-    }
-    for payment, due_us in zip(paid, ends, strict=True):
-        if due_us in undecided:
-            continue
+    for payment in paid:
+        due_us = clock.end_of_day_at(payment.offered_us)
         if payment.settled_us is None:
-            counts["failed" if payment.refused else "unpaid"] += 1
+            counts[
+                "failed" if payment.refused else "unpaid" if due_us <= end_us else "waiting"
+            ] += 1
         else:
             is_late = payment.settled_us >= due_us and clock.has_day_at(payment.offered_us)
             counts["late" if is_late else "on-time"] += 1
@@ -75,4 +71,5 @@ def value_date(
         refused=counts["failed"],
         unsettled=counts["unpaid"],
         day_us=clock.day_us,
+        waiting=counts["waiting"],
     )

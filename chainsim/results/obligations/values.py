@@ -133,6 +133,13 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     """The length of a business day."""
     delayed: int = 0
     """How many of those that are on time were paid later than planned."""
+    longest_delays: tuple[Obligation, ...] = ()
+    """The worst of those."""
+
+    @property
+    def listed(self) -> tuple[Obligation, ...]:
+        """The obligations that are named singly, worst first."""
+        return (*self.worst, *self.longest_delays)
 
     def count(self, *outcomes: Outcome) -> int:
         return sum(self.counts.get(outcome, 0) for outcome in outcomes)
@@ -149,6 +156,8 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
     unsettled: int = 0
     """Still waiting after the value date."""
     day_us: int = 0
+    waiting: int = 0
+    """Payments that are neither settled nor overdue at the end; ``total`` omits them."""
 
     @property
     def total(self) -> int:

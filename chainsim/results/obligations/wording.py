@@ -74,6 +74,8 @@ def result(item: Obligation | Total) -> str:
         return f"failed ({item.reason})"
     if isinstance(item, Total) and item.delayed:
         return f"on time, {item.delayed.count:,} delayed"
+    if isinstance(item, Obligation) and item.outcome == "on-time" and item.delay_us:
+        return f"delayed {long_duration(item.delay_us)}"
     return LABELS[item.outcome]
 
 
@@ -87,8 +89,10 @@ def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
     """A sentence for each of the totals with the longest delays within their day."""
     found = [(total, total.delayed) for total in owed.totals if total.delayed]
     for total, delayed in sorted(found, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
+        is_counted = total.kind not in _ISSUERS  # by its subject
+        some = f"{delayed.count:,} of them" if is_counted else plural(delayed.count, "payment")
         yield (
-            f"{subject(total)}: {plural(delayed.count, 'payment')} ({money(total, delayed)}) "
+            f"{subject(total)}: {some} ({money(total, delayed)}) "
             f"planned for {clock.span(*delayed.planned_us)} "
             f"settled at {clock.span(*delayed.ended_us)}, "
             f"up to {long_duration(delayed.longest_us)} later"
@@ -135,11 +139,19 @@ def value_date_causes(found: ValueDate) -> str:
         "settled on a later day": found.late,
         "refused or failed": found.refused,
         "overdue": found.unsettled,
+        "still waiting": found.waiting,
     }
     words = ", ".join(f"{count:,} {cause}" for cause, count in causes.items() if count)
     if not words:
         return ""
-    words = f"of {found.total:,} payments and obligations, {words}"
+    words = f"of {found.total + found.waiting:,} payments and obligations, {words}"
     if found.late and found.day_us < FULL_DAY_US:
         words += f"; a business day lasts only {seconds(found.day_us)} here (calendar.day)"
     return words
+
+
+def missed_days(found: ValueDate, clock: Clock) -> Iterator[str]:
+    """Says that payments missed their value date. Compressed days are too short for that to be
+    news: a healthy chain settles some payments on the next one."""
+    if clock.is_real and found.late:
+        yield f"{plural(found.late, 'payment')} settled on a later business day"

@@ -64,7 +64,7 @@ def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:
     text = screen(app, 80, 24)
     assert "p99 at least 10 s" in label(text, "FINALITY")
     assert "no quorum; up " in label(text, "SERVICE")
-    assert ", down 10" in label(text, "SERVICE")
+    assert ", down at least 10" in label(text, "SERVICE")
     assert re.search(r" p99   .█\S+ peak 10 s", screen(app, 200, 60))
 
 

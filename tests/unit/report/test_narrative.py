@@ -202,8 +202,9 @@ def test_narrative_explains_an_unmet_expectation() -> None:
     )
     story = narrative(replace(QUIET, exit_code=1, expectations=(late,)))
     assert "All 40 transactions got a final answer." in story.affected
-    assert "misses its expectations: answers took too long (2.4 s; wanted: at most 1s)" in (
-        story.happened
+    assert (
+        "misses its expectations: "
+        "answers took too long (99 % came within 2.4 s; wanted: at most 1s)" in (story.happened)
     )
     assert story.money.startswith("No money was misplaced")
 

@@ -13,7 +13,7 @@ from chainsim.results.measures import Measures
 from chainsim.results.obligations.clock import BusinessClock, starts_of
 from chainsim.results.obligations.totals import late_coupon_days, summarise
 from chainsim.results.obligations.value_date import Payment, value_date
-from chainsim.results.obligations.values import Batch
+from chainsim.results.obligations.values import Batch, ValueDate
 from chainsim.text.quantities import ppm_percent
 from tests.unit.results.traces import measured
 
@@ -79,13 +79,12 @@ def test_the_value_date_is_the_business_day_of_the_submission() -> None:
     assert share(spans, 2 * DAY_US) == 500_000
 
 
-def test_value_date_share_ignores_an_unfinished_day_with_pending_requests() -> None:
+def test_value_date_share_is_a_lower_bound_while_payments_wait() -> None:
     """Otherwise a network that halts after its first payment would score 100 %."""
     spans: list[tuple[int, int | None]] = [(1, DAY_US + 1), (DAY_US, DAY_US + 2), (DAY_US, None)]
-    assert share(spans, DAY_US + 5) == 0
-    spans = [(1, 2), (DAY_US, None)]
-    assert share(spans, DAY_US + 5) == 1_000_000
-    assert share(spans[1:], DAY_US + 5) is None
+    assert share(spans, DAY_US + 5) == 333_333
+    tables = replace(measured().tables, value_date=ValueDate(on_time=1, waiting=3, day_us=DAY_US))
+    assert str(Measures(tables).figures["final_by_value_date_ppm"]) == "at least 25.00 %"
 
 
 @pytest.mark.parametrize(("days", "ppm"), [((), 1_000_000), ((FRIDAY,), 500_000)])
