@@ -18,7 +18,7 @@ from nodes.ledger.genesis import Genesis
 from scenarios.cities import CityMatrix, city_matrix, format_pairs, matrix_names, own_matrix
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault
-from scenarios.faults.proactive_recovery import ProactiveRecovery
+from scenarios.faults.membership import ProactiveRecovery
 from scenarios.genesis import client_cities, investor_cities
 from scenarios.genesis_spec import PartySpec
 from scenarios.keys import Keys
