@@ -14,8 +14,9 @@ from scenarios.loader import FAMILIES
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
-from scenarios.tuning import settings, shown
-from scenarios.units import UNITS, Duration, Probability
+from scenarios.syntax.settings import with_settings
+from scenarios.table import Table
+from scenarios.units import UNITS
 
 _REF: Final = "#/$defs/{name}"
 
@@ -119,21 +120,14 @@ def _describe_tuning(table: dict[str, Any]) -> None:
     table.clear()
     table |= {"type": "object", "description": descriptions(Consensus)["tuning"], "properties": {}}
     for name in PROTOCOLS:
-        protocol = declaration_of(name)
-        kept = msgspec.json.schema(protocol.tuning) if protocol.tuning is not None else {}
-        for key, setting in settings(protocol).items():
-            schema = _WRITTEN.get(setting.unit) or kept["properties"][setting.field]
-            table["properties"][key] = {
-                **schema,
-                "description": f"{setting.meaning} Of `{name}`.",
-                "default": shown(setting),
-            }
-
-
-_WRITTEN: Final = {
-    "duration": msgspec.json.schema(Duration),
-    "probability": msgspec.json.schema(Probability),
-}
+        if settings := declaration_of(name).tuning:
+            cls = with_settings(settings)(Table)
+            definition = msgspec.json.schema_components([cls])[1][cls.__name__]
+            _write_defaults(cls, definition)
+            _describe(cls, definition)
+            for key, schema in definition["properties"].items():
+                table["properties"][key] = schema
+                schema["description"] = f"{schema.get('description', '')} Of `{name}`."
 
 
 def _allow_shorthands(scenario: dict[str, Any]) -> None:

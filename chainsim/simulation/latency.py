@@ -17,7 +17,7 @@ from typing import Final
 
 import msgspec
 
-from scenarios import cities
+from scenarios import cities, schema
 from scenarios.cities import CityMatrix
 
 QUANTILE_BITS: Final = 12
@@ -54,7 +54,7 @@ class LinkLatency(msgspec.Struct, frozen=True):
 
 
 class LatencyModel(msgspec.Struct, frozen=True):
-    """The latency distribution of a network's links; built by the functions below.
+    """The latency distribution of a network's links; built by ``model_of``.
 
     ``delays_us`` is the quantile table that all links share (one row if constant). If latency
     depends on the cities, there is a ``matrix`` instead.
@@ -96,30 +96,34 @@ def fixed_latency(base_us: int, jitter_ppm: int) -> LinkLatency:
     return LinkLatency(base_us, base_us * jitter_ppm // 1_000_000, exponential_quantiles())
 
 
-def constant(value_us: int) -> LatencyModel:
-    """Every message takes ``value_us``."""
-    return LatencyModel((value_us,))
+def model_of(setting: str | schema.Latency) -> LatencyModel:
+    """The model that a scenario's ``network.latency`` describes. A name selects the round trips of
+    ``scenarios/data/latency-NAME.csv``; ``KeyError`` if there is no such matrix."""
+    match setting:
+        case str():
+            return LatencyModel(matrix=cities.city_matrix(setting))
+        case schema.MatrixLatency():
+            return LatencyModel(matrix=cities.own_matrix(setting)[0])
+    return LatencyModel(_delays_us(setting))
 
 
 @cache
-def uniform(low_us: int, high_us: int) -> LatencyModel:
-    """Latency distributed uniformly between ``low_us`` and ``high_us``."""
-    width_us = high_us - low_us
-    return LatencyModel(
-        tuple(low_us + width_us * (2 * k + 1) // (2 * QUANTILES) for k in range(QUANTILES))
-    )
+def _delays_us(distribution: schema.Latency) -> Table:
+    match distribution:
+        case schema.ConstantLatency(value=value):
+            return (value,)
+        case schema.UniformLatency(low=low, high=high):
+            steps = range(1, 2 * QUANTILES, 2)
+            return tuple(low + (high - low) * step // (2 * QUANTILES) for step in steps)
+        case schema.NormalLatency(mean=mean, deviation=deviation):
+            return tuple(max(0, delay_us(mean, deviation, z)) for z in normal_quantiles())
+        case schema.ExponentialLatency(mean=mean, floor=floor):
+            return tuple(delay_us(floor, mean, e) for e in exponential_quantiles())
+    assert isinstance(distribution, schema.LognormalLatency)
+    return _lognormal_us(distribution.median, distribution.p99)
 
 
-@cache
-def normal(mean_us: int, deviation_us: int) -> LatencyModel:
-    """Normally distributed latency, clamped at zero."""
-    return LatencyModel(
-        tuple(max(0, delay_us(mean_us, deviation_us, z)) for z in normal_quantiles())
-    )
-
-
-@cache
-def lognormal(median_us: int, p99_us: int) -> LatencyModel:
+def _lognormal_us(median_us: int, p99_us: int) -> Table:
     """Log-normal with this median and 99th percentile; both above zero, p99 the larger."""
     ratio = _CONTEXT.divide(Decimal(p99_us), Decimal(median_us))
     sigma = _CONTEXT.divide(_CONTEXT.ln(ratio), _Z99)
@@ -129,21 +133,7 @@ def lognormal(median_us: int, p99_us: int) -> LatencyModel:
         exact = _CONTEXT.multiply(Decimal(median_us), _CONTEXT.exp(exponent))
         return int(exact.to_integral_value(ROUND_HALF_EVEN))
 
-    return LatencyModel(tuple(quantile_us(z) for z in normal_quantiles()))
-
-
-@cache
-def exponential(mean_us: int, floor_us: int = 0) -> LatencyModel:
-    """``floor_us`` plus an exponential with mean ``mean_us``."""
-    return LatencyModel(tuple(delay_us(floor_us, mean_us, e) for e in exponential_quantiles()))
-
-
-def city_matrix(name: str) -> LatencyModel:
-    """Half the round trip between cities of ``scenarios/data/latency-NAME.csv``.
-
-    Raises ``KeyError`` if there is no such matrix.
-    """
-    return LatencyModel(matrix=cities.city_matrix(name))
+    return tuple(quantile_us(z) for z in normal_quantiles())
 
 
 @cache

@@ -7,12 +7,10 @@ from collections.abc import Mapping
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.simulation import latency as models
-from chainsim.simulation.latency import LatencyModel
+from chainsim.simulation.latency import LatencyModel, model_of
 from consensus.lazy import lazy
 from consensus.types import NodeId
 from scenarios import schema
-from scenarios.cities import own_matrix
 
 
 class SimulationError(Exception):
@@ -53,18 +51,4 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     @lazy
     def latency(self) -> LatencyModel:
         """The model that ``network.latency`` names."""
-        match setting := self.network.latency:
-            case str():
-                return models.city_matrix(setting)
-            case schema.ConstantLatency(value=value):
-                return models.constant(value)
-            case schema.UniformLatency(low=low, high=high):
-                return models.uniform(low, high)
-            case schema.NormalLatency(mean=mean, deviation=deviation):
-                return models.normal(mean, deviation)
-            case schema.LognormalLatency(median=median, p99=p99):
-                return models.lognormal(median, p99)
-            case schema.ExponentialLatency(mean=mean, floor=floor):
-                return models.exponential(mean, floor)
-            case schema.MatrixLatency():
-                return LatencyModel(matrix=own_matrix(setting)[0])
+        return model_of(self.network.latency)

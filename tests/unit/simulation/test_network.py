@@ -132,17 +132,19 @@ def test_city_missing_from_the_latency_matrix_is_rejected() -> None:
             NodeSpec("a", lambda: Dummy("a", quiet, []), kind="validator", city="atlantis")
         )
     with pytest.raises(KeyError):
-        latency.city_matrix("nowhere")
+        latency.model_of("nowhere")
 
 
 def test_longest_latency_is_that_of_the_slowest_link() -> None:
     """One message in a thousand takes longer: jitter is then 6.9 times its mean."""
-    gulf = latency.city_matrix("pakistan-gulf")
+    gulf = latency.model_of("pakistan-gulf")
     assert gulf.longest_us(("karachi", "islamabad"), 0) == 12_500
     assert gulf.longest_us(("islamabad", "karachi", "dubai"), 0) == 27_500
     assert near([gulf.longest_us(("karachi", "islamabad"), 100_000)], [12_500 + 6_900 * 5 // 4], 1)
-    assert latency.uniform(1_000, 9_000).longest_us(("",), 100_000) == 8_991
-    assert latency.constant(5_000).longest_us((), 0) == 0
+    assert (
+        latency.model_of(UniformLatency(low=1_000, high=9_000)).longest_us(("",), 100_000) == 8_991
+    )
+    assert latency.model_of(constant(5_000)).longest_us((), 0) == 0
 
 
 # Chance
