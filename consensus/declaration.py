@@ -16,6 +16,7 @@ from typing import Any, Literal
 
 import msgspec
 
+from consensus.conduct import Conduct, configured
 from consensus.evidence import Judge
 from consensus.forensics import Forensics
 from consensus.lazy import lazy
@@ -38,6 +39,7 @@ from consensus.messages import (
     Vote,
     union_of,
 )
+from consensus.parameters import Parameters
 from consensus.records import LogRecord
 from consensus.types import Committee, Digest, NodeId, Sequence, Tolerance, View
 
@@ -103,6 +105,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Maps (committee, last known view) to the recipients of a client's new request."""
     rounds: bool = False
     """Whether views are rounds: they count from 0 again after each block."""
+    conduct: Callable[[Parameters], Conduct] = configured
+    """Maps the settings to a ``consensus.conduct.Conduct``: whether validators relay, resend and
+    remember votes, how their time-outs grow, and when a block is due."""
 
     milestones: Mapping[str, str] = {}
     """Protocol-specific milestones beyond ``SHARED_MILESTONES``, each with its meaning."""
@@ -133,6 +138,26 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     words: Mapping[str, str] = {}
     """Replacements for PBFT's terms in reports: ``{"view": "round", "commit": "seal"}``. Message
     types named in faults are translated too."""
+
+    @property
+    def shows_messages(self) -> bool:
+        """Whether faults and Byzantine behaviours can tell messages apart, and change them."""
+        return not self.opaque
+
+    @property
+    def shows_votes(self) -> bool:
+        """Whether the trace has proposals, votes, certificates and the evidence made of them."""
+        return not self.opaque
+
+    @property
+    def shows_timers(self) -> bool:
+        """Whether views change by known rules and time-outs; if not, ``progress_us`` applies."""
+        return not self.opaque
+
+    @property
+    def shows_checkpoints(self) -> bool:
+        """Whether it certifies checkpoints, as observers, state transfer and epochs need."""
+        return not self.opaque
 
     @property
     def elects(self) -> bool:

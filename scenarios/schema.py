@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import msgspec
 
+from consensus.conduct import Conduct
 from consensus.declaration import Declaration
 from consensus.protocol import DEFAULT, Parameters, known
 from nodes.chain_spec import Clients
@@ -24,7 +25,7 @@ from scenarios.genesis_spec import GenesisSpec
 from scenarios.qbft_spec import Besu, Qbft
 from scenarios.reliability_spec import Reliability
 from scenarios.syntax.conversion import entries, whole
-from scenarios.syntax.settings import with_settings
+from scenarios.syntax.settings import settings_of, with_settings
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.table import Name, Positive, Role, Table
 from scenarios.units import (
@@ -312,6 +313,11 @@ class Scenario(Table, frozen=True, kw_only=True):
 def declared(scenario: Scenario) -> Declaration:
     """The declaration of the scenario's protocol, or PBFT's if the protocol is unknown."""
     return known(scenario.consensus.protocol)
+
+
+def conduct(scenario: Scenario) -> Conduct:
+    """How the scenario's honest validators behave."""
+    return declared(scenario).conduct(settings_of(Parameters, scenario.consensus))
 
 
 def seats(scenario: Scenario) -> list[Validator]:

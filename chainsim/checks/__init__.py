@@ -159,10 +159,10 @@ class CheckSuite:
         self._behind: Final = LeftBehind(context.honest, context.parameters, forgetful)
 
     def _create(self, factory: Callable[..., Check], context: CheckContext) -> Check:
-        if context.protocol.opaque and isinstance(factory, type) and issubclass(factory, Check):
-            if factory.needs:
+        if isinstance(factory, type) and issubclass(factory, Check):
+            if factory.needs and not context.protocol.shows_votes:
                 return NotApplicable(context, factory)
-            if factory is Liveness:
+            if factory is Liveness and not context.protocol.shows_timers:
                 factory = OpaqueLiveness
         shares = isinstance(factory, type) and issubclass(factory, ClusterCheck)
         return factory(context, self.cluster) if shares else factory(context)

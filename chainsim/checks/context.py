@@ -8,8 +8,10 @@ from typing import Any
 import msgspec
 
 from chainsim.text.moments import Clock
+from consensus.conduct import Conduct
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
+from consensus.lazy import lazy
 from consensus.protocol import DEFAULT, Parameters, declaration_of
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.chain_spec import Clients
@@ -19,7 +21,7 @@ BalanceKey = tuple[str, str, str]
 """(account, asset, partition), as in ``nodes.ledger.receipts.Posting``."""
 
 
-class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
+class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The configuration that checks know before the run; times in microseconds.
 
     ``honest`` excludes validators that are Byzantine, lose acknowledged writes or exceed the clock
@@ -69,6 +71,11 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True):
     """The number of planned requests that are sure to fit a block's bytes; None if unknown."""
     clock: Clock = Clock()
     """Formats the points in time that messages name."""
+
+    @lazy
+    def conduct(self) -> Conduct:
+        """How honest validators behave in this run."""
+        return self.protocol.conduct(self.parameters)
 
 
 class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):

@@ -135,7 +135,7 @@ class Sometimes(Check):
 
 def hidden_events(names: Iterable[str], protocol: Declaration) -> list[str]:
     """The events among ``names`` that ``protocol`` doesn't show."""
-    return [name for name in names if protocol.opaque and name in HIDDEN]
+    return [name for name in names if name in HIDDEN and not protocol.shows_votes]
 
 
 def _own_name(record: Record) -> str:

@@ -21,15 +21,13 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
-from consensus.parameters import QbftOptions
 from consensus.protocol import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
 from scenarios.faults.process import Crash
 from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.reliability_spec import Reliability
-from scenarios.schema import Scenario, Validator
-from scenarios.syntax.settings import settings_of
+from scenarios.schema import Scenario, Validator, conduct
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.transfers import Transfers
 
@@ -76,11 +74,11 @@ def yearly_downtime(
         for failure, gap in zip(failures, gaps or [None] * len(failures), strict=True)
     ]
     quorum = no_quorum(ids, units, scenario.seed, fault_model)
-    rules = settings_of(QbftOptions, scenario.consensus.qbft)
-    climbs = not rules.early_round_change
-    if climbs and rules.max_round_timeout_us is not None:
+    rules = conduct(scenario)
+    climbs = not rules.joins_early
+    if climbs and rules.max_timeout_us is not None:
         problem = problem or "with max_round_timeout, rounds may never meet after a quorum loss"
-    if not climbs and not rules.resend:
+    if not climbs and not rules.resends:
         problem = problem or "without resend, the wait for a round after a quorum loss is left out"
     return downtime(units, quorum, failovers, problem, rotating=rotating, climbs=climbs)
 

@@ -53,5 +53,5 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         nodes={node.id: node for node in (*scenario.validators, *scenario.observers)},
         timeout_us=min(shared.request_timeout_us, shared.view_change_timeout_us),
         status_interval_us=shared.status_interval_us,
-        empty_blocks=shared.qbft.empty_block_interval_us is not None,
+        empty_blocks=schema.conduct(scenario).empty_block_us is not None,
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from consensus.conduct import configured
 from consensus.effects import TimerKey
 from consensus.qbft.core import Core
 
@@ -24,6 +25,7 @@ class Schedule:
             or not core.options.adaptive_timeout
             or empty_us is not None
         )
+        self._conduct: Final = configured(core.parameters)
         self._parent_us = 0
         """When the last block was made, in monotonic local time."""
         self._start_us: int | None = None
@@ -60,9 +62,6 @@ class Schedule:
         blocks, a strict interval lets it begin only at a multiple of the block interval."""
         now_us = self.core.now_us
         if self._start_us is None:
-            intervals = 1
-            if self._empty_us is not None and self.core.options.strict_block_interval:
-                intervals = max(1, -((self._parent_us - now_us) // self._interval_us))
-            delay_us = intervals * self._interval_us
-            self._start_us = self._parent_us + min(delay_us, self._empty_us or delay_us)
+            delay_us = self._conduct.block_delay_us(self._interval_us, now_us - self._parent_us)
+            self._start_us = self._parent_us + delay_us
         return max(0, self._start_us - now_us)

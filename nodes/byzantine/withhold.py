@@ -16,7 +16,7 @@ class Withhold(Rewriter):
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         options, protocol = self.attacker.options, self.attacker.protocol
-        votes = protocol.messages if protocol.opaque else protocol.votes
+        votes = protocol.votes if protocol.shows_messages else protocol.messages
         types = options.types or [kind.TYPE for kind in votes]
         concerned = not options.receivers or to in options.receivers
         return [] if concerned and message.TYPE in types else [message]

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from consensus.parameters import QbftOptions
 from consensus.protocol import CLOCK_DRIFT_US
 from consensus.types import max_faulty
 from scenarios.errors import ScenarioError
@@ -17,9 +16,8 @@ from scenarios.faults.clock import ClockFault
 from scenarios.faults.membership import CommitteeChange
 from scenarios.faults.primitives import Pace, Step
 from scenarios.rng import PPM
-from scenarios.schema import Scenario, declared, ledger_nodes, seats, selected
+from scenarios.schema import Scenario, conduct, declared, ledger_nodes, seats, selected
 from scenarios.syntax.conversion import entries, whole
-from scenarios.syntax.settings import settings_of
 
 FEWEST = 4
 """The ledger refuses to shrink the validator set below this size."""
@@ -55,7 +53,7 @@ def forgets_votes(scenario: Scenario, fault: Fault) -> bool:
     """Whether a fault restarts validators that keep no votes on disk (QBFT rule 19). They count
     against f for drawn faults. A scenario's own restarts are counted during the run instead, as
     only the run shows whether they had signed anything."""
-    if settings_of(QbftOptions, scenario.consensus.qbft).remember_round:
+    if conduct(scenario).remembers_votes:
         return False
     return fault.REBOOTS and (fault.length_us() is not None or fault.until is not None)
 

@@ -44,7 +44,7 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report observers and membership changes, which an opaque protocol can't prove."""
-    if not declared(scenario).opaque:
+    if declared(scenario).shows_checkpoints:
         return
     reason = "needs certified checkpoints, which an opaque protocol lacks; remove it"
     if scenario.observers:

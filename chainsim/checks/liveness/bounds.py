@@ -126,7 +126,7 @@ class Bounds:
         messages."""
         parameters, steps_us = self._parameters, STEPS * conditions.step_us
         needed_us = max(parameters.block_interval_us, steps_us) + blocks * steps_us
-        if parameters.qbft.strict_block_interval:
+        if self._context.conduct.paces_full_blocks:
             needed_us += (blocks - 1) * parameters.block_interval_us
         if conditions.delivery_ppm < PPM:
             needed_us += 2 * parameters.status_interval_us

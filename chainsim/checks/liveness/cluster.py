@@ -40,7 +40,7 @@ class ValidatorState:
         self.left_us = -1
         """When it last started a view change."""
         rules = RoundTimeoutRange if context.protocol.rounds else TimeoutRange
-        self.timeouts: Final = rules(context.parameters)
+        self.timeouts: Final = rules(context)
         self.accepted: dict[Sequence, int] = {}
         self.committed: dict[Sequence, int] = {}
         """For unexecuted proposals in either phase: the time of their acceptance."""
@@ -58,7 +58,7 @@ class ClusterState:
             context.honest,
             context.clients,
             context.client_settings,
-            gossip=context.parameters.qbft.gossip,
+            gossip=context.conduct.relays,
         )
         self.bounds: Final = Bounds(context)
         max_txs = context.parameters.block_max_txs
@@ -214,8 +214,8 @@ class ClusterState:
         is_changing = any(self.validators[node].left_us >= since_us for node in quorum.members)
         failed = quorum.failed_leaders if is_changing or not self.context.protocol.specified else 0
         # Validators that reach the highest round by their own timers need one doubling more.
-        failed += not self.context.parameters.qbft.early_round_change
-        if not self.context.parameters.qbft.resend:
+        failed += not self.context.conduct.joins_early
+        if not self.context.conduct.resends:
             failed += 1  # the round in which the wait began may have lost its messages for good
             if conditions.delivery_ppm < PPM:  # and so may each later one
                 timeout_us = max(timeout_us, self.timeout_us(quorum, self.active_us))
@@ -335,7 +335,7 @@ class ClusterState:
             if record.state == "down":  # the next process can't time these blocks
                 state.accepted.clear()
                 state.committed.clear()
-                if not self.context.parameters.qbft.remember_round:
+                if not self.context.conduct.remembers_votes:
                     state.view = 0
 
     def _on_impairments(self, record: records.Hindered) -> None:

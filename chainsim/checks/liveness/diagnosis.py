@@ -105,7 +105,7 @@ class Diagnosis:
             return Failure.STARVATION, "others are served meanwhile"
         since = f"no block since {moment(self._context.clock, cluster.block_us[cluster.top])}"
         if len(self._views) >= 2:
-            if self._context.parameters.qbft.max_round_timeout_us is not None:
+            if self._context.conduct.max_timeout_us is not None:
                 since += "; under max_round_timeout, views can stay too short or never meet"
             return Failure.LIVELOCK, f"livelock ({len(self._views)} views tried, {since})"
         if cluster.is_growing(since_us + drained_us, max(until_us, since_us + drained_us)):

@@ -48,7 +48,7 @@ class Participation(ClusterCheck):
         super().__init__(context, cluster)
         deciding = context.protocol.votes[-1].TYPE
         self.names = (deciding, "halted", TRANSFER, "new-view-entered", "epoch-entered")
-        if not context.parameters.qbft.adaptive_timeout:
+        if not context.conduct.adapts_timeout:
             # A fixed round 0 can be too short for a distant member, which then only asks to leave.
             self.names += context.protocol.moves
         self._voted: dict[NodeId, tuple[Sequence, int]] = {}

@@ -157,7 +157,7 @@ class Liveness(ClusterCheck):
             return False
         laggards = [it for it, _, _ in cluster.laggards() if cluster.connectivity.is_reachable(it)]
         since_us = max((since_us, *(cluster.validators[node].height_us for node in laggards)))
-        if self.context.parameters.qbft.empty_block_interval_us is not None:
+        if self.context.conduct.empty_block_us is not None:
             # Blocks appear without requests, so a validator may have begun to lag only now.
             since_us = max((since_us, *(at for it, _, at in cluster.laggards() if it in laggards)))
         waiting = [*cluster.requests.waiting_clients(), *laggards]
@@ -195,7 +195,7 @@ class Liveness(ClusterCheck):
         committee = self.cluster.connectivity.committee
         group = self.cluster.connectivity.largest_group() & self.context.honest
         timeouts = sorted(it.request_timeout_us for node, it in end.nodes.items() if node in group)
-        joins = self.context.parameters.qbft.early_round_change
+        joins = self.context.conduct.joins_early
         return max(
             timeouts[: 1 + (committee.weak_quorum if joins else committee.quorum)], default=0
         )

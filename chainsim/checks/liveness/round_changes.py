@@ -51,7 +51,7 @@ class RoundChanges:
         left_for[node] = max(record.view, left_for.get(node, 0))
         committee = self._cluster.epochs.at(height)
         byzantine = sum(id_ not in self._context.honest for id_ in committee.ids)
-        is_early = self._context.parameters.qbft.early_round_change
+        is_early = self._context.conduct.joins_early
         if others >= max(1, (committee.weak_quorum if is_early else committee.quorum) - byzantine):
             return ""
         if not isinstance(last, TimerExpired) or last.key != ROUND_TIMER:
@@ -68,7 +68,7 @@ class RoundChanges:
     def _is_empty_block_due(self, at_us: int, view: View) -> bool:
         """Whether validators may be waiting for an empty block (QBFT rule 18)."""
         context = self._context
-        interval_us = context.parameters.qbft.empty_block_interval_us
+        interval_us = context.conduct.empty_block_us
         if interval_us is None:
             return False
         due_us = self._made_us + interval_us - context.clock_error_us
@@ -78,8 +78,8 @@ class RoundChanges:
         """Object to a timer that expired before round ``view - 1`` had lasted its time-out."""
         cluster, node = self._cluster, timer.node
         state = cluster.validators[node]
-        timeout_us = self._context.parameters.request_timeout_us << min(view - 1, MAX_DOUBLINGS)
-        timeout_us = self._context.parameters.qbft.capped(timeout_us)
+        first_us = self._context.parameters.request_timeout_us
+        timeout_us = self._context.conduct.timeout_us(first_us, min(view - 1, MAX_DOUBLINGS))
         start_us = max(state.view_us, state.height_us)
         earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)
         if (
@@ -104,7 +104,7 @@ class RoundChanges:
             members = quorum.members
             since_us = timer.at_us - cluster.timeout_us(quorum, timer.at_us)
             # A proposer that installs a state counts the empty-block interval from then.
-            since_us -= self._context.parameters.qbft.empty_block_interval_us or 0
+            since_us -= self._context.conduct.empty_block_us or 0
             since_us = max(0, since_us - bounds.rejoin_us(bounds.conditions(members, since_us)))
             states = [cluster.validators[id_] for id_ in members]
             if (

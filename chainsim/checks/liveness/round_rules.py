@@ -83,7 +83,7 @@ class RoundRules:
         needed_us = interval_us + STEPS * took_us
         low_us = interval_us + max(base_us, min(needed_us - STEPS * error_us, 2 * base_us))
         high_us = interval_us + max(base_us, needed_us + STEPS * error_us)
-        if not parameters.qbft.adaptive_timeout:
+        if not self._context.conduct.adapts_timeout:
             low_us = high_us = base_us
         actual_us = status.request_timeout_us
         if not low_us <= actual_us <= high_us:

@@ -9,10 +9,10 @@ from __future__ import annotations
 from bisect import bisect_right
 from typing import Final, NamedTuple
 
+from chainsim.checks.context import CheckContext
 from chainsim.checks.liveness.bounds import STEPS
 from consensus.causes import Cause, cause_of
 from consensus.common.timeouts import MAX_DOUBLINGS
-from consensus.protocol import Parameters
 from consensus.types import View
 
 
@@ -28,8 +28,9 @@ class TimeoutRange:
     """The shortest and longest time-out that PBFT allows one validator. An expiry may double it;
     once the delayed requests are served, it falls to a floor set by the last block's duration."""
 
-    def __init__(self, parameters: Parameters) -> None:
-        self._parameters: Final = parameters
+    def __init__(self, context: CheckContext) -> None:
+        self._parameters: Final = context.parameters
+        self._conduct: Final = context.conduct
         self.low = self.high = 0
         """Bounds on the number of doublings."""
         self.block = BlockTime(0, 0)
@@ -104,7 +105,7 @@ class RoundTimeoutRange(TimeoutRange):
 
     def executed(self, at_us: int, view: View, time: BlockTime | None, *, served: bool) -> None:
         parameters = self._parameters
-        if not parameters.qbft.adaptive_timeout:
+        if not self._conduct.adapts_timeout:
             self._first_us = 0
         elif view < self.high:  # it left the deciding round too early, and keeps its time-out
             self._first_us = self._longest_us()
@@ -115,6 +116,5 @@ class RoundTimeoutRange(TimeoutRange):
         self._note(at_us)
 
     def _longest_us(self) -> int:
-        parameters = self._parameters
-        doubled_us = parameters.qbft.capped(parameters.request_timeout_us << self.high)
+        doubled_us = self._conduct.timeout_us(self._parameters.request_timeout_us, self.high)
         return max(self._first_us, doubled_us)

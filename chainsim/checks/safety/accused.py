@@ -30,7 +30,7 @@ class Accusations(Check):
 
     def on_record(self, record: Record) -> None:
         if isinstance(record, NodeChanged):
-            if record.state == "down" and not self.context.parameters.qbft.remember_round:
+            if record.state == "down" and not self.context.conduct.remembers_votes:
                 self._forgetful.add(record.node)
             return
         self._acted = True

@@ -126,7 +126,7 @@ class ChainIntegrity(Check):
         committee = self._epochs.at(header.height)
         if header.epoch != committee.epoch:
             return f"is of epoch {header.epoch}, but epoch {committee.epoch} decides that height"
-        if self.context.protocol.opaque:
+        if not self.context.protocol.shows_votes:
             return ""
         if (certificate.sequence, certificate.digest) != (header.height, header.batch_digest):
             return f"its certificate is for {certificate.sequence} {short(certificate.digest)}"
@@ -169,6 +169,6 @@ class ChainIntegrity(Check):
         return "" if self._height else "no block was executed"
 
     def held(self) -> str:
-        if self.context.protocol.opaque:
+        if not self.context.protocol.shows_votes:
             return f"{self._height} blocks link up; the protocol shows no certificates"
         return f"{self._height} blocks link up; {self._certificates} certificates verify"

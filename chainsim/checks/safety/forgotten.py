@@ -23,7 +23,7 @@ class ForgottenVotes:
 
     def listen(self, recorder: Recorder) -> None:
         protocol = self._context.protocol
-        if not self._context.parameters.qbft.remember_round:
+        if not self._context.conduct.remembers_votes:
             recorder.subscribe(Signed, self._on_signed, (*protocol.agreement, *protocol.moves))
             recorder.subscribe(Executed, self._on_executed)
             recorder.subscribe(NodeChanged, self._on_process)

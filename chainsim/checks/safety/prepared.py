@@ -39,7 +39,7 @@ class OnePrepared(Check):
         first, who = self._prepared.setdefault(key, (record.digest, record.node))
         if first != record.digest:
             why = _TWICE if who == record.node else _QUORUMS
-            if not self.context.parameters.qbft.remember_round:
+            if not self.context.conduct.remembers_votes:
                 why = _FORGOTTEN
             self.fail_at(
                 record,

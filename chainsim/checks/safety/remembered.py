@@ -69,7 +69,7 @@ class RememberedCommits(Check):
         elif type(record) is CertificatesShown:
             self._on_view_change(record)
         elif type(record) is NodeChanged and record.state == "up":
-            if not self.context.parameters.qbft.remember_round:  # QBFT rule 19
+            if not self.context.conduct.remembers_votes:  # QBFT rule 19
                 self._sent.get(record.node, {}).clear()
                 self._shown = {key: None for key in self._shown if key[0] != record.node}
             self._before_start[record.node] = dict(self._sent.get(record.node, ()))

@@ -61,7 +61,7 @@ class OneSigned(Check):
     def on_record(self, record: Record) -> None:
         if type(record) is NodeChanged:
             self._starts[record.node] += record.state == "up"
-            if record.state == "up" and not self.context.parameters.qbft.remember_round:
+            if record.state == "up" and not self.context.conduct.remembers_votes:
                 self._forget_votes(record.node)
             return
         assert isinstance(record, Signed)

@@ -70,8 +70,8 @@ def model_of(scenario: Scenario) -> FaultModel:
     model, protocol = scenario.explore or shipped, declared(scenario)
     if protocol.fault_model == "crash" and model.sizes and model.sizes == shipped.sizes:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
-    if protocol.opaque and model.slow_network == shipped.slow_network:  # its time-outs needn't grow
-        model = msgspec.structs.replace(model, slow_network=0)
+    if not protocol.shows_timers and model.slow_network == shipped.slow_network:
+        model = msgspec.structs.replace(model, slow_network=0)  # its time-outs needn't grow
     return model
 
 
@@ -85,7 +85,7 @@ def behaviours_of(model: FaultModel) -> tuple[str, ...]:
 
 def possible(names: tuple[str, ...], protocol: Declaration) -> tuple[str, ...]:
     """Keep the behaviours whose required message types exist in the protocol."""
-    if protocol.opaque:
+    if not protocol.shows_messages:
         return tuple(name for name in names if name in ON_OPAQUE)
     return tuple(
         name

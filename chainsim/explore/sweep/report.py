@@ -121,7 +121,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         not_judged=tuple(name for name, judged in required.items() if not judged),
         undecided_seeds=tuple(found.undecided),
         excluded_features=_excluded_features(job.base),
-        opaque=declared(job.base).opaque,
+        opaque=not declared(job.base).shows_messages,
         unjudged_by_kind=dict(sorted(found.unjudged.items())),
     )
 
@@ -159,7 +159,7 @@ def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
     spared = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),
         *(("crash", "restart") if job.strategy in ("twins", "byzzfuzz") else ()),
-        *(set(WANTED) - {"crash", "restart"} if protocol.opaque else ()),
+        *(() if protocol.shows_votes else set(WANTED) - {"crash", "restart"}),
     }
     wanted = [name for name in WANTED if name not in spared]
     return tuple(name for name in (*wanted, *faults) if not coverage.get(name))

@@ -64,7 +64,7 @@ class ServiceTracker:
         late_us = max(self._needed_us, parameters.block_interval_us + parameters.request_timeout_us)
         self.late_us: Final = late_us
         """A request that has waited this long is late."""
-        self._quorum: Final = QuorumLoss(self._committee, gossip=parameters.qbft.gossip)
+        self._quorum: Final = QuorumLoss(self._committee, gossip=self._context.conduct.relays)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
         self._halted: Final[set[NodeId]] = set()
         self._unable: Final[dict[int, tuple[str, tuple[NodeId, ...]]]] = {}
@@ -79,7 +79,7 @@ class ServiceTracker:
         self._gap_us: int | None = None
         self._due_us = 0
         """When the block that should end the current gap was due."""
-        self._parent_us: int | None = None if self._context.protocol.opaque else 0
+        self._parent_us: int | None = 0 if self._context.protocol.shows_votes else None
         """When the last block was proposed, if the protocol shows that."""
         self._gap_cause = ""
         """Why the leader is being changed in the current gap; empty if it isn't."""
@@ -173,17 +173,11 @@ class ServiceTracker:
 
     def _next_block_us(self, since_us: int) -> int:
         """When a block is due for work that has waited since ``since_us``. Leaders count the block
-        interval from the last proposal; with a strict one, blocks lie on a grid."""
-        interval_us, options = (
-            self._context.parameters.block_interval_us,
-            self._context.parameters.qbft,
-        )
+        interval from the last proposal."""
+        interval_us = self._context.parameters.block_interval_us
         if self._parent_us is None:
             return since_us + interval_us
-        delay_us = interval_us
-        if options.strict_block_interval and options.empty_block_interval_us and interval_us:
-            on_grid_us = -((self._parent_us - since_us) // interval_us) * interval_us
-            delay_us = max(interval_us, min(on_grid_us, options.empty_block_interval_us))
+        delay_us = self._context.conduct.block_delay_us(interval_us, since_us - self._parent_us)
         return min(max(since_us, self._parent_us + delay_us), since_us + interval_us)
 
     def _on_block(self, record: Executed) -> None:
@@ -235,14 +229,14 @@ class ServiceTracker:
     ) -> Period | None:
         """The outage within a gap between results; None if normal delays explain the gap."""
         parameters, bounds = self._context.parameters, self._cluster.bounds
-        length_us = until_us - since_us
+        conduct, length_us = self._context.conduct, until_us - since_us
         if until_us - due_us <= self._needed_us - parameters.block_interval_us:
             return None
-        if not (parameters.qbft.early_round_change and parameters.qbft.resend):
+        if not (conduct.joins_early and conduct.resends):
             lost_us = self._quorum.first_loss_us(since_us, until_us)
             if lost_us is not None and lost_us <= due_us + parameters.request_timeout_us:
-                can_meet = parameters.qbft.early_round_change or self._returned_in_one_round
-                cause = NEXT_ROUND if can_meet and not parameters.qbft.resend else ROUNDS_APART
+                can_meet = conduct.joins_early or self._returned_in_one_round
+                cause = NEXT_ROUND if can_meet and not conduct.resends else ROUNDS_APART
                 return Period("stalled", max(due_us, lost_us), until_us, cause)
         if leader_cause:
             return Period("changing-leader", due_us, until_us, leader_cause)

@@ -1,0 +1,55 @@
+"""What checks and figures may expect of honest validators, whatever their protocol."""
+
+from __future__ import annotations
+
+import msgspec
+
+from consensus.parameters import Parameters
+
+
+class Conduct(msgspec.Struct, frozen=True, kw_only=True):
+    """How a protocol's validators behave under given settings. The defaults describe PBFT."""
+
+    relays: bool = False
+    """Whether they pass on the votes of others, so that a quorum needs no direct links."""
+    resends: bool = True
+    """Whether they send a lost proposal or vote again; if not, a loss can cost the view."""
+    remembers_votes: bool = True
+    """Whether their view and votes survive a restart."""
+    joins_early: bool = True
+    """Whether they join a later view that f+1 validators ask for; if not, it takes a quorum."""
+    adapts_timeout: bool = True
+    """Whether the first time-out of a block grows after slow blocks."""
+    max_timeout_us: int | None = None
+    """The cap on the doubling time-out, if there is one."""
+    paces_full_blocks: bool = False
+    """Whether full blocks wait for the block interval too."""
+    empty_block_us: int | None = None
+    """The time after a block at which an empty one follows; None: blocks need requests."""
+
+    def timeout_us(self, first_us: int, doublings: int) -> int:
+        """The time-out after ``doublings`` failed views."""
+        return min(first_us << doublings, self.max_timeout_us or first_us << doublings)
+
+    def block_delay_us(self, interval_us: int, idle_us: int) -> int:
+        """The time from one block until the next is due, if work arrives ``idle_us`` after it.
+        Between empty blocks, paced blocks lie at multiples of the block interval."""
+        if not (self.paces_full_blocks and self.empty_block_us and interval_us):
+            return interval_us
+        on_grid_us = -(-idle_us // interval_us) * interval_us
+        return max(interval_us, min(on_grid_us, self.empty_block_us))
+
+
+def configured(parameters: Parameters) -> Conduct:
+    """The conduct that ``[consensus.qbft]`` selects; without that table, it is also PBFT's."""
+    options = parameters.qbft
+    return Conduct(
+        relays=options.gossip,
+        resends=options.resend,
+        remembers_votes=options.remember_round,
+        joins_early=options.early_round_change,
+        adapts_timeout=options.adaptive_timeout,
+        max_timeout_us=options.max_round_timeout_us,
+        paces_full_blocks=options.strict_block_interval,
+        empty_block_us=options.empty_block_interval_us,
+    )
