@@ -147,10 +147,10 @@ def _time_down(service: Service) -> Value:
 
 
 def _longest_outage(service: Service) -> Value:
-    longest = service.longest_outage()
-    if longest is None:
-        return 0
-    return longest.length_us if longest.is_over else AtLeast(longest.length_us)
+    """An outage that is not over may yet become the longest."""
+    outages = service.outages()
+    longest_us = max((outage.length_us for outage in outages), default=0)
+    return longest_us if all(outage.is_over for outage in outages) else AtLeast(longest_us)
 
 
 # Obligations and checks

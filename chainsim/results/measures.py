@@ -73,7 +73,7 @@ class Measures:
 
     @property
     def unrecovered(self) -> dict[str, int]:
-        """The released mark of a longest outage that never ended."""
+        """The released mark of an outage that never ended."""
         longest = self.figures.get("longest_recovery")
         return {"unrecovered": 1} if longest and longest.at_least else {}
 

@@ -75,6 +75,13 @@ def test_payments_that_wait_on_a_dead_network_make_lower_bounds_of_value_date_an
     assert str(figures["time_down"]) == "at least 8 s"
 
 
+def test_an_outage_that_never_ends_may_exceed_a_longer_one_that_did():
+    crash = '{{ kind = "crash", nodes = ["v1", "v2"], at = "{}"{} }}'.format
+    faults = ", ".join((crash("2s", ', for = "5s"'), crash("19s", "")))
+    summary = run(faults, stop="1500ms", duration="20s")
+    assert str(summary.measured["longest_recovery"]) == "at least 5 s"
+
+
 def test_trades_that_an_outage_ends_before_they_are_agreed_are_in_the_closing_line():
     """Of four trades, those proposed at 2 s and 3 s expire, and the later two are proposed late."""
     trades = 'series="BOND", between=["dealer-a","dealer-b"], start="2s", stop="6s", deadline="5s"'
