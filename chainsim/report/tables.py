@@ -13,7 +13,8 @@ import msgspec
 from chainsim.report.observed import Observed
 from chainsim.report.style import Strokes
 from chainsim.results.measured import Measured
-from chainsim.results.summary import Auction, RunSummary
+from chainsim.results.settlement_values import Auction
+from chainsim.results.summary import RunSummary
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.queues import queue_rows
 from chainsim.text.names import shown_node

@@ -105,7 +105,7 @@ class History:
         self._place: Place = (committee.epoch, 0, 0)
         self._first_term: Place | None = None
         self._proposer: NodeId | None = ""
-        """Who made the last block. None if records come from a file, which has no blocks."""
+        """The proposer of the last block. None if records come from a file, which has no blocks."""
         self._periods: Final[dict[int, list[int]]] = {}
         """For each fault of the scenario, its places in ``faults``."""
 

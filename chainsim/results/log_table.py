@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from chainsim.results.obligations.values import Batch
 from chainsim.results.request_log import RequestRow
-from chainsim.results.summary import LogDelay, LogDelays
+from chainsim.results.settlement_values import LogDelay, LogDelays
 from chainsim.results.tables import Tables
 from chainsim.text.receipts import Refusals
 from nodes.block import Block

@@ -48,7 +48,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     end_us: int
     history: History
     downtime: Mapping[NodeId, Spans] = {}
-    """Of the clients that had any."""
+    """The downtime of each client that had any."""
     service: Service = Service()
     planned: Sequence[RequestRow] = ()
     """The planned requests in the order of the plan, including those that were never due."""
@@ -112,7 +112,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return sorted(row.final_us - row.due_us for row in self.rows if row.final_us is not None)
 
     def later_us(self, row: RequestRow) -> int:
-        """How long after the end an open request became final; ``NEVER_US`` if it never did."""
+        """The time from the run's end to an open request's result; ``NEVER_US`` without one."""
         final_us = self.later.get((row.client, row.ticket), row).final_us
         return NEVER_US if final_us is None else final_us - self.end_us
 

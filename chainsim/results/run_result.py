@@ -14,14 +14,8 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.measures import Measures
 from chainsim.results.obligations.values import Batch, Obligations, ValueDate
 from chainsim.results.service.periods import Service
-from chainsim.results.summary import (
-    Baseline,
-    Ending,
-    ExpectationLine,
-    LogDelays,
-    Transactions,
-    WatcherLine,
-)
+from chainsim.results.settlement_values import LogDelays
+from chainsim.results.summary import Baseline, Ending, ExpectationLine, Transactions, WatcherLine
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
 from chainsim.text.moments import Clock, clock_of

@@ -9,7 +9,7 @@ from typing import Final
 
 from chainsim.results.queues import QueueMeter
 from chainsim.results.run_result import receipts_of
-from chainsim.results.summary import Auction, AuctionRow, Figure, Settlement
+from chainsim.results.settlement_values import Auction, AuctionRow, Figure, Settlement
 from nodes.block import Block
 from nodes.ledger.currencies import PKR, minor_per_unit
 from nodes.ledger.issuance.auction_report import (

@@ -1,4 +1,4 @@
-"""Puts the outcome of a run, and what else a reader should know, into one line."""
+"""Puts the outcome of a run, with its notes, into one line."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
 
 
 def conclusion(found: Outcome, exit_code: int) -> str:
-    """What the checks and expectations say about a run, in a few words."""
+    """The result of the checks and expectations, in a few words."""
     if exit_code or found.tone == "good":
         return VERDICTS.get(exit_code, f"exit code {exit_code}")
     if not found.violated:
@@ -115,7 +115,7 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
 
 
 def losses(summary: RunSummary) -> Iterator[str]:
-    """What users suffered that no check, obligation or figure of finality accounts for."""
+    """Notes on harm to users that no check, obligation or figure of finality shows."""
     figures = summary.measured
     waited, counted_us = figures.get("longest_wait"), summary.finality_us.max or 0
     if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:

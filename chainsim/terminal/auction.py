@@ -12,7 +12,7 @@ from rich.console import Console, ConsoleOptions, RenderResult
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.summary import Auction, AuctionRow, Figure
+from chainsim.results.settlement_values import Auction, AuctionRow, Figure
 from chainsim.terminal.layout import grid
 
 WIDE: Final = 120

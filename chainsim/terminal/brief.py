@@ -12,7 +12,8 @@ from rich.text import Text
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, Obligations, Total
 from chainsim.results.service.periods import Service
-from chainsim.results.summary import OF_WORKLOAD, Auction, FaultLine, NodeLine, RunSummary
+from chainsim.results.settlement_values import Auction
+from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.verdict import headline, lag, losses, saturation
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.results.summary import Queues
+from chainsim.results.settlement_values import Queues
 from chainsim.text.quantities import ppm_percent, seconds
 from scenarios.units import PPM, Amount, show_amount
 

@@ -9,14 +9,12 @@ import msgspec
 import pytest
 from rich.console import Console
 
+from chainsim.results.settlement_values import Auction, AuctionRow, Figure, Settlement
 from chainsim.results.summary import (
-    Auction,
-    AuctionRow,
     Baseline,
     CheckLine,
     ExpectationLine,
     FaultLine,
-    Figure,
     Finality,
     FirstViolation,
     Messages,
@@ -24,7 +22,6 @@ from chainsim.results.summary import (
     NodeLine,
     Pace,
     RunSummary,
-    Settlement,
     Transactions,
     WatcherLine,
     from_json,

@@ -132,9 +132,9 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     day_us: int = 0
     """The length of a business day."""
     delayed: int = 0
-    """How many of those that are on time were paid later than planned."""
+    """The number of on-time obligations that were paid later than planned."""
     longest_delays: tuple[Obligation, ...] = ()
-    """The worst of those."""
+    """The delayed obligations with the longest delays."""
 
     @property
     def listed(self) -> tuple[Obligation, ...]:

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.report.narrative import narrative
 from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN
+from chainsim.results.settlement_values import Settlement
 from chainsim.results.summary import (
     CheckLine,
     ClientLine,
@@ -19,7 +20,6 @@ from chainsim.results.summary import (
     MisbehaviourLine,
     NodeLine,
     RunSummary,
-    Settlement,
     Subject,
     Transactions,
 )

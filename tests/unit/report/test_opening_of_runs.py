@@ -7,7 +7,8 @@ from msgspec.structs import replace
 from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
 from chainsim.results.measures import wait_of
-from chainsim.results.summary import Auction, AuctionRow, ClientLine, Settlement
+from chainsim.results.settlement_values import Auction, AuctionRow, Settlement
+from chainsim.results.summary import ClientLine
 from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK
 
 

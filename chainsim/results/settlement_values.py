@@ -1,0 +1,123 @@
+"""The ``settlement`` part of a run's summary: auctions, queues and the delays of a log."""
+
+from __future__ import annotations
+
+import msgspec
+
+from chainsim.results.obligations.values import Obligations, ValueDate
+
+
+class Figure(msgspec.Struct, frozen=True, kw_only=True):
+    """One figure that the ledger computed, and the published one where there is one."""
+
+    ours: str
+    published: str | None = None
+
+    @property
+    def equal(self) -> bool | None:
+        """Whether the computed and published figures agree in every digit; None if unpublished."""
+        return None if self.published is None else self.ours == self.published
+
+
+class AuctionRow(msgspec.Struct, frozen=True, kw_only=True):
+    """One bid, with its allotment and computed figures."""
+
+    bid: str
+    bidder: str
+    price: str
+    amount: str
+    allotted: str
+    figures: dict[str, Figure]
+    outcome: str = ""
+    """bid, rejected, allotted, settled or lapsed."""
+    reason: str = ""
+    """The code for which the bid lapsed, such as E_FUNDS."""
+
+
+class Auction(msgspec.Struct, frozen=True, kw_only=True):
+    """One auction's result; amounts in millions of the currency, as they are published."""
+
+    series: str
+    title: str
+    state: str
+    source: str
+    """The source of the published figures; empty if there are none."""
+    rows: tuple[AuctionRow, ...]
+    totals: dict[str, str] = {}
+
+    @property
+    def compared(self) -> int:
+        """The number of figures that have a published counterpart."""
+        return sum(f.equal is not None for row in self.rows for f in row.figures.values())
+
+    @property
+    def differing(self) -> int:
+        """The number of figures that differ from the published ones."""
+        return sum(f.equal is False for row in self.rows for f in row.figures.values())
+
+
+class QueueLine(msgspec.Struct, frozen=True, kw_only=True):
+    """Outcome counts of the payment or trade queue, and the waits of the items that left it."""
+
+    entered: int
+    settled: int
+    cancelled: int
+    expired: int
+    waiting: int
+    queued_mean_us: int | None
+    queued_p50_us: int | None
+    queued_max_us: int | None
+
+
+class Liquidity(msgspec.Struct, frozen=True, kw_only=True):
+    """The value of the settled queued payments in one currency, and the cash that they needed."""
+
+    settled: int
+    used: int
+    """The sum of each account's largest cumulative net debit. Both are in minor units."""
+
+
+class Queues(msgspec.Struct, frozen=True, kw_only=True):
+    """Queued payments and matched trades."""
+
+    payments: QueueLine
+    trades: QueueLine
+    liquidity: dict[str, Liquidity]
+
+
+class LogDelay(msgspec.Struct, frozen=True, kw_only=True):
+    """A row of a replayed log, with the fields of the ``log`` table."""
+
+    reference: str
+    date: str
+    time: str
+    source: str
+    target: str
+    outcome: str
+    clock_delay_us: int | None
+    """The delay on the log's clock, where a day has 24 hours; None unless the row settled."""
+
+
+class LogDelays(msgspec.Struct, frozen=True, kw_only=True):
+    """The delays of the replayed rows against their own times."""
+
+    rows: int
+    settled: int
+    delayed: int
+    """The rows that settled over a minute after their time, on the log's clock."""
+    longest: tuple[LogDelay, ...]
+    unsettled: tuple[LogDelay, ...]
+    """The first rows that were refused, failed or still wait."""
+
+
+class Settlement(msgspec.Struct, frozen=True, kw_only=True):
+    """Settlement results: DvP instructions by state, auctions, measures and obligations."""
+
+    dvp: dict[str, int] = {}
+    auctions: tuple[Auction, ...] = ()
+    market: dict[str, int] = {}
+    obligations: Obligations = Obligations()
+    """Empty in a summary of release 0.2.0 or earlier, as is ``value_date``."""
+    value_date: ValueDate = ValueDate()
+    queues: Queues | msgspec.UnsetType = msgspec.UNSET
+    log: LogDelays | msgspec.UnsetType = msgspec.UNSET
