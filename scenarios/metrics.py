@@ -89,6 +89,13 @@ METRICS: Final[dict[str, Metric]] = {
         field="transactions.open",
         shows_zero=False,
     ),
+    "transactions_in_outages": Metric(
+        "count",
+        "transactions that waited during an outage",
+        label="transactions in outages",
+        plain="transactions had to wait through an outage",
+        shows_zero=False,
+    ),
     "transactions_never_sent": Metric(
         "count",
         "open transactions that were due while the network served, and whose client has been down "
@@ -210,7 +217,7 @@ METRICS: Final[dict[str, Metric]] = {
         label="final rate of the main workload",
         row="main load",
         short="final",
-        plain="was the rate at which the main workload was answered",
+        plain="was the rate of answers in the largest stream of transactions",
         repeats="final_rate",
     ),
     "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),
@@ -221,7 +228,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="service",
         short="up",
         column="up",
-        plain="of the time the network was in service",
+        plain="of the whole run, idle time included, the network was in service",
     ),
     "time_down": Metric(
         "duration",

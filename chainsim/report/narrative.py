@@ -250,6 +250,8 @@ def _affected(summary: RunSummary, names: Names) -> Iterator[str]:
     # The summary lists only the clients with the longest waits, so the others can't be counted.
     if waiting := [client.id for client in summary.clients if client.open]:
         yield f"still waiting at the end: {names.of(waiting, 'others')}"
+    if held_up := summary.figures.get("transactions_in_outages"):
+        yield f"{plural(held_up, 'transaction')} had to wait while there was no service"
     if summary.transactions.submitted or summary.transactions.offered:
         yield longest_wait(summary)
     slow = [it.id for it in summary.clients if it.longest_us >= NOTICED_US]

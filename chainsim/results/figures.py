@@ -114,7 +114,8 @@ def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     is_behind = any(step(row) is None for row in requests.open)
     last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
     span_us = last_us - rows[0].due_us
-    return max(0, len(times_us) - 1) * HOUR_US // span_us if span_us > 0 else None
+    steps = max(0, len(times_us) - 1)
+    return (steps * HOUR_US + span_us // 2) // span_us if span_us > 0 else None
 
 
 def _against_baseline(name: str, tables: Tables) -> Value:
@@ -190,6 +191,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "transactions_held": lambda t: sum(
         t.requests.outcome(it) == "held" for it in t.requests.planned if it.open
     ),
+    "transactions_in_outages": lambda t: t.requests.in_outages(),
     "offered_rate": partial(_rate, attrgetter("due_us")),
     "sent_rate": partial(_rate, attrgetter("sent_us")),
     "final_rate": partial(_rate, attrgetter("final_us")),

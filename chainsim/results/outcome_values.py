@@ -7,13 +7,13 @@ import msgspec
 Tone = Literal["good", "warning", "bad"]
 """Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
 Concern = Literal["unpaid", "failed", "outage", "late", "liveness-not-judged"]
-"""What a reader must learn first, although no check fails for it; the most serious first. All but
+"""A fact that leads the verdict although no check fails, most serious first. All but
 the outage and liveness are outcomes of obligations."""
 Failure = Literal["safety", "liveness"]
 
 
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):
-    """How a run turned out."""
+    """A run's verdict: its tone, its concerns and the properties that failed."""
 
     tone: Tone
     concerns: tuple[Concern, ...] = ()

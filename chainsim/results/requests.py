@@ -75,6 +75,10 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The part of a request's wait in which the network gave no service."""
         return self._during(self._outages, row)
 
+    def in_outages(self) -> int:
+        """The number of requests that waited while the network gave no service."""
+        return sum(self.outage_us(row) > 0 for row in self.rows) if self._outages else 0
+
     def finality_us(self, row: RequestRow) -> int | None:
         """A request's time to finality, so far if it is open; None if it doesn't count."""
         if row.final_us is None and self.outcome(row) != "open":

@@ -19,7 +19,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 from fractions import Fraction
 from itertools import combinations, pairwise
-from math import ceil, inf
+from math import ceil, floor, inf
 from pathlib import Path
 from typing import NamedTuple
 
@@ -328,7 +328,8 @@ def _rates(requests, end_us):
         if len(due) < 2:
             return None
         span_us = max(*due, *times, end_us if is_unfinished else 0) - min(due)
-        return max(0, len(times) - 1) * HOUR // span_us if span_us else None
+        exact = Fraction(max(0, len(times) - 1) * HOUR, span_us or 1)
+        return floor(exact + Fraction(1, 2)) if span_us else None
 
     return {
         "offered_rate": rate(due, False),

@@ -77,7 +77,7 @@ def test_baseline_figures_equal_those_of_two_separate_runs() -> None:
         assert (pace.submitted, pace.final) == (60, 60)
     rows = fault_free.measures.tables.requests.rows
     took_us = max(row.final_us for row in rows) - rows[0].due_us
-    assert found.undisturbed.throughput_per_hour == 59 * 3_600_000_000 // took_us
+    assert found.undisturbed.throughput_per_hour == round(59 * 3_600_000_000 / took_us)
     assert fault_free.metrics["throughput"] == found.undisturbed.throughput_per_hour
     one, other = found.disturbed.finality_us, found.undisturbed.finality_us
     assert one.p99 is not None

@@ -48,6 +48,7 @@ def test_an_outage_counts_in_finality_although_the_clients_are_down_too():
     assert summary.finality_us.p99 == summary.figures["longest_wait"] == about(19_600_000)
     assert (summary.exit_code, summary.figures["time_no_quorum"]) == (1, 20 * SECOND)
     assert summary.faults[0].who == "karachi"
+    assert summary.figures["transactions_in_outages"] == 20
 
 
 def test_downtime_of_clients_alone_is_in_the_longest_wait_but_not_in_finality():
