@@ -217,7 +217,6 @@ METRICS: Final[dict[str, Metric]] = {
         label="final rate of the main workload",
         row="main load",
         short="final",
-        plain="was the rate of answers in the largest stream of transactions",
         repeats="final_rate",
     ),
     "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),

@@ -69,6 +69,7 @@ def test_a_signal_restores_the_terminal_and_keeps_the_run(
     assert summary(tmp_path)["ended"] == "interrupted"
 
 
+@pytest.mark.slow
 def test_a_saved_interactive_crash_reproduces_the_same_digest(
     tmp_path: Path, chainsim: Chainsim
 ) -> None:

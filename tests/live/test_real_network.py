@@ -128,6 +128,7 @@ def wait_for_a_block(process: subprocess.Popen[str]) -> None:
     raise AssertionError("no block is decided")
 
 
+@pytest.mark.slow
 def test_a_real_process_run_passes_its_checks_and_leaves_only_its_run_folder(
     begin, tmp_path, capsys
 ) -> None:

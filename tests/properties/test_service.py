@@ -17,6 +17,7 @@ def test_fault_free_runs_below_capacity_are_fully_available():
     assert {result.metrics["availability_ppm"] for result in results} == {1_000_000}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [3, 4])
 def test_open_requests_equal_throughput_times_mean_finality(seed):
     sampled, reported = littles_law(seed, count=80)

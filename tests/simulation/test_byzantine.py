@@ -335,6 +335,7 @@ def harm(run: Run) -> list[str]:
     return [*run.broken(), *sorted(code for code in codes if code != "OK")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("behaviour", DAMAGE)
 def test_each_behaviour_breaks_the_protocol_without_its_defence(behaviour: str) -> None:
     damage = DAMAGE[behaviour]

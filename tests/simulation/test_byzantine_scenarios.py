@@ -57,6 +57,7 @@ GUARDS: list[tuple[str, Callable[[], Patch], str]] = [
 """(scenario, patch, the check or expectation that must fail)."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "guard", "notices"), GUARDS)
 def test_a_byzantine_scenario_fails_without_its_guard(
     name: str, guard: Callable[[], Patch], notices: str

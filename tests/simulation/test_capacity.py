@@ -39,6 +39,7 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     assert p99_us(case.settings, found.passed.value, 10 * 2 * SECOND_US) <= LIMIT_US
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
     ("settings", "expected"),

@@ -45,6 +45,7 @@ def assert_honest_clients_unaffected(run: Run) -> None:
 RATES = {"flood": "1000/s", "malformed": "200/s"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ATTACKS)
 def test_honest_clients_are_served_promptly_during_each_attack(kind: str) -> None:
     settings = FEW if kind == "flood" else ()

@@ -86,6 +86,7 @@ def catch_up_us(protocol: str, faults: tuple[str, ...], end_ms: int) -> int:
     return max(step.at_us for step in steps if step.node == "v3") - end_ms * 1000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", pytest.param("qbft", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("case", CASES)
 def test_back_off_does_not_slow_catching_up(protocol: str, case: str) -> None:

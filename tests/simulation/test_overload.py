@@ -15,6 +15,7 @@ from tests.simulation.overload import (
 pytestmark = pytest.mark.parametrize("protocol", PROTOCOLS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "clients"), [("link", 4), pytest.param("signing", 100, marks=pytest.mark.slow)]
 )

@@ -39,6 +39,7 @@ def run_as_command(*arguments: str, hash_seed: str) -> subprocess.CompletedProce
     )
 
 
+@pytest.mark.slow
 def test_the_digest_is_independent_of_hash_seed_and_output_options(tmp_path: Path) -> None:
     first = run_as_command("quick", "--json", "--out", str(tmp_path / "a"), hash_seed="1")
     plain = run_as_command("quick", "--out", str(tmp_path / "c"), hash_seed="7")

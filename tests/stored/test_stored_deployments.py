@@ -86,6 +86,7 @@ async def upgrade_and_add_a_holiday(network: Network) -> None:
     assert len(set(await network.heights())) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sample", ["pbft", "snapshot"])
 def test_an_upgraded_deployment_accepts_a_new_transaction_restarts_and_passes_collect(
     chainsim, tmp_path: Path, sample: str

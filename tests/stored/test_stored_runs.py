@@ -46,6 +46,7 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return copied(request.param, tmp_path)
 
 
+@pytest.mark.slow
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
 ) -> None:
@@ -113,6 +114,7 @@ def test_a_stored_run_exports_as_a_perfetto_trace(chainsim: Chainsim, tmp_path: 
     assert {"view 0", "block 10"} <= {event["name"] for event in events}
 
 
+@pytest.mark.slow
 def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, run: str) -> None:
     done = chainsim("replay", run, "--verify")
     if run == REAL:
@@ -158,6 +160,7 @@ def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
     assert (found["culprits"], [fork["sequence"] for fork in found["forks"]]) == (["v1", "v3"], [3])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in RUNS if name not in (FORK, BESU, EXTERNAL)])
 def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     chainsim: Chainsim, tmp_path: Path, name: str

@@ -175,8 +175,8 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     summary.write_text(json.dumps(changed))
     done = chainsim("compare", runs[0], runs[2], *labels, COLUMNS="200")
     assert re.match(
-        r"calm: [\d.]+ ms was the longest that a user waited, [^;]+; "
-        r"shaky: 7 s was the longest that a user waited, [^;]+ transactions\. "
+        r"calm: [\d.]+ ms was the longest that a user waited; "
+        r"shaky: 7 s was the longest that a user waited\. "
         r"The runs differ in network\.jitter \(0\.1 / 0\.3\)\.\n",
         done.stdout,
     )

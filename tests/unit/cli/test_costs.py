@@ -58,6 +58,7 @@ def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
     assert costs.per_day(sum(costs.lines.values())) == pytest.approx(86_400 * expected, rel=0.03)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["transfer", pytest.param("dvp", marks=pytest.mark.slow)])
 def test_disk_figures_match_the_files_of_a_run(kind: Kind) -> None:
     settings = ["consensus.signatures=ed25519", "genesis.include=market", "disk.rewrite_after=200"]

@@ -82,6 +82,7 @@ def test_stop_condition_pauses_the_run_right_after_the_matching_event() -> None:
     assert finish(run).digest == baseline().digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("label", TRIED)
 def test_saved_scenario_reproduces_the_digest_of_every_live_fault(label: str) -> None:
     run = live()

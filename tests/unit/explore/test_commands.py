@@ -52,6 +52,7 @@ def test_a_market_sweep_lists_the_features_that_genesis_excludes(chainsim: Chain
     assert "payments (" not in text
 
 
+@pytest.mark.slow
 def test_a_fork_exits_3_and_its_saved_run_replays_and_shrinks(
     chainsim: Chainsim, base: str
 ) -> None:

@@ -20,6 +20,7 @@ def test_further_mutant_numbers_do_not_collide_with_the_main_table() -> None:
     assert all(mutant.number == number for number, mutant in further.MUTANTS.items())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", sorted(further.MUTANTS))
 def test_injected_bug_runs_without_crashing_and_removing_it_restores_the_original_result(
     number: int, clean: Outcome

@@ -35,6 +35,7 @@ def uncut() -> Sweep:
     return sweep(a_job(mutant=COMMIT_BUG), 0, SEEDS, Here())
 
 
+@pytest.mark.slow
 def test_a_sweep_has_the_same_result_with_one_or_two_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG)
     alone = uncut()

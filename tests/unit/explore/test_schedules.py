@@ -143,6 +143,7 @@ def test_priorities_and_change_points_each_change_the_run_digest() -> None:
     assert len({plain, *changed}) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", SCHEDULES)
 def test_schedule_strategies_find_no_violation_in_correct_code(strategy: str) -> None:
     base = shipped_base()

@@ -27,6 +27,7 @@ from tests.unit.explore.support import quick_base, shipped_base
 SEEDS = range(20)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", sorted(STRATEGIES))
 def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy: str) -> None:
     base = shipped_base()

@@ -32,6 +32,7 @@ def sweep(strategy: str, seeds: int, *bug: str) -> Iterator[Outcome]:
     return (run_scenario(drawn(base, strategy, model_of(base), seed)) for seed in range(seeds))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["twins", "swarm"])
 def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     outcomes = list(sweep(strategy, 4))

@@ -97,6 +97,7 @@ async def test_collect_fails_liveness_if_a_request_has_no_result(
     assert judged(network.root).exit_code == 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["v0", "v2", "dealer-a"])
 @pytest.mark.parametrize("by_s", [-0.4, 0.4])
 async def test_collect_accepts_skew_within_the_clock_error_and_refuses_more(
@@ -177,6 +178,7 @@ def test_a_torn_journal_is_read_and_a_damaged_one_refused(copies: Path, tmp_path
         judged(*paths)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["trace/*/*", "**/*.[jl]o*"], ids=["journals", "and the count"])
 async def test_collect_treats_a_validator_with_a_deleted_trace_as_absent(
     network, autojump_clock, pattern

@@ -49,6 +49,7 @@ def destroy(root: Path) -> list[Path]:
     return [root / "v0", *(root / name / MEMBER for name in LOST)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 async def test_a_successor_has_each_payment_once_and_passes_the_checks(
     tmp_path, nursery, autojump_clock, monkeypatch, protocol
@@ -116,6 +117,7 @@ async def test_a_successor_from_a_stale_copy_is_refused_or_reported_as_a_loss(
     assert "got OK in block 2, which is LOST" in acknowledged
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_a_released_deployment_is_recovered(tmp_path, sample) -> None:
     unpack(Path(__file__).parents[2] / f"stored/f4a4dff/deployment-{sample}.tar.xz", tmp_path)

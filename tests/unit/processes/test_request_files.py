@@ -99,6 +99,7 @@ async def test_a_party_rotates_its_key_in_its_own_folder(network, autojump_clock
     assert (await network.pay()).code == "OK"
 
 
+@pytest.mark.slow
 async def test_two_later_validators_find_each_other_and_vote(
     network, autojump_clock, monkeypatch
 ) -> None:

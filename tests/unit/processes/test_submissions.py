@@ -78,6 +78,7 @@ async def test_a_reference_pays_once_and_refuses_another_body(
     assert broken(judged(*network.root.iterdir())) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", [SCENARIO, FIRST_RULES], ids=["ledger", "folder"])
 async def test_a_file_that_is_killed_again_and_again_pays_each_line_once(
     tmp_path, nursery, autojump_clock, monkeypatch, scenario

@@ -137,6 +137,7 @@ def test_an_amount_without_a_unit_is_refused_with_the_right_notation(written, sh
         operation_of("TRANSFER", f'source = "a/cash", target = "b/cash", amount = {written}')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sample", "upgraded"),
     [("pbft", False), pytest.param("qbft", False, marks=pytest.mark.slow), ("snapshot", True)],

@@ -64,6 +64,7 @@ def mathis_ratio(rtt_ms: int, loss: float, segments: int) -> float:
     return per_s / (1000 / rtt_ms * sqrt(1.5 / loss))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rtt_ms", [10, 130])
 @pytest.mark.parametrize("loss", [0.001, 0.003, 0.01])
 def test_the_throughput_under_loss_is_near_the_mathis_formula(rtt_ms: int, loss: float) -> None:

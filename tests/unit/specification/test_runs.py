@@ -48,6 +48,7 @@ def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> Non
         assert int(found.detail.split()[0]) > 100
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -101,6 +102,7 @@ def test_a_vote_received_between_a_decision_and_its_fsync_does_not_justify_it() 
     assert ": rule 4" in found.detail
 
 
+@pytest.mark.slow
 def test_a_slow_disk_causes_no_missed_duty() -> None:
     found = verdict(load("failing-disks", (FAST, 'disk.fsync="400ms"')))
     assert found.ok, found.detail

@@ -97,6 +97,7 @@ def test_killed_or_timed_out_test_leaves_a_replayable_run(
     assert len(script.steps) == 3  # type: ignore[attr-defined]
 
 
+@pytest.mark.slow
 def test_run_killed_with_its_watchdog_is_recovered_by_the_next_pytest_run(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
