@@ -119,10 +119,11 @@ def test_a_lost_round_counts_from_when_its_block_was_due_on_the_grid(due_s, from
     assert period.until_us == about(28 * SECOND)
 
 
-def test_a_leader_that_crashes_just_after_its_proposal_causes_no_outage():
+@pytest.mark.parametrize("more", ["", ', for = "5ms"'])
+def test_a_leader_that_crashes_just_after_its_proposal_causes_no_outage(more):
     """v1 proposes at 20 s. The request of 20.002 s misses that block and waits for the next."""
     load = 'workload = [{ kind = "transfers", rate = "1/s", start = "20002ms", stop = "21s" }]'
-    faults = 'faults = [{ kind = "crash", node = "v1", at = "20012ms" }]'
+    faults = f'faults = [{{ kind = "crash", node = "v1", at = "20012ms"{more} }}]'
     head = 'schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
     scenario = load_text("\n".join((head, load, faults, *besu(10, 8))))
     summary = summarise(scenario, build(scenario).run(), 0)
@@ -229,6 +230,23 @@ def test_holders_who_are_paid_on_the_day_but_after_the_planned_time_show_that_de
     assert minutes == [0] * 10 + [115] * 5 + [105] * 5 + [95] * 2
     assert found.obligations["planned_at"][-1] == local("2027-03-29 10:40")
     assert found.service.rows()[1]["until_at"] == local("2027-03-29 12:15")
+
+
+def test_a_coupon_that_is_never_paid_has_the_time_of_the_first_page_that_was_not_executed():
+    owed = build(load_text(COUPON.replace(', for = "2h"', ""))).run().owed
+    [unpaid] = [batch for batch in owed if batch.ended_us is None]
+    assert (len(unpaid.amounts), unpaid.planned_us) == (12, (34 * 60 + 20) * MINUTE)
+
+
+def test_a_coupon_that_first_lacked_funds_is_delayed_from_that_attempt():
+    steps = """{ kind = "script", steps = [
+      { at = 2027-03-29T10:25:00, from = "bank", tx = "CASH_MINT", body = { account = "treasury/cash", amount = "1000.00 PHP" } },
+    ] },"""  # noqa: E501
+    text = COUPON.replace("1000000.00 PHP", "0.01 PHP").replace(
+        "workload = [", f"workload = [{steps}"
+    )
+    first, *_ = build(load_text(text, overrides=["faults=[]"])).run().owed
+    assert (first.planned_us, first.delay_us) == (34 * 60 * MINUTE, about(30 * MINUTE))
 
 
 def test_each_page_of_an_offer_has_its_own_planned_time():
