@@ -13,6 +13,7 @@ import tomllib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from decimal import Decimal
+from itertools import cycle
 from pathlib import Path
 from typing import Any, Final, NoReturn
 
@@ -25,7 +26,7 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.files import expand
 from scenarios.files.references import data_file_advice, named_files
 from scenarios.files.summary import FileSummary, Report
-from scenarios.genesis import first_business_day, make_genesis, merged
+from scenarios.genesis import first_business_day, make_genesis, merged, rules_version
 from scenarios.notation import Notation
 from scenarios.plan.submissions import context_of
 from scenarios.qbft_spec import expand_preset
@@ -50,6 +51,7 @@ from scenarios.workload.log import Log
 __all__ = [
     "ScenarioError",
     "ScenarioErrors",
+    "brief_toml",
     "files_of",
     "load",
     "load_text",
@@ -205,6 +207,23 @@ def resolved_toml(scenario: Scenario) -> str:
     """TOML with every default written out; it loads as an equal scenario."""
     document = to_document(scenario)
     to_minor(document, minor_codes(document.get("genesis")))
+    return to_toml(document)
+
+
+def brief_toml(scenario: Scenario) -> str:
+    """TOML without defaults, except the format, seed and rules version, which later releases must
+    not choose. It loads as an equal scenario that states its rules version."""
+    document: dict[str, Any] = {key: getattr(scenario, key) for key in ("schema", "name", "seed")}
+    genesis = msgspec.structs.replace(scenario.genesis, rules_version=rules_version(scenario))
+    document |= to_document(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
+    rotation = cycle(scenario.cities or [shorthands.DEFAULT_NODE_CITY])
+    for table, validator in zip(document["validators"], scenario.validators, strict=True):
+        table["city"] = validator.city
+        if validator.city == next(rotation):
+            del table["city"]
+    if all(table == {"id": f"v{index}"} for index, table in enumerate(document["validators"])):
+        document["validators"] = len(scenario.validators)
+    to_minor(document, minor_codes(document["genesis"]))
     return to_toml(document)
 
 

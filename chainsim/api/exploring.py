@@ -17,6 +17,7 @@ from chainsim.api.workers import require_importable, workers
 from chainsim.exit_codes import writing
 from chainsim.explore.generate.budget import explorable
 from chainsim.explore.generate.strategies import scenario_of_find
+from chainsim.explore.shrink.listing import remaining_lines
 from chainsim.explore.shrink.shrinker import Shrunk, Step, shrink
 from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.failures import Group
@@ -28,7 +29,7 @@ from chainsim.external.commands import flag
 from chainsim.results.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.recorded import RunFailed, run_recorded
-from scenarios.loader import resolved_toml
+from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 
 SAVED: Final = 10
@@ -176,6 +177,8 @@ def _shrink(
             return ""
     target = folder / SMALLEST
     write_shrunk(small, target, observer)
+    if remaining := remaining_lines(small.scenario):
+        observer.note("\n".join([f"Shrunk the violation of {check}.", *remaining]))
     if not small.complete:
         line = _continuation(small, target, observer)
         observer.note(f"Shrinking ran out of time. Continue with: {line}")
@@ -190,7 +193,7 @@ def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
         lines += _continuation(small, target, observer).splitlines()
         header = "".join(f"# {line}\n" for line in lines) + "\n"
     with writing(target):
-        target.write_text(header + resolved_toml(small.described()), encoding="utf-8")
+        target.write_text(header + brief_toml(small.described()), encoding="utf-8")
 
 
 def _continuation(small: Shrunk, target: Path, observer: Observer) -> str:

@@ -79,19 +79,17 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
         output.write_json(result)
         return
     from chainsim.checks import SPECIFICATION
-    from chainsim.explore.shrink.listing import step_lines
+    from chainsim.explore.shrink.listing import remaining_lines
 
     ended = "" if small.complete else "; the time was up; a longer --limit may find a smaller one"
     shown = as_argument(target) + flag(small.scenario.consensus.protocol)
     if small.check == SPECIFICATION:
         shown += " --spec"
-    steps = "".join(f"  {line}\n" for line in step_lines(small.scenario))
-    if steps:
-        steps = f"Remaining steps:\n{steps}"
+    remaining = "".join(f"{line}\n" for line in remaining_lines(small.scenario))
     output.write(
         f"{small.check} stays violated: {_detail(small)}\n"
         f"faults {before[0]} -> {faults}, validators {before[1]} -> {validators}, "
         f"size {small.size_before} -> {small.size_after} "
         f"({small.runs} runs in {small.wall_s:.1f} s{ended})\n"
-        f"{steps}Run it: {output.invocation()} run {shown}\n"
+        f"{remaining}Run it: {output.invocation()} run {shown}\n"
     )

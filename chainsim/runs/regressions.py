@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
-from scenarios.loader import resolved_toml
+from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 
 FOLDER: Final = Path("regressions")
@@ -22,7 +22,7 @@ def keep(scenario: Scenario, check: str, origin: str, folder: Path = FOLDER) -> 
 
     ``origin`` describes how it was found. Raises ``OSError``.
     """
-    text = resolved_toml(scenario)
+    text = brief_toml(scenario)
     digest = sha256(text.encode()).hexdigest()[:8]
     path = folder / f"{scenario.name}-{check}-{digest}.toml"
     folder.mkdir(parents=True, exist_ok=True)

@@ -1,7 +1,7 @@
 """Writes a scenario as TOML that loads back as an equal scenario.
 
-Only the forms that scenarios use are supported. Defaults are written too, so that a recorded run
-doesn't depend on the defaults of later versions.
+Only the forms that scenarios use are supported. Defaults are written unless ``brief`` is set, so
+that a recorded run doesn't depend on the defaults of later versions.
 """
 
 from __future__ import annotations
@@ -19,8 +19,9 @@ from scenarios.syntax.conversion import struct_type
 from scenarios.units import UNITS
 
 
-def to_document(value: Any) -> Any:
-    """A struct as plain data in the units of a file; fields that are None are left out."""
+def to_document(value: Any, *, brief: bool = False) -> Any:
+    """A struct as plain data in the units of a file, without the fields that are None or, if
+    ``brief``, have their default."""
     if not isinstance(value, msgspec.Struct):
         return value
     info = struct_type(type(value))
@@ -28,13 +29,15 @@ def to_document(value: Any) -> Any:
     if info.tag_field is not None:
         table[info.tag_field] = info.tag
     for field in info.fields:
-        plain = _plain(field.type, getattr(value, field.name))
-        if plain is not None:
+        given, factory = getattr(value, field.name), field.default_factory
+        if brief and given == (factory() if callable(factory) else field.default):
+            continue
+        if (plain := _plain(field.type, given, brief)) is not None:
             table[field.encode_name] = plain
     return table
 
 
-def _plain(type_: inspect.Type, value: Any) -> Any:
+def _plain(type_: inspect.Type, value: Any, brief: bool) -> Any:
     if value is None or isinstance(value, str | datetime.date):
         return value
     unit = _unit(type_, value)
@@ -42,10 +45,10 @@ def _plain(type_: inspect.Type, value: Any) -> Any:
         return UNITS[unit].show(value)
     if isinstance(value, tuple | list):
         item = _item_type(type_)
-        return [_plain(item, v) for v in value]
+        return [_plain(item, v, brief) for v in value]
     if isinstance(value, dict):
-        return {key: _plain(inspect.AnyType(), v) for key, v in value.items() if v is not None}
-    return to_document(value)
+        return {k: _plain(inspect.AnyType(), v, brief) for k, v in value.items() if v is not None}
+    return to_document(value, brief=brief)
 
 
 def _unit(type_: inspect.Type, value: Any) -> str | None:
@@ -120,7 +123,6 @@ def _character(c: str) -> str:
 
 def inline(value: Any) -> str:
     """Serialise one value as TOML, on one line."""
-    """Format a value as TOML on one line."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, int):

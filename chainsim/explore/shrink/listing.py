@@ -1,4 +1,4 @@
-"""Lists a shrunk scenario's scripted transactions, one line each."""
+"""Lists a shrunk scenario's faults and scripted transactions, one line each."""
 
 from __future__ import annotations
 
@@ -6,27 +6,51 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from scenarios.schema import Scenario
+from scenarios.syntax.toml_writer import inline, to_document
 from scenarios.units import show_duration
 from scenarios.workload.script import Script, Step
 
-MAX_STEPS: Final = 20
+MAX_LINES: Final = 20
+"""The number of faults, and of steps, that are listed."""
 MAX_ITEMS: Final = 3
 """The number of items shown of a list in a transaction."""
 
 
+def remaining_lines(scenario: Scenario) -> list[str]:
+    """The faults and the steps, each under a heading if there are any."""
+    lines = []
+    for title, rows in (("faults", fault_lines(scenario)), ("steps", step_lines(scenario))):
+        if rows:
+            lines += [f"Remaining {title}:", *(f"  {row}" for row in rows)]
+    return lines
+
+
+def fault_lines(scenario: Scenario) -> list[str]:
+    """The first ``MAX_LINES`` faults in file order: the kind, and the fields that are set."""
+    tables = [to_document(fault, brief=True) for fault in scenario.faults[:MAX_LINES]]
+    width = max((len(table["kind"]) for table in tables), default=0)
+    lines = []
+    for table in tables:
+        fields = (f"{name}={inline(value)}" for name, value in table.items() if name != "kind")
+        lines.append(f"{table['kind']:<{width}}  {', '.join(fields)}".rstrip())
+    return lines + _rest(len(scenario.faults))
+
+
 def step_lines(scenario: Scenario) -> list[str]:
-    """Time, sender, type and main fields of the first ``MAX_STEPS`` steps, in time order."""
+    """Time, sender, type and main fields of the first ``MAX_LINES`` steps, in time order."""
     scripts = [each for each in scenario.workload if isinstance(each, Script)]
     steps = sorted((step for each in scripts for step in each.steps), key=lambda step: step.at)
     rows = [
         (show_duration(step.at), "+".join((step.from_, *step.cosigners)), step.tx, _details(step))
-        for step in steps[:MAX_STEPS]
+        for step in steps[:MAX_LINES]
     ]
     at, by, tx = (max((len(row[column]) for row in rows), default=0) for column in range(3))
     lines = [f"{r[0]:>{at}}  {r[1]:<{by}}  {r[2]:<{tx}}  {r[3]}".rstrip() for r in rows]
-    if len(steps) > MAX_STEPS:
-        lines.append(f"and {len(steps) - MAX_STEPS} more")
-    return lines
+    return lines + _rest(len(steps))
+
+
+def _rest(count: int) -> list[str]:
+    return [f"and {count - MAX_LINES} more"] if count > MAX_LINES else []
 
 
 def _details(step: Step) -> str:

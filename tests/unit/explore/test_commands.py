@@ -73,6 +73,9 @@ def test_a_fork_exits_3_and_its_saved_run_replays_and_shrinks(
         assert shrunk.returncode == 0, shrunk.stderr
         assert f"{group['check']} stays violated" in shrunk.stdout
         assert " -> " in shrunk.stdout
+        assert "\nRemaining faults:\n  " in shrunk.stdout
+        assert "[cpu]" not in (folder / "smallest.toml").read_text()
+        assert "[cpu]" in (folder / "scenario.toml").read_text()
         kept = chainsim("shrink", str(folder), "--limit", "100ms", "--save-regressions").stderr
         (path,) = Path("regressions").glob("quick-base-agreement-*.toml")
         assert f"kept: {path.as_posix()}" in kept
@@ -92,6 +95,8 @@ def test_a_stall_exits_4_and_is_shrunk_and_saved_as_a_regression(
     (kept,) = Path("regressions").iterdir()
     assert kept.name.startswith("quick-base-liveness-")
     assert "--strategy swarm, seed" in kept.read_text()
+    assert "[cpu]" not in kept.read_text()
+    assert "Shrunk the violation of liveness.\nRemaining faults:\n  crash" in done.stderr
     assert "liveness: " in done.stdout, "and which kind of stall"
     (folder,) = [path for path in Path("runs").iterdir() if not path.name.startswith(".")]
     assert f"smallest: {folder.as_posix()}/smallest.toml" in " ".join(done.stdout.split())

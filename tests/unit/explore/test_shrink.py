@@ -11,7 +11,7 @@ from chainsim.explore.generate.model import FaultModel, hostile_in
 from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink import shrinker
-from chainsim.explore.shrink.listing import step_lines
+from chainsim.explore.shrink.listing import remaining_lines, step_lines
 from chainsim.explore.shrink.passes import PASSES, spelt_out, without_parts
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep.outcome import (
@@ -236,3 +236,17 @@ def test_remaining_steps_are_listed_in_time_order_without_unset_fields() -> None
     ]
     many = msgspec.structs.replace(scenario, workload=(Script(steps=steps * 11),))
     assert step_lines(many)[20:] == ["and 2 more"]
+
+
+def test_remaining_faults_are_listed_without_their_defaults() -> None:
+    crash = '{kind="crash", node="v1", at="100ms"}'
+    partition = '{kind="partition", at="200ms", until="300ms", groups=[["v0"], ["v2", "v3"]]}'
+    scenario = load_text(EMPTY, overrides=[f"faults=[{crash}, {partition}]"])
+    assert remaining_lines(scenario) == [
+        "Remaining faults:",
+        '  crash      at="100ms", node="v1"',
+        '  partition  at="200ms", until="300ms", groups=[["v0"], ["v2", "v3"]]',
+    ]
+    many = msgspec.structs.replace(scenario, faults=scenario.faults * 11)
+    assert remaining_lines(many)[21:] == ["  and 2 more"]
+    assert remaining_lines(load_text(EMPTY)) == []

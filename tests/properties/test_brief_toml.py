@@ -1,0 +1,79 @@
+"""A scenario written without its defaults loads as the same scenario, and runs the same."""
+
+from __future__ import annotations
+
+import tomllib
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.shrink.passes import spelt_out
+from chainsim.runs.build import build
+from chainsim.testing.generator import generate, validated
+from nodes.ledger.versions import LATEST_RULES
+from scenarios.genesis import rules_version
+from scenarios.loader import brief_toml, load, load_text, shipped
+from scenarios.schema import Scenario
+
+BARE = 'name = "bare"\nduration = "1s"\nvalidators = 4\n'
+
+
+def assert_round_trip(scenario: Scenario) -> None:
+    genesis = replace(scenario.genesis, rules_version=rules_version(scenario))
+    text = brief_toml(scenario)
+    again = load_text(text)
+    assert again == replace(scenario, genesis=genesis)
+    assert brief_toml(again) == text
+
+
+@pytest.mark.parametrize("name", shipped())
+def test_a_shipped_scenario_round_trips(name: str) -> None:
+    assert_round_trip(load(name))
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_generated_scenario_round_trips(seed: int) -> None:
+    assert_round_trip(generate(seed))
+
+
+@pytest.mark.parametrize("strategy", ["random", "swarm", "twins", "byzzfuzz", "pct"])
+def test_drawn_faults_round_trip(strategy: str) -> None:
+    base = load("explore-base")
+    for seed in range(8):
+        assert_round_trip(validated(STRATEGIES[strategy](base, FaultModel(), seed)))
+
+
+def test_the_script_of_a_market_round_trips() -> None:
+    assert_round_trip(spelt_out(load("explore-money")))
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ['cities=["karachi", "dubai"]', "validators[1].city=islamabad"],
+        ["consensus.protocol=besu"],
+        ["consensus.protocol=besu", "consensus.block_interval=200ms"],
+        ["genesis.rules_version=1", 'genesis.currencies=["PKR", "EUR"]'],
+    ],
+)
+def test_values_that_the_loader_would_derive_otherwise_round_trip(settings: list[str]) -> None:
+    assert_round_trip(load_text(BARE, overrides=settings))
+
+
+def test_only_format_seed_rules_and_first_day_are_written_beyond_what_was_set() -> None:
+    scenario = load_text(BARE)
+    assert tomllib.loads(brief_toml(scenario)) == tomllib.loads(BARE) | {
+        "schema": 1,
+        "seed": 1,
+        "calendar": {"start": scenario.calendar.start},
+        "genesis": {"rules_version": LATEST_RULES},
+    }
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("source", ["quick", "explore-money", "explore-twins", *range(6)])
+def test_the_written_scenario_gives_the_same_digest(source: str | int) -> None:
+    scenario = load(source) if isinstance(source, str) else generate(source)
+    assert build(load_text(brief_toml(scenario))).run().digest == build(scenario).run().digest
