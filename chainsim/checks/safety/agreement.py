@@ -9,9 +9,10 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.base import AtHeight, Check, short
-from chainsim.checks.context import CheckContext
+from chainsim.checks.context import CheckContext, RunEnd
+from chainsim.checks.safety.divergence import difference, with_balance
 from chainsim.trace.records import Executed, Installed, Reached, Record
-from consensus.types import Digest, NodeId, Sequence, View
+from consensus.types import Digest, Sequence, View
 
 
 class Agreement(Check):
@@ -25,9 +26,9 @@ class Agreement(Check):
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
-        self._decided: dict[Sequence, tuple[Digest, NodeId, View | None]] = {}
-        """Sequence -> (digest, validator, view) of the first decision."""
-        self._headers: dict[Sequence, tuple[Digest, NodeId, View | None]] = {}
+        self._decided: dict[Sequence, tuple[Digest, AtHeight]] = {}
+        """Sequence -> the digest and record of the first decision."""
+        self._headers: dict[Sequence, tuple[Digest, AtHeight]] = {}
         self._forgotten = 0
 
     def on_record(self, record: Record) -> None:
@@ -43,24 +44,30 @@ class Agreement(Check):
 
     def _compare(
         self,
-        known: dict[Sequence, tuple[Digest, NodeId, View | None]],
+        known: dict[Sequence, tuple[Digest, AtHeight]],
         what: str,
         record: AtHeight,
         digest: Digest,
     ) -> None:
         found = known.get(record.sequence)
         if found is None:
-            known[record.sequence] = digest, record.node, _view(record)
+            known[record.sequence] = digest, record
             return
-        first, who, before = found
+        first, earlier = found
         if first != digest:
-            view = _view(record)
+            who, before, view = earlier.node, _view(earlier), _view(record)
+            if how := difference(record, earlier):
+                self.fail_at(record, f"executed the batch differently from {who}: {how}", what)
+                return
             fork = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
             fork += f"{short(first)}{_in(before)}: a fork"
             why = _HEADERS if what == "header" else _violated_rules(before, view)
             if not self.context.protocol.shows_votes and what == "batch":
                 why = "; it contradicts its own earlier decision" if who == record.node else ""
             self.fail_at(record, fork + why, category=what)
+
+    def at_end(self, end: RunEnd) -> None:
+        self.findings[:1] = [with_balance(first, end) for first in self.findings[:1]]
 
     def forget(self, last: Sequence) -> None:
         before = len(self._headers)

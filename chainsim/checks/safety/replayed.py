@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ChainProperty
+from chainsim.checks.safety.divergence import receipt_difference
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
@@ -40,12 +41,13 @@ class Replayed(ChainProperty):
     def _execute(self, ledger: Ledger, record: Executed, block: Block) -> None:
         outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
         self._time_us = outcome.time_us
+        if how := receipt_difference(outcome, block):
+            self.fail_at(record, f"from genesis the block gives other receipts: {how}")
+            return
         header = block.header
         for what, got, wanted in (
             ("time", outcome.time_us, header.time_us),
             ("transactions root", outcome.transactions_root, header.transactions_root),
-            ("receipts", outcome.receipts, block.receipts),
-            ("system receipts", outcome.system_receipts, block.system_receipts),
             ("receipts root", outcome.receipts_root, header.receipts_root),
             ("state root", outcome.state_root, header.state_root),
             ("reply root", outcome.reply_root, block.reply_root),

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter
 
 from chainsim.checks.base import AtHeight, Check, short
-from chainsim.checks.context import CheckContext
+from chainsim.checks.context import CheckContext, RunEnd
+from chainsim.checks.safety.divergence import difference, with_balance
 from chainsim.trace.records import Executed, Installed, Reached, Record, Signed
 from consensus.types import Digest, NodeId, Sequence
 
@@ -21,44 +22,44 @@ class StateRoots(Check):
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
-        self._known: dict[tuple[str, Sequence], tuple[Digest, NodeId, Digest]] = {}
-        """(kind of root, height) -> the first (digest, validator, batch digest or b"") seen."""
+        self._known: dict[tuple[str, Sequence], tuple[Digest, AtHeight]] = {}
+        """(kind of root, height) -> the first digest seen, and its record."""
         self._transferred: dict[NodeId, Sequence] = {}
         """The height of each validator's last state transfer."""
         self._forgotten: Counter[str] = Counter()
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed or type(record) is Installed:
-            batch = b""
-            if type(record) is Executed:
-                batch = record.batch_digest
-            elif not record.replayed:
+            if type(record) is Installed and not record.replayed:
                 self._transferred[record.node] = record.sequence
-            self._compare("state root", record, record.state_root, batch)
-            self._compare("reply root", record, record.reply_root, batch)
+            self._compare("state root", record, record.state_root)
+            self._compare("reply root", record, record.reply_root)
         elif type(record) is Signed or type(record) is Reached:
             self._compare("checkpoint", record, record.digest)
 
-    def _compare(self, what: str, record: AtHeight, digest: Digest, batch: Digest = b"") -> None:
+    def _compare(self, what: str, record: AtHeight, digest: Digest) -> None:
         if record.node not in self.context.honest:
             return
         key = (what, record.sequence)
-        first, who, other = self._known.setdefault(key, (digest, record.node, batch))
+        first, earlier = self._known.setdefault(key, (digest, record))
         if first != digest:
-            why = self._diagnosis((record.node, who), batch, other)
-            self.fail_at(
-                record, f"{what} {short(digest)} differs from {short(first)} at {who}: {why}"
-            )
+            how = difference(record, earlier)
+            roots = "differs from that" if how else f"{short(digest)} differs from {short(first)}"
+            why = self._diagnosis(record, earlier, how)
+            self.fail_at(record, f"{what} {roots} at {earlier.node}: {why}")
 
-    def _diagnosis(self, nodes: tuple[NodeId, NodeId], batch: Digest, other: Digest) -> str:
-        if batch and other and batch != other:
+    def _diagnosis(self, record: AtHeight, earlier: AtHeight, how: str) -> str:
+        if len({it.batch_digest for it in (record, earlier) if type(it) is Executed}) > 1:
             return "they executed different batches there"
         taken = [
             f"; {node} fetched the state at {self._transferred[node]} from others (PBFT rule 22)"
-            for node in nodes
+            for node in (record.node, earlier.node)
             if node in self._transferred
         ]
-        return "the same batches were executed to different states" + "".join(taken)
+        return (how or "the same batches were executed to different states") + "".join(taken)
+
+    def at_end(self, end: RunEnd) -> None:
+        self.findings[:1] = [with_balance(first, end) for first in self.findings[:1]]
 
     def forget(self, last: Sequence) -> None:
         self._forgotten.update(what for what, height in self._known if height <= last)

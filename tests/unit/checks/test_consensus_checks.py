@@ -145,7 +145,7 @@ def test_a_state_root_finding_names_differing_batches_or_a_state_transfer() -> N
     other = tampered(story.records, which, state_root=OTHER, batch_digest=OTHER)
     taken = [Installed(1, "v2", 1, OTHER, OTHER, OTHER, False), *same]
     for records, message in (
-        (same, "the same batches were executed to different states"),
+        (same, "the receipts are equal, but the states are not"),
         (other, "they executed different batches there"),
         (taken, "v2 fetched the state at 1 from others (PBFT rule 22)"),
     ):
@@ -256,6 +256,8 @@ def test_a_certificate_with_a_commit_that_its_signer_never_sent_fails_the_true_v
     assert judge("true-votes", story.context(), fell, story.end(10_000)).ok
     byzantine = story.context(honest=frozenset(NAMES) - {"v1"})
     assert judge("true-votes", byzantine, records, story.end(10_000)).ok
+    signer_first = sorted(records, key=lambda record: (record.at_us // 1000, record.node != "v1"))
+    assert not judge("true-votes", story.context(), signer_first, story.end(10_000)).ok
 
 
 @pytest.mark.parametrize(

@@ -474,9 +474,9 @@ class TestReplay:
     @pytest.mark.parametrize(
         ("changes", "message"),
         [
-            ({"postings": (Posting("a", "PKR", "free", 1),)}, "receipts"),
-            ({"code": "E_FUNDS"}, "receipts"),
-            ({"detail": "x"}, "receipts"),
+            ({"postings": (Posting("a", "PKR", "free", 1),)}, "instead of [a PKR free +1]"),
+            ({"code": "E_FUNDS"}, "has code 'OK' instead of 'E_FUNDS'"),
+            ({"detail": "x"}, "has detail '' instead of 'x'"),
         ],
     )
     def test_a_falsified_receipt_fails_the_replay(
@@ -484,7 +484,7 @@ class TestReplay:
     ) -> None:
         desk = traced(dict(ALL)["TRANSFER"])
         desk.falsify("TRANSFER", lambda r: changed(r, **changes))
-        assert f"another {message}" in desk.verdict("replay-from-genesis").detail
+        assert message in desk.verdict("replay-from-genesis").detail
 
     def test_a_different_genesis_fails_the_replay(self) -> None:
         desk = traced(dict(ALL)["TRANSFER"])

@@ -1,0 +1,74 @@
+"""Names the first difference between two executions of one batch."""
+
+from __future__ import annotations
+
+from itertools import zip_longest
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.base import AtHeight, Finding
+from chainsim.checks.context import RunEnd
+from chainsim.checks.results import label
+from chainsim.trace.records import Executed
+from nodes.block import Block
+from nodes.ledger.receipts import SYSTEM_INDEX, BlockOutcome, Posting, Receipt
+
+EQUAL_RECEIPTS: Final = "the receipts are equal, but the states are not"
+
+
+def difference(record: AtHeight, first: AtHeight) -> str:
+    """How the execution of a batch differs from its ``first`` one; empty if the records don't show
+    it, or are of different batches."""
+    if type(record) is not Executed or type(first) is not Executed:
+        return ""
+    if record.batch_digest != first.batch_digest or not (record.block and first.block):
+        return ""
+    states = EQUAL_RECEIPTS if record.state_root != first.state_root else ""
+    return receipt_difference(record.block, first.block) or states
+
+
+def with_balance(finding: Finding, end: RunEnd) -> Finding:
+    """Adds a differing balance to a finding that no receipt explains. The trace holds no state, so
+    this compares the final ledgers of equal height."""
+    own = end.ledgers.get(finding.node)
+    if own is None or EQUAL_RECEIPTS not in finding.what:
+        return finding
+    for node, other in end.ledgers.items():
+        if other is own or other.height != own.height:
+            continue
+        if keys := [key for key, _ in own.balances.items() ^ other.balances.items()]:
+            key = min(keys)
+            held = f"{own.balances.get(key, 0)} where {node} has {other.balances.get(key, 0)}"
+            more = f"; at height {own.height}, balance {' '.join(key)} is {held}"
+            return replace(finding, what=finding.what + more)
+    return finding
+
+
+def receipt_difference(one: Block | BlockOutcome, other: Block) -> str:
+    """The first receipt and field in which ``one`` differs from ``other``; empty if none does."""
+    for got, wanted in (
+        *zip_longest(one.receipts, other.receipts),
+        *zip_longest(one.system_receipts, other.system_receipts),
+    ):
+        if got is None or wanted is None:
+            return f"{_name(got or wanted)} is {'extra' if got else 'missing'}"
+        for field in ("code", *Receipt.__struct_fields__) if got != wanted else ():
+            ours, theirs = getattr(got, field), getattr(wanted, field)
+            if ours != theirs:
+                if isinstance(ours, tuple):
+                    ours, theirs = next(it for it in zip_longest(ours, theirs) if it[0] != it[1])
+                return f"{_name(got)} has {field} {_shown(ours)} instead of {_shown(theirs)}"
+    return ""
+
+
+def _name(receipt: Receipt) -> str:
+    if receipt.index == SYSTEM_INDEX:
+        return f"system receipt {receipt.number} ({receipt.type})"
+    return f"receipt {receipt.index} ({label(receipt)})"
+
+
+def _shown(value: object) -> str:
+    if isinstance(value, Posting):
+        return f"[{value.account} {value.asset} {value.partition} {value.delta:+}]"
+    return "none" if value is None else repr(value)
