@@ -120,6 +120,10 @@ def losses(summary: RunSummary) -> Iterator[str]:
     waited, counted_us = figures.get("longest_wait"), summary.finality_us.max or 0
     if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:
         yield f"the longest wait was {waited}: finality leaves out users' own downtime"
+    if unsent := summary.figures.get("transactions_never_sent"):
+        yield f"{plural(unsent, 'transaction')} could never be sent"
+    if held := summary.figures.get("transactions_held"):
+        yield f"{plural(held, 'later step')} still waited for an earlier one"
     if expired := summary.settlement.dvp.get("expired"):
         yield f"{plural(expired, 'trade')} expired"
     if any(line.subject == "refusals" and line.ok for line in summary.expectations):

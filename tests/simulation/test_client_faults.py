@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, given
@@ -10,6 +11,7 @@ from hypothesis import settings as trying
 from hypothesis import strategies as st
 
 import nodes.client
+from chainsim.cli import main
 from chainsim.exit_codes import ExitCode
 from tests.simulation.runs import MALLORY, Run
 
@@ -77,6 +79,28 @@ def test_client_that_lost_its_disk_continues_with_unused_request_numbers(name: s
         open_then = PAYMENTS - run.result.measures.transactions.final
         assert open_then <= 4
         assert_all_done_once(run, open_then)
+
+
+@pytest.mark.parametrize(
+    ("kind", "n"), [("crash", 4), ("pause", 4), ("isolate", 4), ("isolate", 1)]
+)
+def test_a_client_that_is_lost_for_good_is_named_and_violates_nothing(kind: str, n: int) -> None:
+    run = Run(fault(kind), n=n)
+    assert run.result.exit_code == ExitCode.OK, run.why()
+    (liveness,) = (it for it in run.result.checks if it.name == "liveness")
+    assert liveness.notes == (f"client {CLIENT} was lost with 5 open requests",)
+
+
+def test_closing_line_counts_what_a_lost_client_never_sent_and_the_steps_that_it_held_back(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    crash = 'faults=[{ kind = "crash", node = "bank-b", at = "100ms" }]'
+    with pytest.raises(SystemExit):
+        main(["run", "gridlock", "--set", crash])
+    closing = " ".join(capsys.readouterr().out.split())
+    assert "1 transaction could never be sent; 7 later steps still waited" in closing
+    assert "client bank-b was lost" in closing
 
 
 def test_a_client_that_crashes_with_a_full_window_completes_its_payments() -> None:

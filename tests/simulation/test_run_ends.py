@@ -90,7 +90,7 @@ def test_timers_of_an_isolated_validator_do_not_prolong_the_wait_for_an_open_req
     client = '{ kind = "isolate", node = "dealer-a", at = "3s" }'
     alone, _ = run_with("besu", f"{client}, {ISOLATED.replace('isolate', 'crash')}")
     result, _ = run_with("besu", f"{client}, {ISOLATED}")
-    assert result.exit_code == ExitCode.LIVENESS
+    assert result.measures.transactions.open
     assert abs(result.settling_us - alone.settling_us) < 1_000_000
 
 

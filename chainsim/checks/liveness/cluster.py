@@ -169,6 +169,15 @@ class ClusterState:
                 available_us = self.block_us.get(state.height + 1, 0)
                 yield node, state.height, max(available_us, state.height_us)
 
+    def lost_clients(self) -> list[NodeId]:
+        """The clients with open requests that no protocol could serve now."""
+        return sorted(filter(self.connectivity.is_lost, self.requests.waiting_clients()))
+
+    def servable(self) -> list[tuple[NodeId, int]]:
+        """(client, request number) of the open requests of all other clients."""
+        lost = self.lost_clients()
+        return [request for request in self.requests.all() if request[0] not in lost]
+
     def is_done_except_cut_off(self) -> bool:
         """Whether some validators or observers are cut off, and the others have no work left: no
         request, block, view change or reconfiguration is open."""

@@ -101,8 +101,13 @@ class Connectivity:
             peer != node and self._cut.isdisjoint(((node, peer), (peer, node)))
             for peer in self._running_members()
         )
-        needed = min(self._peers_needed(node), self.committee.n - 1)
+        needed = min(self._peers_needed(node), self.committee.n - (node in self.committee))
         return node in self.running and peers >= needed
+
+    def is_lost(self, client: NodeId) -> bool:
+        """Whether the client is stopped or cut off, while the members could otherwise serve it."""
+        enough = len(self._running_members()) >= self._peers_needed(client)
+        return enough and not self.is_reachable(client) and self.may_have_quorum()
 
     def may_have_quorum(self) -> bool:
         """Whether blocks may be decided: a quorum of running members each hears from a quorum. If

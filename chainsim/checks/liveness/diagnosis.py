@@ -10,7 +10,7 @@ from chainsim.checks.base import moment
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.text.names import shown_node
-from chainsim.text.quantities import long_duration
+from chainsim.text.quantities import long_duration, plural
 from chainsim.trace.records import Executed
 from consensus.types import NodeId, View
 
@@ -29,7 +29,7 @@ class Failure(StrEnum):
     EMPTY_BLOCKS = "empty-blocks"
     STARVATION = "starvation"
     LAGGARD = "laggard"
-    CLIENT_DOWN = "client-down"
+    CLIENT_DOWN = "client-down"  # only in stored runs
     CLIENT_CUT_OFF = "client-cut-off"
     LATE = "late"
     SILENT_CLIENT = "silent-client"
@@ -117,11 +117,9 @@ class Diagnosis:
         return Failure.DEADLOCK, f"deadlock ({since})"
 
     def unserved(self, client: NodeId, number: int, now_us: int) -> tuple[Failure, str]:
-        """The failure category and explanation for an open request; its client may be offline."""
+        """The failure category and explanation for a request that is open at the end."""
         connectivity, requests = self._connectivity, self._cluster.requests
         name = shown_node(client)
-        if client not in connectivity.running:
-            return Failure.CLIENT_DOWN, f"{name} is down"
         since_us = next((at_us for it, _, at_us in requests.oldest() if it == client), 0)
         category, why = self.overdue(client, number, since_us, now_us)
         if category not in (Failure.DEADLOCK, Failure.EMPTY_BLOCKS, Failure.STARVATION):
@@ -133,6 +131,15 @@ class Diagnosis:
         if all(connectivity.connected_since(client, it) is None for it in connectivity.quorums()):
             return Failure.CLIENT_CUT_OFF, f"faults impair {name} or its links to the validators"
         return category, why
+
+    def lost_clients(self) -> str:
+        """Name the lost clients and count their open requests; empty if there are none."""
+        cluster, lost = self._cluster, self._cluster.lost_clients()
+        if not lost:
+            return ""
+        who = f"clients {names(lost)} were" if lost[1:] else f"client {names(lost)} was"
+        count = cluster.requests.count - len(cluster.servable())
+        return f"{who} lost with {plural(count, 'open request')}"
 
     def request(self, end: RunEnd, client: NodeId, number: int) -> str:
         """Describe which validators have an unserved request, and what they wait for."""

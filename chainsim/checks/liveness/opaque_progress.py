@@ -152,7 +152,7 @@ class OpaqueLiveness(Liveness):
         """Report open requests if the protocol failed or none could succeed; else give the reason
         why they are not judged."""
         connectivity, quorum = self.cluster.connectivity, self._stability.quorum()
-        waiting = sorted(self.cluster.requests.waiting_clients())
+        waiting = sorted({client for client, _ in self.cluster.servable()})
         if self.findings or not all(map(connectivity.is_reachable, waiting)):
             super()._report_open_requests(end)
             return

@@ -1,8 +1,8 @@
 """A live quorum serves every client that can reach it within the progress bound.
 
 Validators that lag behind catch up within the same bound. The run ends with a quorum and without
-open requests, and timers follow the protocol's rules. ``expect.within`` additionally demands that
-everything is final that long after the last fault.
+open requests of such clients, and timers follow the protocol's rules. ``expect.within``
+additionally demands that everything is final that long after the last fault.
 """
 
 from __future__ import annotations
@@ -227,6 +227,8 @@ class Liveness(ClusterCheck):
         waits = [(node, *wait) for (node, _), wait in self._slow.items()]
         if end.concluded and not self.findings:
             for client, number, _ in self.cluster.requests.oldest():
+                if self.cluster.connectivity.is_lost(client):
+                    continue
                 since_us = self.cluster.requests.sent[client][number]
                 waits.append((client, since_us, end.at_us, f"had no result of request {number}"))
         last_fault_us = self.cluster.last_fault_us
@@ -252,7 +254,7 @@ class Liveness(ClusterCheck):
                 self.fail(end.at_us, nodes[0], end.nodes[nodes[0]].executed, what, Failure.DEADLOCK)
 
     def _report_open_requests(self, end: RunEnd) -> None:
-        rest = [each for each in self.cluster.requests.all() if each not in self._overdue]
+        rest = [each for each in self.cluster.servable() if each not in self._overdue]
         if rest:
             client, number = rest[0]
             category, why = self._diagnosis.unserved(client, number, end.at_us)
@@ -267,18 +269,22 @@ class Liveness(ClusterCheck):
         notes = []
         if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
             notes.append("the run ends without a quorum")
-        elif not result.judged and self.is_waiting():
+        elif not result.judged and self.cluster.servable():
             notes.append(f"liveness is not judged: {result.detail}")
         if result.ok and self._diagnosis.outage:
             notes.append(self.context.protocol.say(self._diagnosis.outage))
+        if lost := self._diagnosis.lost_clients():
+            notes.append(lost)
         return replace(result, notes=tuple(notes))
 
     def empty(self) -> str:
-        count = self.cluster.requests.count
+        count = len(self.cluster.servable())
         if count:
             requests = "1 request is" if count == 1 else f"{count} requests are"
             return f"{requests} open and not overdue yet"
-        return "" if self.cluster.requests.finals else "no honest client submitted anything"
+        if self.cluster.requests.finals:
+            return ""
+        return self._diagnosis.lost_clients() or "no honest client submitted anything"
 
     def held(self) -> str:
         detail = f"{self.cluster.requests.finals} requests final"

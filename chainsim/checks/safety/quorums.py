@@ -16,7 +16,8 @@ class Quorums:
     """Reports to ``check`` each stable checkpoint or QBFT COMMIT that lacks a quorum of votes.
 
     Byzantine validators count as voters. So do crashed ones at a checkpoint, because their proof
-    can hold a vote that they wrote but never sent.
+    can hold a vote that they wrote but never sent. A lone member has no peer to send to, so it
+    votes for a checkpoint by taking it as stable.
     """
 
     def __init__(self, check: Check) -> None:
@@ -61,6 +62,8 @@ class Quorums:
         self._judge(record, f"sent {one(record.type)}", first, record.view, set())
 
     def _on_stable(self, record: Reached) -> None:
+        if self._epochs.at(record.sequence).ids == (record.node,):
+            self._voters[record.sequence, Checkpoint.TYPE, 0, record.digest] = {record.node}
         self._judge(record, "took a checkpoint as stable", Checkpoint.TYPE, 0, self._crashed)
 
     def _on_transfer(self, record: Reached) -> None:

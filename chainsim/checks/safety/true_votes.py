@@ -21,7 +21,8 @@ class TrueVotes(Check):
     """Checks that each honest COMMIT in an executed block's certificate was sent by its signer.
 
     Exempt are the executing validator's own vote, which may still await an fsync, and signers that
-    have crashed, possibly between writing and sending.
+    have crashed, possibly between writing and sending. A lone member has no peer to send to: it
+    casts its vote by executing the block, and others get the vote in the certificate.
     """
 
     name = "true-votes"
@@ -63,12 +64,16 @@ class TrueVotes(Check):
         if record.sequence <= self._forgotten:
             return
         node, crashed, honest = record.node, self._crashed, self.context.honest
-        for vote in record.block.certificate.votes:
+        votes = record.block.certificate.votes
+        for vote in votes:
             signer = vote.sender
+            key = (signer, vote.epoch, vote.view, vote.sequence, vote.digest)
+            if signer == node and len(votes) == 1:
+                self._sent[key] = None
             if signer == node or signer in crashed or signer not in honest:
                 continue
             self._votes += 1
-            if (signer, vote.epoch, vote.view, vote.sequence, vote.digest) not in self._sent:
+            if key not in self._sent:
                 self.fail_at(
                     record,
                     f"executed on {one(self._vote)} of {signer} for {short(vote.digest)} in "

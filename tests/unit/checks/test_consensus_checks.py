@@ -256,8 +256,9 @@ def test_a_certificate_with_a_commit_that_its_signer_never_sent_fails_the_true_v
     assert judge("true-votes", story.context(), fell, story.end(10_000)).ok
     byzantine = story.context(honest=frozenset(NAMES) - {"v1"})
     assert judge("true-votes", byzantine, records, story.end(10_000)).ok
-    signer_first = sorted(records, key=lambda record: (record.at_us // 1000, record.node != "v1"))
-    assert not judge("true-votes", story.context(), signer_first, story.end(10_000)).ok
+    # Executing first is no vote of a validator that has peers.
+    silent = [it for it in story.records if not (isinstance(it, Signed) and it.node == "v0")]
+    assert "v0 never sent" in judge("true-votes", story.context(), silent, story.end(10_000)).detail
 
 
 @pytest.mark.parametrize(

@@ -240,24 +240,43 @@ def test_impaired_but_uncut_links_are_not_diagnosed_as_no_quorum() -> None:
     assert verdict(story, 100 * SECOND).findings[0].category == "deadlock"
 
 
-def test_an_open_request_is_blamed_on_its_client_if_that_is_down_or_cut_off() -> None:
+@pytest.mark.parametrize(
+    "loss",
+    [
+        NodeChanged(30 * SECOND, "alice", "down"),
+        NodeChanged(30 * SECOND, "alice", "paused"),
+        impaired(30, *((name, "alice") for name in NAMES)),
+    ],
+)
+def test_request_of_a_lost_client_fails_only_if_it_was_overdue_before(loss: Record) -> None:
+    story = with_records(told(2 * SECOND), loss)
+    story.submit(29 * SECOND, LATER)
+    result = verdict(story, 90 * SECOND, within_us=20 * SECOND)
+    assert (result.ok, result.judged) == (True, True)
+    assert result.notes == ("client alice was lost with 1 open request",)
+    stalled = verdict(with_records(told(None), loss), 90 * SECOND)
+    assert [it.category for it in stalled.findings] == ["deadlock"]
+
+
+def test_liveness_is_not_judged_if_the_only_client_is_lost_before_any_result() -> None:
+    result = verdict(with_records(told(None), NodeChanged(SECOND, "alice", "down")), 60 * SECOND)
+    assert (result.judged, result.detail) == (False, "client alice was lost with 1 open request")
+
+
+def test_an_open_request_is_blamed_on_its_clients_links_if_they_are_impaired_but_uncut() -> None:
     story = told(None)
-    story.add(NodeChanged(2 * SECOND, "alice", "down"))
-    assert verdict(story, 60 * SECOND).findings[0].category == "client-down"
-    story = told(None)
-    story.add(impaired(2, *((name, "alice") for name in NAMES)))
-    assert verdict(story, 60 * SECOND).findings[0].category == "client-cut-off"
-    story.records[-1] = impaired(2, *((name, "alice") for name in NAMES), cut=())
+    story.add(impaired(2, *((name, "alice") for name in NAMES), cut=()))
     assert verdict(story, 60 * SECOND).findings[0].category == "client-cut-off"
 
 
 def test_client_of_a_validator_is_named_by_its_party_but_keeps_its_id_in_the_node_field() -> None:
     story = Story()
     story.submit(SECOND, Act("bob", 1), "v1.desk")
-    story.add(NodeChanged(2 * SECOND, "v1.desk", "down"))
+    story.add(impaired(2, *((name, "v1.desk") for name in NAMES), cut=()))
     result = verdict(story, 60 * SECOND)
     assert result.findings[0].node == "v1.desk"
-    assert result.detail.startswith("at 60 s, v1's client: request 1 isn't final at the end: v1's")
+    assert result.detail.startswith("at 60 s, v1's client: request 1 isn't final at the end: ")
+    assert "faults impair v1's client" in result.detail
     assert ".desk" not in result.detail
 
 

@@ -1,0 +1,19 @@
+"""A validator without peers sends no votes, but observers follow its certificates."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim.exit_codes import ExitCode
+from tests.simulation.runs import Run
+
+AWAY = '\n[[faults]]\nkind = "isolate"\nnode = "rpc"\nat = "1200ms"\nfor = "2s"\n'
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu"])
+def test_observer_of_a_lone_validator_takes_its_blocks_and_state_without_an_alarm(
+    protocol: str,
+) -> None:
+    run = Run(AWAY, n=1, settings=(f"consensus.protocol={protocol}", 'observers=[{id="rpc"}]'))
+    assert run.result.exit_code == ExitCode.OK, run.why()
+    assert run.reached("state-transfer-started", "rpc")
