@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import ClassVar, Final, Literal
 
@@ -23,6 +24,11 @@ AtHeight = Executed | Installed | Proven | Reached | Signed
 FINDINGS_KEPT: Final = 100
 """Findings that one check keeps; it counts the rest."""
 
+FINDINGS_SHOWN: Final = 10
+"""Maximum number of findings of one check that a summary lists."""
+FILLED_TO: Final = 3
+
+_FIGURES: Final = re.compile(r"\b[0-9a-f]{8}\b|[0-9][0-9,.]*")
 
 NOBODY_HONEST: Final = "no validator is honest throughout the run"
 
@@ -65,6 +71,18 @@ class CheckResult(msgspec.Struct, frozen=True):
     """False if the property means nothing for the protocol; it is then not ``judged`` either."""
     unseen: tuple[str, ...] = ()
     """The events that a coverage check required and that never occurred."""
+    omitted: int = 0
+    """The number of breaches beyond ``findings``."""
+
+    def selection(self) -> list[Finding]:
+        """The first ``FINDINGS_SHOWN`` distinct findings, in order. Those that repeat an earlier
+        one with other numbers or digests only fill the list up to ``FILLED_TO``."""
+        first: dict[tuple[str, str], Finding] = {}
+        for finding in self.findings:
+            first.setdefault((finding.category, _FIGURES.sub("", finding.what)), finding)
+        ranked = list(dict.fromkeys((*first.values(), *self.findings)))
+        count = min(FINDINGS_SHOWN, max(FILLED_TO, len(first)))
+        return sorted(ranked[:count], key=self.findings.index)
 
 
 class Check:
@@ -165,7 +183,8 @@ class Check:
         detail = str(self.findings[0])
         if self._breaches > 1:
             detail += f" (and {self._breaches - 1} more)"
-        return CheckResult(self.name, self.kind, False, detail, tuple(self.findings))
+        kept, omitted = tuple(self.findings), self._breaches - len(self.findings)
+        return CheckResult(self.name, self.kind, False, detail, kept, omitted=omitted)
 
 
 class NotApplicable(Check):

@@ -110,6 +110,16 @@ class Load(msgspec.Struct, frozen=True, kw_only=True):
     """Delays by reason: client-down, request_window, client-cpu, and pool (sent, not proposed)."""
 
 
+class FindingLine(msgspec.Struct, frozen=True, kw_only=True):
+    """One violation of a check; ``text`` includes its time and place."""
+
+    at_us: int
+    node: str
+    height: int
+    category: str
+    text: str
+
+
 class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
     """A check's verdict. Unless ``judged``, ``ok`` is vacuously true and ``detail`` says why."""
 
@@ -122,6 +132,10 @@ class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
     """The categories of the check's failures, such as ``no-quorum``."""
     applicable: bool = True
     """False if the property means nothing for the protocol; it is then not ``judged`` either."""
+    findings: tuple[FindingLine, ...] = ()
+    """A bounded selection of the violations that prefers distinct ones."""
+    findings_omitted: int = 0
+    """The number of violations that ``findings`` leaves out."""
 
     @property
     def abstention(self) -> str:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import msgspec
 
 from chainsim import __version__, wall_clock
+from chainsim.checks import CheckResult
 from chainsim.exit_codes import Interrupted
 from chainsim.export.sqlite import write_chain, write_table
 from chainsim.results import run_folder, seats
@@ -23,6 +24,7 @@ from chainsim.results.settlement import settlement
 from chainsim.results.stored_tables import obligation_rows, request_rows, service_rows
 from chainsim.results.summary import (
     CheckLine,
+    FindingLine,
     FirstViolation,
     Messages,
     MisbehaviourLine,
@@ -246,18 +248,7 @@ def summarise(
         transactions=measures.transactions,
         finality_us=measures.finality,
         finality_stages_us=measures.stages_us(),
-        checks=tuple(
-            CheckLine(
-                name=check.name,
-                kind=check.kind,
-                ok=check.ok,
-                detail=check.detail,
-                judged=check.judged,
-                applicable=check.applicable,
-                categories=tuple(dict.fromkeys(f.category for f in check.findings if f.category)),
-            )
-            for check in result.checks
-        ),
+        checks=tuple(map(_check_line, result.checks)),
         expectations=result.expectations,
         misbehaviour=misbehaviour,
         state_root=result.state_root.hex(),
@@ -289,6 +280,24 @@ def summarise(
         observers=observers,
         clock=result.clock,
         outcome=outcome_of(result),
+    )
+
+
+def _check_line(check: CheckResult) -> CheckLine:
+    listed = tuple(
+        FindingLine(at_us=f.at_us, node=f.node, height=f.height, category=f.category, text=str(f))
+        for f in check.selection()
+    )
+    return CheckLine(
+        name=check.name,
+        kind=check.kind,
+        ok=check.ok,
+        detail=check.detail,
+        judged=check.judged,
+        applicable=check.applicable,
+        categories=tuple(dict.fromkeys(f.category for f in check.findings if f.category)),
+        findings=listed,
+        findings_omitted=len(check.findings) + check.omitted - len(listed),
     )
 
 

@@ -296,6 +296,10 @@ def _checks(checks: Iterable[CheckLine], marks: Marks) -> Table:
     for check in checks:
         if check.judged:
             table.add_row(_mark(check.ok, marks), check.name, check.detail)
+            for finding in check.findings[1:]:  # the detail has the first
+                table.add_row("", "", Text(f"{marks.dot} {finding.text}"))
+            if check.findings_omitted:
+                table.add_row("", "", Text(f"{check.findings_omitted:,} not listed", style="dim"))
         else:
             detail = Text(f"{check.abstention}: {check.detail}", style="dim")
             table.add_row(Text(marks.open, style="dim"), Text(check.name, style="dim"), detail)

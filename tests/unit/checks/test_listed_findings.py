@@ -1,0 +1,61 @@
+"""A summary lists the findings behind a check's first one, within a bound."""
+
+from __future__ import annotations
+
+import json
+
+from msgspec.structs import replace
+from rich.console import Console
+
+from chainsim.checks.base import Check
+from chainsim.results.summary import RunSummary, to_json
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from chainsim.terminal.summary import print_summary
+from scenarios.loader import load_text
+from tests.unit.checks.story import Story
+
+
+class Failing(Check):
+    name = "agreement"
+
+
+def summary_with(messages: list[str]) -> RunSummary:
+    check = Failing(Story().context())
+    for height, message in enumerate(messages, 1):
+        check.fail(height * 1_000_000, "v0", height, message)
+    scenario = load_text('name = "idle"\nduration = "1s"\nvalidators = 4\n')
+    return summarise(scenario, replace(build(scenario).run(), checks=(check.result(),)), 0)
+
+
+def verbose(summary: RunSummary) -> str:
+    console = Console(width=160)
+    with console.capture() as capture:
+        print_summary(console, summary)
+    return capture.get()
+
+
+def test_the_second_finding_is_in_the_json_and_the_verbose_summary() -> None:
+    summary = summary_with(["lost 1 coin", "lost [bold] 2 coins"])
+    (check,) = json.loads(to_json(summary))["checks"]
+    text = "at 2 s, node v0, height 2: lost [bold] 2 coins"
+    assert check["findings"][1:] == [
+        {"at_us": 2_000_000, "node": "v0", "height": 2, "category": "", "text": text}
+    ]
+    assert text in verbose(summary)
+    assert "not listed" not in verbose(summary)
+
+
+def test_repeats_give_way_to_a_distinct_finding_and_are_counted() -> None:
+    messages = [f"lost {n} coins in batch {n * 0xABCDEF:08x}" for n in range(120)]
+    messages[70] = "minted a coin"
+    summary = summary_with(messages)
+    (check,) = summary.checks
+    assert [finding.height for finding in check.findings] == [1, 2, 71]
+    assert check.findings_omitted == 117
+    assert "117 not listed" in verbose(summary)
+
+
+def test_at_most_ten_distinct_findings_are_listed() -> None:
+    (check,) = summary_with([f"lost coin {letter}" for letter in "abcdefghijkl"]).checks
+    assert (len(check.findings), check.findings_omitted) == (10, 2)
