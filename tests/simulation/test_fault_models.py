@@ -55,6 +55,13 @@ class GivesUpAfterOneTerm(Raft):
             super().campaign()
 
 
+class OnlyRetransmits(Raft):
+    def campaign(self) -> None:
+        for peer in self.peers * 100:
+            self.send(peer, "stale")
+        self.wait()
+
+
 def named(protocol: str) -> str:
     return protocol if ":" in protocol else f"tests.simulation.raft:{protocol}"
 
@@ -141,19 +148,34 @@ def test_protocol_that_never_replaces_its_leader_misses_its_declared_bound() -> 
     assert 4_000_000 < liveness.findings[0].at_us < 7_000_000  # undeclared: 15 s after the crash
 
 
-@pytest.mark.parametrize(
-    ("faults", "latency", "reason"),
-    [
-        ((), "700ms", "too long for a time-out"),
-        (('kind = "link"; to = "primary"; loss = 1.0; at = "2s"',), "5ms", "may disrupt elections"),
-    ],
-)
-def test_correct_raft_that_stalls_where_no_bound_applies_is_not_judged(
-    faults: tuple[str, ...], latency: str, reason: str
-) -> None:
-    liveness = check(build(scenario(*faults, latency=latency)).run(), "liveness")
+def test_correct_raft_that_a_half_connected_node_stalls_is_not_judged() -> None:
+    deaf = 'kind = "link"; to = "primary"; loss = 1.0; at = "2s"'
+    liveness = check(build(scenario(deaf)).run(), "liveness")
     assert (liveness.ok, liveness.judged, liveness.applicable) == (True, False, True)
-    assert reason in liveness.detail
+    assert "may disrupt elections" in liveness.detail
+
+
+def test_raft_whose_time_outs_are_too_short_for_its_network_fails_after_a_longer_bound() -> None:
+    liveness = check(build(scenario(latency="700ms")).run(), "liveness")
+    assert liveness.findings[0].at_us > 25 * 2 * 4 * 700_000
+
+
+def test_declared_bound_is_enforced_on_a_slow_network() -> None:
+    stalled = scenario(protocol=f"{__name__}:GivesUpAfterOneTerm", latency="700ms")
+    stalled = replace(stalled, faults=scenario(crash('"v0", "v1", "v2"') + '; for = "1s"').faults)
+    assert check(build(stalled).run(), "liveness").findings[0].at_us < 30_000_000
+
+
+def test_declared_bound_is_extended_while_a_fault_slows_the_links() -> None:
+    slow = 'kind = "link"; from = ["v0", "v1", "v2"]; latency = "700ms"; at = "0s"; for = "60s"'
+    assert build(scenario(slow, protocol="PromptRaft")).run().exit_code == 0
+
+
+def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
+    text = SCENARIO.format(n=3, protocol=f"{__name__}:OnlyRetransmits", latency="5ms")
+    result = build(load_text(text, overrides=["network.bandwidth=30kbit/s"])).run()
+    assert any(it.saturated_us for it in result.resources if it.resource == "link")
+    assert check(result, "liveness").findings[0].category == "deadlock"
 
 
 def test_yearly_downtime_of_three_raft_validators_needs_two_down_and_one_election() -> None:

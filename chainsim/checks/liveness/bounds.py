@@ -96,8 +96,7 @@ class Bounds:
         """The worst message delay and delivery rate of ``nodes`` since ``since_us``. Queueing
         counts only for work queued by ``by_us``."""
         context = self._context
-        first = bisect_right(self._link_faults, (max(0, since_us), FOREVER_US)) - 1
-        _, latencies, losses = zip(*self._link_faults[first:], strict=True)
+        latency_us, fault_ppm = self._worst_link(since_us)
         loss_ppm = (
             self._lost.share_ppm if self._lost.at_us >= max(0, since_us) else context.loss_ppm
         )
@@ -111,8 +110,22 @@ class Bounds:
             default=self.processing_us("", since_us),  # an unknown node has the configured costs
         )
         local_us += self.queue_us("", "link", since_us, by_us)  # blocked streams of ordered links
-        delivery_ppm = max((PPM - loss_ppm) * (PPM - max(losses)) // PPM, PPM - MAX_LOSS_PPM)
-        return Conditions(max(context.delay_us, *latencies) + local_us, delivery_ppm)
+        return Conditions(latency_us + local_us, _delivery_ppm(loss_ppm, fault_ppm))
+
+    def imposed(self, since_us: int) -> Conditions:
+        """The worst delay and delivery rate that settings and faults caused since ``since_us``,
+        without the queues and their overflows, which a protocol can cause itself."""
+        latency_us, loss_ppm = self._worst_link(since_us)
+        return Conditions(
+            latency_us + self.processing_us("", since_us),
+            _delivery_ppm(self._context.loss_ppm, loss_ppm),
+        )
+
+    def _worst_link(self, since_us: int) -> tuple[int, int]:
+        """The highest latency of a usable link since then, and the highest loss from a fault."""
+        first = bisect_right(self._link_faults, (max(0, since_us), FOREVER_US)) - 1
+        _, latencies, losses = zip(*self._link_faults[first:], strict=True)
+        return max(self._context.delay_us, *latencies), max(losses)
 
     def request_queue_us(
         self, nodes: Iterable[NodeId], since_us: int, by_us: int = FOREVER_US
@@ -157,3 +170,7 @@ class Bounds:
         """The time within which a returning validator must vote again."""
         interval_us = self._parameters.status_interval_us + conditions.step_us
         return conditions.with_loss(REJOIN_INTERVALS * interval_us + self._context.link_recovery_us)
+
+
+def _delivery_ppm(loss_ppm: int, fault_ppm: int) -> int:
+    return max((PPM - loss_ppm) * (PPM - fault_ppm) // PPM, PPM - MAX_LOSS_PPM)

@@ -6,13 +6,14 @@ judged, unless no protocol could serve them. The verdict names lagging validator
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult, Finding
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.liveness.bounds import STEPS, Conditions
+from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import names
@@ -27,6 +28,8 @@ TIMEOUTS_PER_VOTER: Final = 25
 """The undeclared bound, in time-outs per member of a quorum. Randomised elections have no worst
 case: if only one of q voters has the newest log, it wins a round of one to two time-outs with a
 chance of about 1/q. So a correct protocol exceeds the bound very rarely even then."""
+ROUNDS: Final = 4
+"""Rounds of slowest steps in the bound: an election, a catch-up, a decision, and one spare."""
 RETRIES: Final = 3
 """Client retransmissions in the bound: one finds the leader, one the reply, and one is spare."""
 
@@ -55,21 +58,31 @@ class OpaqueLiveness(Liveness):
     def _on_submitted(self, _record: Submitted) -> None:
         self._backlog = max(self._backlog, sum(map(len, self.cluster.requests.sent.values())))
 
-    def _bound_us(self, quorum: Quorum, conditions: Conditions, since_us: int) -> int:
+    def _bound_us(self, quorum: Quorum, step_us: int, since_us: int) -> int:
         """The time in which a stable quorum must end a wait that began at ``since_us``."""
-        context = self.context
-        bound_us = self._shortest_us + context.clock_error_us + context.link_recovery_us
+        context, bounds = self.context, self.cluster.bounds
+        imposed = bounds.imposed(max(since_us, quorum.since_us))
+        bound_us = context.protocol.progress_us
+        # A declared bound is a claim about the scenario's network, not about one that faults slow.
+        if not bound_us or self._stability.latency_us > context.delay_us:
+            timeout_us = max(bounds.timeout_us, STEPS * imposed.step_us)
+            bound_us = max(bound_us, TIMEOUTS_PER_VOTER * context.committee.quorum * timeout_us)
         if not context.protocol.progress_us:
             # Timers may have doubled during the outage, and may again for each failed leader.
             doublings = 1 + quorum.failed_leaders if context.committee.max_byzantine else 0
             bound_us += max(0, quorum.since_us - since_us) << doublings
-        bound_us += RETRIES * context.client_retry_us + STEPS * conditions.step_us
-        return conditions.with_loss(bound_us)
+        bound_us += context.clock_error_us + context.link_recovery_us
+        bound_us += RETRIES * context.client_retry_us + ROUNDS * STEPS * step_us
+        return imposed.with_loss(bound_us)
 
-    def _conditions(self, quorum: Quorum, node: NodeId, since_us: int) -> Conditions:
-        bounds, nodes = self.cluster.bounds, quorum.members | {node}
-        step_us, delivery_ppm = bounds.conditions(nodes, since_us)
-        return Conditions(step_us + bounds.request_queue_us(nodes, since_us), delivery_ppm)
+    def _step_us(self, nodes: Collection[NodeId], since_us: int) -> int:
+        """The slowest step of these nodes since then. Retransmissions can fill queues for ever, so
+        work counts only if it was queued soon after that time or after the last served request."""
+        bounds = self.cluster.bounds
+        by_us = max(since_us, self.cluster.requests.ordered_us)
+        by_us += bounds.timeout_us + bounds.repair_us
+        step_us = bounds.conditions(nodes, since_us, by_us).step_us
+        return step_us + bounds.request_queue_us(nodes, since_us, by_us)
 
     def _missed_deadline(
         self, now_us: int, node: NodeId, number: int, since_us: int
@@ -82,16 +95,11 @@ class OpaqueLiveness(Liveness):
             if now_us - max(since_us, quorum.since_us) > self._shortest_us:
                 self._excused[node] = self.cluster.top - number, reason
             return None
-        # A transient queue excuses only the time around it, so the last period of the bound counts.
-        usual = self.cluster.bounds.conditions((), now_us)
-        recent_us = now_us - self._bound_us(quorum, usual, since_us) - self._backlog_us(usual)
         start_us = max(since_us, quorum.since_us)
-        conditions = self._conditions(quorum, node, max(start_us, recent_us))
-        if self._stability.slowness(conditions):
-            return None
+        step_us = self._step_us(quorum.members | {node}, start_us)
         served_us = max(0, self.cluster.requests.ordered_us - start_us)
-        due_us = start_us + self._bound_us(quorum, conditions, since_us)
-        due_us += min(served_us, self._backlog_us(conditions))
+        due_us = start_us + self._bound_us(quorum, step_us, since_us)
+        due_us += min(served_us, self._backlog_us(step_us))
         if due_us >= now_us:
             self._next_due_us = min(self._next_due_us, due_us)
             return None
@@ -99,9 +107,9 @@ class OpaqueLiveness(Liveness):
         self._overdue[node, number] = len(self.findings), missed
         return missed
 
-    def _backlog_us(self, conditions: Conditions) -> int:
+    def _backlog_us(self, step_us: int) -> int:
         """The time to serve the largest backlog, at worst one request after another."""
-        block_us = self.context.parameters.block_interval_us + STEPS * conditions.step_us
+        block_us = self.context.parameters.block_interval_us + STEPS * step_us
         return self._backlog * block_us
 
     def _lag_excuse(self, quorum: Quorum) -> str:
@@ -125,22 +133,23 @@ class OpaqueLiveness(Liveness):
         cluster, quorum = self.cluster, self._stability.quorum()
         waits = (since_us for _, _, since_us in cluster.requests.oldest())
         quiet_us = max(quorum.since_us, cluster.requests.changed_us, cluster.executed_us)
-        conditions = cluster.bounds.conditions(cluster.connectivity.running, quiet_us, quiet_us)
+        running = cluster.connectivity.running
         if not cluster.connectivity.may_have_quorum():  # only messages under way still matter
-            return now_us - quiet_us > cluster.bounds.repair_us + STEPS * conditions.step_us
-        bound_us = self._bound_us(quorum, conditions, min(waits, default=quiet_us))
-        return now_us - quiet_us > 2 * bound_us
+            step_us = cluster.bounds.conditions(running, quiet_us, quiet_us).step_us
+            return now_us - quiet_us > cluster.bounds.repair_us + STEPS * step_us
+        since_us = min(waits, default=quiet_us)
+        step_us = self._step_us(running, max(since_us, quorum.since_us))
+        return now_us - quiet_us > 2 * self._bound_us(quorum, step_us, since_us)
 
     def at_end(self, end: RunEnd) -> None:
         self._next_due_us = 0
         super().at_end(end)
         quorum = self._stability.quorum()
-        for node, height, since_us in self.cluster.laggards():
+        for node, height, _ in self.cluster.laggards():
             if node in self.cluster.connectivity.running and (node, height) not in self._overdue:
                 reason = (
                     self._stability.obstacle(quorum, node)
                     or self._lag_excuse(quorum)
-                    or self._stability.slowness(self._conditions(quorum, node, since_us))
                     or "the run ends before the bound"
                 )
                 self._excused[node] = self.cluster.top - height, reason
@@ -156,13 +165,8 @@ class OpaqueLiveness(Liveness):
         if self.findings or not all(map(connectivity.is_reachable, waiting)):
             super()._report_open_requests(end)
             return
-        for client in waiting:
-            conditions = self._conditions(quorum, client, quorum.since_us)
-            self._unjudged = (
-                self._unjudged
-                or self._stability.obstacle(quorum, client)
-                or self._stability.slowness(conditions)
-            )
+        obstacles = (self._stability.obstacle(quorum, client) for client in waiting)
+        self._unjudged = next(filter(None, obstacles), "")
 
     def _timer_violations(self, end: RunEnd) -> tuple[Finding, ...]:
         return ()

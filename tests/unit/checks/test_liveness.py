@@ -608,3 +608,13 @@ def test_timeouts_too_short_for_the_block_time_must_double_at_each_expiry() -> N
     assert after([expired] * 2, 4, Reached(5 * SECOND, "v2", "epoch-entered", 0, 1, b"")).ok
     quick = [r for r in told(70 * SECOND).records if r.node == "v2"]
     assert after([expired] * 2, 2, replace(accepted, at_us=70 * SECOND - 100), *quick).ok
+
+
+@pytest.mark.parametrize(("first_s", "is_overdue"), [(2, False), (30, True)])
+def test_only_work_queued_early_in_a_wait_extends_the_bound_of_an_opaque_protocol(
+    first_s: int, is_overdue: bool
+) -> None:
+    queues = (delayed(at_s, "v0", "link", at_s + 100) for at_s in range(first_s, 400, 10))
+    story = with_records(told(None), *queues)
+    opaque = replace(story.context().protocol, opaque=True)
+    assert verdict(story, 400 * SECOND, protocol=opaque).ok != is_overdue
