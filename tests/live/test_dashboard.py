@@ -39,6 +39,7 @@ def summary(folder: Path) -> dict[str, object]:
     return json.loads((found / "summary.json").read_text())
 
 
+@pytest.mark.slow
 def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Path) -> None:
     answers = ("OVER", "RESULT", "PRIMARY", "QUORUM", "OUT", "MONEY", "✓ safe", "more failure")
     always = (*answers, "─ Validators", "─ Slots", "─ Events")
@@ -215,6 +216,7 @@ def test_live_replay_seeks_both_ways_and_detects_an_altered_trace(
         assert person.ends() == 5
 
 
+@pytest.mark.slow
 def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path) -> None:
     with start(tmp_path) as person:
         person.sees("running x1", "height")
@@ -233,6 +235,7 @@ def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path)
         assert person.ends() == 130
 
 
+@pytest.mark.slow
 def test_closing_the_terminal_saves_the_run_as_interrupted(tmp_path: Path) -> None:
     with start(tmp_path) as person:
         person.sees("running x1", "height")
@@ -259,6 +262,7 @@ def test_the_dashboard_exits_on_sigcont_if_its_terminal_is_gone() -> None:
     assert app.leaving
 
 
+@pytest.mark.slow
 def test_an_internal_error_in_the_dashboard_restores_the_terminal(tmp_path: Path) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
     broken = (
@@ -294,6 +298,7 @@ def test_frames_after_the_first_are_incremental_and_never_clear_the_screen(tmp_p
     assert later[len(later) // 2] < 2 * len(frames[0]) // 3
 
 
+@pytest.mark.slow
 def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path) -> None:
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:

@@ -27,6 +27,7 @@ def walk(seed: int, count: int) -> RecordDates:
     return both
 
 
+@pytest.mark.slow
 def test_ledger_matches_the_model_on_coupon_claims_of_trades_and_auctions() -> None:
     claimed = {
         receipt.type

@@ -135,6 +135,7 @@ def test_random_document_round_trips_or_raises_scenario_errors(
     check(text)
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(st.sampled_from(shipped()), st.data())
 def test_shipped_file_with_a_typo_round_trips_or_raises_scenario_errors(

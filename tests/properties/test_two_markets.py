@@ -52,6 +52,7 @@ def test_random_walks_cover_issuance_transactions_and_their_error_codes() -> Non
     }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "broken",
     [

@@ -125,6 +125,7 @@ def test_search_of_the_first_qbft_round_finds_the_small_quorum_mutant() -> None:
     assert found.check == "one-prepared-digest"
 
 
+@pytest.mark.slow
 def test_qbft_search_with_one_timeout_reaches_round_1() -> None:
     done = of_qbft(views=2, timeouts=1)
     assert done.run(limit_s=0).found is None  # the clock is first read after 4096 states
@@ -132,6 +133,7 @@ def test_qbft_search_with_one_timeout_reaches_round_1() -> None:
     assert {local.view for local in done.actors.locals} == {0, 1}
 
 
+@pytest.mark.slow
 def test_pbft_search_with_one_timeout_enters_view_1() -> None:
     done, _ = search(views=2, timeouts=1)
     coverage = done.run(limit_s=0)

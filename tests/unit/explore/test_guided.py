@@ -94,6 +94,7 @@ def test_only_a_coverage_journal_depends_on_the_first_seed() -> None:
     assert job_digest(plain) == job_digest(replace(plain, origin=CHUNK))
 
 
+@pytest.mark.slow
 def test_later_generations_mix_corpus_mutations_with_fresh_draws() -> None:
     job = a_job(COVERAGE)
     given: list[tuple[int, int]] = []
@@ -110,6 +111,7 @@ def test_later_generations_mix_corpus_mutations_with_fresh_draws() -> None:
     assert all(0 < changed < CHUNK for _, changed in given[1:]), "some seeds are drawn anew"
 
 
+@pytest.mark.slow
 def test_a_coverage_failure_stores_a_scenario_that_reproduces_it() -> None:
     groups = whole().findings.groups
     later = [group for group in groups if group.seed >= CHUNK]

@@ -30,6 +30,7 @@ def asked(base: str, *more: str) -> tuple[str, ...]:
     return ("explore", base, "--seeds", "1", "--kinds", "crash", *more)
 
 
+@pytest.mark.slow
 def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
     chainsim: Chainsim, base: str
 ) -> None:

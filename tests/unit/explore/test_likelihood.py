@@ -116,6 +116,7 @@ def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
     assert 0 <= low <= point.share <= high <= 1
 
 
+@pytest.mark.slow
 def test_likelihood_rejects_a_run_that_does_not_violate_the_check() -> None:
     assert reseeded(failing(), 100_000, 1).found == ()
     with pytest.raises(NothingFails, match="it violates nothing"):
@@ -162,6 +163,7 @@ def test_a_flat_curve_is_reported_as_failing_from_the_start(
     assert "rises most" not in told
 
 
+@pytest.mark.slow
 def test_the_when_command_plots_a_failing_run_and_rejects_a_passing_one(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -30,6 +30,7 @@ def test_a_mutant_applies_and_reverts_cleanly(number: int, clean: Outcome) -> No
     assert run_seed(job.base, job.strategy, job.model, 1) == clean
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "checks"),
     [

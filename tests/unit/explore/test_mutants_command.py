@@ -82,6 +82,7 @@ def test_a_full_campaign_resumes_and_its_saved_table_prints_identically(
     assert fresh.stderr.count("23 fsync skipped: swarm ") == 1
 
 
+@pytest.mark.slow
 def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "21", "--seeds", "40")
     assert chainsim(*asked, "--save", "table.json").returncode == 0

@@ -29,6 +29,7 @@ def test_qbft_mutant_numbers_do_not_collide_with_other_tables() -> None:
     assert not set(qbft.MUTANTS) & {*MUTANTS, *further.MUTANTS}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", sorted(qbft.MUTANTS))
 def test_a_qbft_mutant_applies_and_reverts_cleanly(number: int, clean: Outcome) -> None:
     with planted(Planted(MODULE, number)):
@@ -37,6 +38,7 @@ def test_a_qbft_mutant_applies_and_reverts_cleanly(number: int, clean: Outcome) 
     assert played() == clean
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "seed", "flaw"),
     [

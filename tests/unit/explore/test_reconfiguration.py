@@ -30,6 +30,7 @@ def reconfigured(seed: int) -> Scenario:
     return STRATEGIES["random"](shipped_base(), ONLY, seed)
 
 
+@pytest.mark.slow
 def test_drawn_reconfigurations_pass_scenario_validation() -> None:
     together = 0
     for seed in SEEDS:
@@ -74,6 +75,7 @@ def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
     assert any("epoch-entered" in outcome.coverage for outcome in outcomes)
 
 
+@pytest.mark.slow
 def test_committees_shrink_to_four_and_no_further() -> None:
     """Among seeds in which nothing else goes wrong: of six, two leave, and one is refused."""
     model = FaultModel(kinds=LEAVING, sizes=(6,), byzantine=0, min_faults=0, max_faults=0)

@@ -63,6 +63,7 @@ class Backwards(Here):
         return future
 
 
+@pytest.mark.slow
 def test_chunks_that_finish_out_of_order_are_merged_in_seed_order() -> None:
     job = a_job()
     assert facts(sweep(job, 12, 36, Backwards(), jobs=3)) == facts(sweep(job, 12, 36, Here()))
@@ -167,6 +168,7 @@ def test_the_journal_of_another_sweep_is_refused(tmp_path: Path) -> None:
         Journal(tmp_path, a_job("random"), resume=True)
 
 
+@pytest.mark.slow
 def test_stop_on_failure_ends_at_the_same_seed_with_any_number_of_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
     alone = sweep(job, 0, 1000, Here())

@@ -75,6 +75,7 @@ def _sides(cuts: list[Mangle], view: int) -> list[set[str]]:
     return [set(cut.to) for cut in here]
 
 
+@pytest.mark.slow
 def test_twins_detects_an_undersized_quorum_and_passes_correct_code() -> None:
     base, model = quick_base(), FaultModel()
     with planted(Planted("tests.mutants", 2)):

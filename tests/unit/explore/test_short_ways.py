@@ -61,6 +61,7 @@ def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
     assert not came_to(drawn_foreseen(strategy, 0), plain=True)[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verify", ["1us", "150us", "2ms"])
 @pytest.mark.parametrize("n", [4, 7, 13])
 def test_fast_and_plain_paths_agree_with_long_cpu_queues(n: int, verify: str) -> None:

@@ -56,6 +56,7 @@ def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
     with planted(Planted("tests.mutants", 2)):
         seed = next(s for s in range(200) if run_seed(quick_base(), "random", MODEL, s).found)

@@ -64,6 +64,7 @@ def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:
         assert scenario.faults[0] == crash
 
 
+@pytest.mark.slow
 def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> None:
     base = shipped_base()
     seen: set[str] = set()

@@ -43,12 +43,14 @@ def test_determinism_check_detects_dependence_on_set_order() -> None:
     assert elsewhere(suspect(1)).failures == 0
 
 
+@pytest.mark.slow
 def test_twice_detects_state_that_leaks_between_runs() -> None:
     assert sweep(suspect(3), 0, SEEDS, Twice(Here(), Here())).failures
     assert sweep(suspect(1), 0, SEEDS, Twice(Here(), Here())).failures == 0
     assert sweep(suspect(3), 0, SEEDS, Here()).failures == 0, "once is not enough"
 
 
+@pytest.mark.slow
 def test_twice_reports_the_same_violations_as_a_single_sweep() -> None:
     job = a_job(mutant=COMMIT_BUG)
     assert facts(sweep(job, 0, SEEDS, Twice(Here(), Here()))) == facts(sweep(job, 0, SEEDS, Here()))
@@ -97,6 +99,7 @@ def test_sweep_with_the_determinism_check_uses_a_separate_journal() -> None:
     assert job_digest(job) != job_digest(replace(job, digests=True))
 
 
+@pytest.mark.slow
 def test_explore_twice_passes_correct_code_with_an_unchanged_digest(
     chainsim: Chainsim, tmp_path: Any
 ) -> None:

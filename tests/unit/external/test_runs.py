@@ -136,6 +136,7 @@ def test_run_in_a_reused_child_has_the_same_digest() -> None:
     assert run_scenario(loaded).digest == run_scenario(loaded).digest != ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "kind", "text"),
     [

@@ -39,6 +39,7 @@ def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     assert [(it.seed, it.found) for it in outcomes if it.found or not it.height] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", tendermint.BUGS)
 def test_twins_strategy_finds_the_fork_of_each_bug(bug: str) -> None:
     found = (it.check for outcome in sweep("twins", 16, bug) for it in outcome.found)

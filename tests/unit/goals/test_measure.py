@@ -43,6 +43,7 @@ def a_fork() -> int:
     return next(seed for seed in range(40) if forks.judged(seed).forked)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wrong", ["innocents", "escaped", "refused"])
 def test_wrong_forensics_result_fails_the_forensics_goal(
     wrong: str, monkeypatch: pytest.MonkeyPatch

@@ -98,6 +98,7 @@ def edit(path: Path, old: str, new: str) -> None:
 EVERY_BLOCK = list(range(1, PAYMENTS + 1))
 
 
+@pytest.mark.slow
 def test_export_of_one_killed_validator_is_complete_without_keys_or_traces(root, capsys) -> None:
     shutil.rmtree((path := root / "v1") / "trace")
     for key in path.glob("*.key"):
@@ -169,6 +170,7 @@ async def test_a_folder_without_an_archive_imports_its_journals(network, autojum
     assert archived(path) == EVERY_BLOCK
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owners", "kept", "restarts"),
     [("v*", 0.9, True), ("v*", 0, True), ("*", 0.3, True), ("*", 0.6, False)],

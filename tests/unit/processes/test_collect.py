@@ -118,6 +118,7 @@ async def test_collect_passes_when_a_clock_is_set_back(network, autojump_clock) 
     assert broken(judged(network.root)) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "field", "check"),
     [(Executed, "header_hash", "agreement"), (Signed, "digest", "true-votes")],
@@ -137,6 +138,7 @@ async def test_collect_fails_safety_on_an_altered_block_hash_or_vote(
     assert (check in broken(result), result.exit_code) == (True, 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "refusal"),
     [

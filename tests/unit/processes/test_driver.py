@@ -106,6 +106,7 @@ async def test_a_full_disk_silences_a_validator_until_space_is_freed(
     assert await network.heights() == [1] * 3, "its files are whole"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["v0", "v2"], ids=["primary", "backup"])
 async def test_payments_continue_when_a_validator_clock_is_set_back(
     network, autojump_clock, logged, name: str

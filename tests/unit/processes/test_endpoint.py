@@ -45,6 +45,7 @@ async def v0(network):
     return network.services["v0"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["own name", "a member's name", "a member's public key"])
 async def test_a_peer_without_an_admitted_key_is_refused(
     network, autojump_clock, v0, how: str

@@ -57,6 +57,7 @@ async def test_a_call_that_sent_nothing_is_not_reported_as_the_payment_before(
     assert (last.code, last.number, last.body["amount"]["amount"]) == (None, None, 200)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", [SCENARIO, FIRST_RULES], ids=["ledger", "folder"])
 async def test_a_reference_pays_once_and_refuses_another_body(
     tmp_path, nursery, autojump_clock, monkeypatch, scenario

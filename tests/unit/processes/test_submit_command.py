@@ -56,6 +56,7 @@ def paying(rupees: int, source: str = "dealer-a", target: str = "dealer-d") -> t
     return "TRANSFER", "--body", body, "--reference", f"r{rupees}", "--timeout", "3s"
 
 
+@pytest.mark.slow
 async def test_a_party_is_told_of_a_recovery_and_then_of_its_request_that_was_left_out(
     network, nursery, autojump_clock, monkeypatch, submit
 ) -> None:

@@ -71,6 +71,7 @@ def replay_line(result: pytest.RunResult) -> str:
     return str(line)
 
 
+@pytest.mark.slow
 def test_failed_check_prints_a_command_that_replays_the_run(pytester: pytest.Pytester) -> None:
     result = run(pytester, FORK)
     result.assert_outcomes(failed=1)
