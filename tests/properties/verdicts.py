@@ -59,12 +59,16 @@ def judged(seed: int) -> tuple[int, str]:
 
 def _left_over(simulation: Simulation) -> list[str]:
     world, honest = simulation.world, simulation.context.honest
+    held = {host.id for window in world.faults.active for host in window.hosts}
+    # A client may be left waiting only if the verdict calls it lost, and a lasting fault hits it.
+    lost = simulation.suite.cluster.lost_clients()
+    excused = {client for client in lost if held & {client, client.removesuffix(".desk")}}
     found = [
         f"{host.id} waits for {host.user.signed_us or host.user.wanted}"
         for host in world.hosts[1:]
         if host.id in simulation.context.clients and (host.user.waits or host.has_orders())
+        if host.id not in excused
     ]
-    held = {host.id for window in world.faults.active for host in window.hosts}
     heights = {
         host.id: host.node.status()[2]  # type: ignore[union-attr]
         for host in world.validators

@@ -137,7 +137,8 @@ class Diagnosis:
         cluster, lost = self._cluster, self._cluster.lost_clients()
         if not lost:
             return ""
-        who = f"clients {names(lost)} were" if lost[1:] else f"client {names(lost)} was"
+        parties = names(self._context.clients[client] for client in lost)
+        who = f"clients {parties} were" if lost[1:] else f"client {parties} was"
         count = cluster.requests.count - len(cluster.servable())
         return f"{who} lost with {plural(count, 'open request')}"
 
