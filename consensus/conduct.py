@@ -1,4 +1,4 @@
-"""What checks and figures may expect of honest validators, whatever their protocol."""
+"""A protocol-independent description of honest validators, used by checks and figures."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from consensus.parameters import Parameters
 
 
 class Conduct(msgspec.Struct, frozen=True, kw_only=True):
-    """How a protocol's validators behave under given settings. The defaults describe PBFT."""
+    """The behaviour of a protocol's honest validators. The defaults describe PBFT."""
 
     relays: bool = False
     """Whether they pass on the votes of others, so that a quorum needs no direct links."""

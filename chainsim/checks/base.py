@@ -90,8 +90,8 @@ class Check:
 
     name: ClassVar[str]
     phrase: ClassVar[str] = ""
-    """What a violation means, as a clause for non-technical readers. A liveness check may leave it
-    to the categories of its findings."""
+    """A clause that explains a violation to non-technical readers. A liveness check may leave it
+    empty and use the categories of its findings instead."""
     kind: ClassVar[Kind] = "safety"
     runs: ClassVar[Literal["always", "with-elections", "on-request"]] = "always"
     doubts_ownership: ClassVar[bool] = False

@@ -74,7 +74,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def conduct(self) -> Conduct:
-        """How honest validators behave in this run."""
+        """The behaviour of honest validators under this run's protocol and settings."""
         return self.protocol.conduct(self.parameters)
 
 

@@ -93,7 +93,7 @@ class Names:
         return listed(_first(names, rest)) or "a participant"
 
     def fault(self, fault: FaultLine) -> str:
-        """What a fault did to whom, such as ``Manila and Cebu were down``."""
+        """Describe a fault and its targets, such as ``Manila and Cebu were down``."""
         if fault.kind == "partition":
             side = min(fault.groups, key=len, default=())
             fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)

@@ -31,7 +31,7 @@ Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
 TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
 
 Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels trades"]
-"""How a run's results count a transaction type. Neither the ledger nor its audit reads traits.
+"""A label that classifies a transaction type in results. The ledger and its audit ignore it.
 
 - payment: it requests a payment, whose value date is the day of the request.
 - meets obligations: it pays coupons, redemptions, allotments or trades that already exist.

@@ -97,7 +97,7 @@ class Fault(
     """An event that triggers the fault; an alternative to ``at``."""
 
     PHRASE: ClassVar[str] = "{who} had a fault ({kind})"
-    """What happened, for non-technical readers; ``{was}`` is "was" or "were". Required."""
+    """A plain-language template for the fault; ``{was}`` is "was" or "were". Required."""
     SUDDEN: ClassVar[bool] = False
     """Whether a report gives only the fault's start, because its duration is irrelevant."""
     CONDITION: ClassVar[tuple[str, str] | None] = None

@@ -18,8 +18,8 @@ EQUAL_RECEIPTS: Final = "the receipts are equal, but the states are not"
 
 
 def difference(record: AtHeight, first: AtHeight) -> str:
-    """How the execution of a batch differs from its ``first`` one; empty if the records don't show
-    it, or are of different batches."""
+    """Describe the difference between two executions of one batch. Return an empty string if the
+    records don't show it, or are of different batches."""
     if type(record) is not Executed or type(first) is not Executed:
         return ""
     if record.batch_digest != first.batch_digest or not (record.block and first.block):
