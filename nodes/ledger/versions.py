@@ -9,5 +9,6 @@ RULES_V1: Final = 1
 RULES_V2: Final = 2
 """The rules of release 0.3.0."""
 RULES_V3: Final = 3
+"""The rules of release 0.4.0."""
 LATEST_RULES: Final = RULES_V3
 """The version of new runs and new deployments."""
