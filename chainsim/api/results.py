@@ -12,6 +12,7 @@ from chainsim.api.table import Table, as_html, without_math
 from chainsim.api.varying import cells
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
+from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.variation import Row
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
@@ -196,12 +197,25 @@ class Variation(Outcome):
             lines.append({_with_unit(name): given.get(name, it) for name, it in cells(row)})
         self.table: Final = Table.of(tuple(lines[0]), (tuple(it.values()) for it in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""
+        medians = [
+            {it.partition("=")[0]: values[it] for it in point} | _medians(runs)
+            for point, runs in by_point(rows).items()
+        ]
+        self.medians: Final = Table.of(tuple(medians[0]), (tuple(it.values()) for it in medians))
+        """One row per combination of settings: the medians that ``run --vary`` prints and plots."""
         self.exit_code = decisive(ExitCode(row.exit_code) for row in rows)
         self.verdict = f"{sum(row.exit_code != 0 for row in rows)} of {len(rows)} runs fail"
         self.failures = tuple(f"{row.title}: {line}" for row in rows for line in row.failures)
 
     def _details(self) -> Table:
         return self.table
+
+
+def _medians(runs: Sequence[Row]) -> dict[str, object]:
+    """The median of each figure, and in ``rising`` the names of those that are lower bounds."""
+    found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.label}
+    rising = " ".join(sorted(name for name, it in found.items() if it and it.at_least))
+    return {_with_unit(name): it and it.value for name, it in found.items()} | {"rising": rising}
 
 
 def _with_unit(column: str) -> str:

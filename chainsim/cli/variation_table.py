@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, groupby
-from statistics import median_low
 from typing import Final, get_args
 
 from rich.table import Table
 from rich.text import Text
 
 from chainsim.planning.capacity import Trial
+from chainsim.planning.medians import by_point, median, median_figure
 from chainsim.planning.setting_labels import headings, labels
-from chainsim.planning.variation import Point, Row, Verdict
+from chainsim.planning.variation import Row, Verdict
 from chainsim.text.quantities import long_duration
 from scenarios.metrics import METRICS
 
@@ -93,15 +93,13 @@ def _columns(
 ) -> tuple[list[Column], list[Column]]:
     """The columns of the settings, and those of their worst verdict, ``further`` and the median
     figures."""
-    by_point: dict[Point, list[Row]] = {}
-    for row in rows:
-        by_point.setdefault(row.point, []).append(row)
-    groups = by_point.values()
-    settings = list(zip(headings(rows[0].point), *labels(list(by_point)), strict=True))
+    points = by_point(rows)
+    groups = points.values()
+    settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [("verdict", *map(_verdict, groups)), *further]
     for name, metric in METRICS.items():
         if metric.column:
-            figures.append((metric.column, *(_figure(name, runs) for runs in groups)))
+            figures.append((metric.column, *(str(median_figure(name, it) or "-") for it in groups)))
     figures += [(name, *(_cost(cost, runs) for runs in groups)) for name, cost in COSTS.items()]
     widest = max(len(cell) for column in figures for cell in column)
     return _shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
@@ -122,19 +120,9 @@ def _table(columns: Sequence[Sequence[str]]) -> Table:
     return table
 
 
-def _figure(name: str, runs: Iterable[Row]) -> str:
-    known = [figure for run in runs if (figure := run.figure(name))]
-    known.sort(key=lambda figure: (figure.value, figure.at_least))
-    if not known:
-        return "-"
-    middle = (len(known) - 1) // 2
-    # A lower bound below the median may turn out to lie above it.
-    return str(known[middle]._replace(at_least=any(it.at_least for it in known[: middle + 1])))
-
-
 def _cost(cost: Callable[[Row], int | None], runs: Iterable[Row]) -> str:
-    known = [tenths for run in runs if (tenths := cost(run)) is not None]
-    return _tenths(median_low(known)) if known else "-"
+    tenths = median(map(cost, runs))
+    return "-" if tenths is None else _tenths(tenths)
 
 
 def _shortened(settings: list[Column], width: int) -> list[Column]:

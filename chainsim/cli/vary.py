@@ -21,6 +21,7 @@ from chainsim.cli.scenario_argument import load
 from chainsim.cli.variation_table import NOTE, brief_table, search_columns, tables
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.explore.sweep.runner import executor_for
+from chainsim.planning.medians import by_point
 from chainsim.planning.variation import Point, Row, grid
 from chainsim.terminal import layout
 from scenarios.schema import Scenario
@@ -152,10 +153,12 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
                 console.print()
             console.print(table)
         console.print(NOTE, style="dim")
-    points = len({row.point for row in rows})
-    if len(rows) > points:
-        seeds = f"{len(rows) // points} seeds" if answer is None else "the seeds that tried a value"
-        console.print(f"medians of {seeds}", style="dim")
+    points = by_point(rows)
+    if len(rows) > len(points):
+        seeds = "the seeds that tried a value" if answer else f"{len(rows) // len(points)} seeds"
+        is_even = any(len(runs) % 2 == 0 for runs in points.values())
+        which = ": the lower of the two middle values" if is_even else ""
+        console.print(f"medians of {seeds}{which}", style="dim")
     if any(row.verdict == "unmet" for row in rows):
         console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
     if any(row.rising for row in rows):

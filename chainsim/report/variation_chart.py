@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from statistics import median
 from typing import Any, Final
 
 from matplotlib.figure import Figure
 
+from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.setting_labels import labels
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import write
@@ -25,9 +25,9 @@ PANELS: Final = {
 
 def draw(rows: Sequence[Row], target: Path) -> None:
     """Saves the chart in the format of the file's extension, with medians over seeds."""
-    points = list(dict.fromkeys(row.point for row in rows))
-    tick_labels = [", ".join(values) for values in labels(points)]
-    groups = [[row for row in rows if row.point == point] for point in points]
+    points = by_point(rows)
+    tick_labels = [", ".join(values) for values in labels(list(points))]
+    groups = list(points.values())
     figure = Figure(figsize=SIZE, layout="constrained")
     panels = figure.subplots(len(PANELS), 1, sharex=True)
     for axes, (panel, (label, unit)) in zip(panels, PANELS.items(), strict=True):
@@ -38,18 +38,18 @@ def draw(rows: Sequence[Row], target: Path) -> None:
         axes.set_ylim(bottom=0)
         axes.grid(alpha=0.3)
         axes.legend()
-    panels[-1].set_xlabel(", ".join(setting.partition("=")[0] for setting in points[0]))
+    panels[-1].set_xlabel(", ".join(setting.partition("=")[0] for setting in rows[0].point))
     write(figure, target)
 
 
 def _line(axes: Any, ticks: list[str], groups: list[list[Row]], name: str, unit: int) -> None:
     """Plots a figure's median over the runs of each setting, with a gap where no run has it, and an
     upward arrow where it is a lower bound."""
-    known = [[figure for row in runs if (figure := row.figure(name))] for runs in groups]
-    heights = [median(it.value for it in own) / unit if own else float("nan") for own in known]
+    medians = [median_figure(name, runs) for runs in groups]
+    heights = [it.value / unit if it else float("nan") for it in medians]
     axes.plot(ticks, heights, marker="o", label=METRICS[name].label)
-    for tick, height, own in zip(ticks, heights, known, strict=True):
-        if any(figure.at_least for figure in own):
+    for tick, height, median in zip(ticks, heights, medians, strict=True):
+        if median and median.at_least:
             axes.annotate(
                 "at least (still open)",
                 (tick, height),

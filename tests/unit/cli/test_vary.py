@@ -7,15 +7,18 @@ import io
 import json
 import re
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace
 from rich.console import Console
 
+from chainsim.api.results import Variation
 from chainsim.cli import output
 from chainsim.cli.variation_table import COSTS, tables
 from chainsim.planning.setting_labels import headings, labels
-from chainsim.planning.variation import Search, grid, measure, parse_limit
+from chainsim.planning.variation import Row, Search, grid, measure, parse_limit
+from chainsim.report import variation_chart
 from chainsim.report.variation_chart import draw
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
@@ -304,3 +307,46 @@ def test_interrupted_search_prints_its_bounds_and_exits_with_130(
     found = json.loads(chainsim(*search, "--json").stdout)
     fields = ("interrupted", "holds_up_to", "passed_so_far", "fails_at")
     assert [found[name] for name in fields] == [True, None, "1ms", "900ms"]
+
+
+@pytest.fixture(scope="module")
+def one_run() -> Row:
+    return measure(loader.load_text(SMALL), ("network.loss=0",))
+
+
+@pytest.mark.parametrize(
+    ("values_ms", "open_ms", "median_ms", "is_bound"),
+    [
+        ((3000, 41), (), 41, False),
+        ((70, 10, 40, 20), (), 20, False),
+        ((10, 20), (30,), 20, False),
+        ((20, 30), (10,), 20, True),
+        ((20, 20), (10,), 20, False),
+    ],
+)
+def test_table_chart_and_api_give_the_same_median(
+    one_run: Row,
+    values_ms: tuple[int, ...],
+    open_ms: tuple[int, ...],
+    median_ms: int,
+    is_bound: bool,
+) -> None:
+    name = "finality_p50"
+    rows = [
+        replace(one_run, metrics=one_run.metrics | {name: ms * 1000}, rising=frozenset(rising))
+        for group, rising in ((values_ms, ()), (open_ms, (name,)))
+        for ms in group
+    ]
+    (table,) = tables(rows, 400)
+    (cell,) = next(column for column in table.columns if column.header == "p50").cells
+    assert str(cell) == "at least " * is_bound + f"{median_ms} ms"
+
+    with patch.object(variation_chart, "write") as write:
+        draw(rows, Path("chart.svg"))
+    axes = write.call_args.args[0].axes[-1]
+    line = next(line for line in axes.lines if line.get_label() == METRICS[name].label)
+    assert (list(line.get_ydata()), bool(axes.texts)) == ([median_ms / 1000], is_bound)
+
+    (medians,) = Variation(rows, {"network.loss=0": 0}).medians.rows()
+    assert (medians["network.loss"], medians["finality_p50_us"]) == (0, median_ms * 1000)
+    assert medians["rising"] == name * is_bound

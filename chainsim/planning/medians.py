@@ -1,0 +1,35 @@
+"""Summarises the runs of one setting, which differ in their seeds, for every table and chart."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from chainsim.planning.variation import Point, Row
+from chainsim.results.figures import percentile
+from chainsim.results.measured import Measured
+
+
+def by_point(rows: Iterable[Row]) -> dict[Point, list[Row]]:
+    """Groups runs by their settings, in order of first appearance."""
+    groups: dict[Point, list[Row]] = {}
+    for row in rows:
+        groups.setdefault(row.point, []).append(row)
+    return groups
+
+
+def median(values: Iterable[int | None]) -> int | None:
+    """The median of the known values; None if there are none. Like p50 within a run, it is a value
+    that occurred: the lower of the two middle ones if their number is even."""
+    known = sorted(value for value in values if value is not None)
+    return percentile(known, 50) if known else None
+
+
+def median_figure(name: str, runs: Iterable[Row]) -> Measured | None:
+    """The median of a figure over the runs that have it. It is a lower bound if it would rise with
+    the values that are lower bounds themselves."""
+    known = [figure for run in runs if (figure := run.figure(name))]
+    value = median(it.value for it in known)
+    if value is None:
+        return None
+    risen = median(value + 1 if it.at_least else it.value for it in known)
+    return Measured(name, value, at_least=risen != value)
