@@ -14,6 +14,7 @@ from chainsim.exit_codes import Refused
 from chainsim.external import commands
 from chainsim.results import run_folder
 from chainsim.results.run_folder import as_argument
+from chainsim.runs.vote_times import timeout_warning
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.files.summary import Report
@@ -47,6 +48,8 @@ def load(
         raise Refused(listed(errors)) from None
     if to_run:
         commands.require_allowed(scenario.consensus.protocol)
+    if report is not None and (warning := timeout_warning(scenario)):
+        report(warning)
     return scenario
 
 

@@ -1,0 +1,50 @@
+"""Estimates the time of a vote from a scenario's links and disks, and warns of short time-outs."""
+
+from __future__ import annotations
+
+from chainsim.simulation.latency import QUANTILES, model_of
+from chainsim.text.quantities import seconds
+from consensus.leader_timeout import leader_timeout
+from consensus.parameters import Parameters
+from consensus.types import quorum_size
+from scenarios.schema import Scenario, declared
+from scenarios.syntax.settings import settings_of
+
+
+def quorum_round_trip_us(scenario: Scenario) -> int:
+    """The median round trip from the worst-placed validator to its nearest quorum, without faults.
+    A leader needs this time to collect votes."""
+    model, cities = model_of(scenario.network.latency), [it.city for it in scenario.validators]
+    one_way_us = {
+        (a, b): model.between(a, b, scenario.network.jitter).delay_us(QUANTILES // 2)
+        for a in set(cities)
+        for b in set(cities)
+    }
+
+    def of(index: int, city: str) -> int:
+        others = cities[:index] + cities[index + 1 :]
+        return _of_quorum(
+            scenario, [0, *(one_way_us[city, b] + one_way_us[b, city] for b in others)]
+        )
+
+    return max(of(index, city) for index, city in enumerate(cities))
+
+
+def timeout_warning(scenario: Scenario) -> str:
+    """A warning if links or disks are too slow for the leader's time-out; otherwise empty."""
+    timeout = leader_timeout(declared(scenario), settings_of(Parameters, scenario.consensus))
+    own = (it.disk.fsync if it.disk else None for it in scenario.validators)
+    fsync_us = _of_quorum(scenario, [scenario.disk.fsync if us is None else us for us in own])
+    round_trip_us = quorum_round_trip_us(scenario)
+    if not timeout.outlasted_by(round_trip_us, fsync_us):
+        return ""
+    return (
+        f"validators give up on a leader after {seconds(timeout.length_us)}, but a vote takes a "
+        f"round trip of up to {seconds(round_trip_us)} and two fsyncs of {seconds(fsync_us)}; "
+        f"raise {timeout.setting}"
+    )
+
+
+def _of_quorum(scenario: Scenario, times_us: list[int]) -> int:
+    """The time by which a quorum has finished, given the time of each validator."""
+    return sorted(times_us)[quorum_size(len(times_us), declared(scenario).fault_model) - 1]
