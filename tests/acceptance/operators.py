@@ -31,7 +31,7 @@ SEQUENCES: Final = 30
 FIRST_SEED: Final = 130
 STEPS: Final = 12
 """The least number of steps in a sequence, without the deployment and the final audit."""
-RELEASES: Final = {"f4a4dff": 1, "8c7a066": 2}
+RELEASES: Final = {"f4a4dff": 1, "8c7a066": 2, "835668c": 3}
 """The version of the rules that each release deploys."""
 FILES, LINES = 5, 2_000
 """Memory is measured after each of this many files of payments."""

@@ -35,12 +35,18 @@ COMMANDS = (
     "seats small.toml --json",
     "costs small.toml --json",
     "costs small.toml --trades 240/day --json",
+    "explore small.toml --worst finality_p50 --seeds 4 --jobs 1 --no-shrink --json",
 )
 CALLS = {
     "chainsim.run": lambda: api.run("small.toml"),
     "chainsim.open_run": lambda: api.open_run("trades"),
     "chainsim.vary": lambda: api.vary("small.toml", {"validators": [4]}),
     "chainsim.sweep": lambda: api.sweep("small.toml", seeds=1),
+    "chainsim.seats": lambda: api.seats("small.toml"),
+    "chainsim.costs": lambda: api.costs("small.toml", trades=240),
+    "chainsim.capacity": lambda: api.capacity(
+        "small.toml", "cpu.sign", "1ms", "2ms", "finality_p99 <= 1s", burst=True
+    ),
 }
 DATA_KEYS = frozenset(
     {"by_code", "by_type", "coverage", "finality_stages_us", "lines", "views", "waits_us", "work"}

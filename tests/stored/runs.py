@@ -23,6 +23,12 @@ EXTERNAL = "explore-twins-1-9984179c"
 GRIDLOCK = "gridlock-1-93ce3cfa"
 RETAIL = "euro-retail-bond-1-8c3ca2ac"
 TRADES = "next-day-trades-1-2cc33ad3"
+OVERSEAS = "overseas-investors-1-9d9449e4"
+LATER_BESU = "besu-restart-forks-1-623d2751"
+PAXOS = "explore-protocol-0-b79b9ab4"
+RAFT = "explore-protocol-1-1662dd75"
+EXTERNALS = (EXTERNAL, PAXOS)
+"""The runs that can be repeated only with ``--exec``."""
 
 
 def copied(name: str, tmp_path: Path) -> str:

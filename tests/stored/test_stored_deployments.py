@@ -26,6 +26,8 @@ DEPLOYMENTS = [
     for commit in releases_with(f"deployment-{sample}.tar.xz")
 ]
 PAYMENT = 'source = "bank-a/cash", target = "bank-b/cash", amount = "1.00 PKR"'
+V3_IS_DOWN = "warning: it doesn't reach v3\n"
+"""Ends the output of ``/health`` that 835668c recorded."""
 
 
 async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) -> None:
@@ -40,7 +42,8 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
         assert service.validator.chain.tip_hash.hex() == tip_hash
         assert set(expected["metrics"]) <= set(metric_types(service))
     if "health" in expected:  # recorded since 8c7a066
-        assert await http_get(network.services["v0"], "/health") == expected["health"]
+        health = await http_get(network.services["v0"], "/health")
+        assert health == expected["health"].removesuffix(V3_IS_DOWN)
         assert set(expected["series"]) <= set(await metric_series(network.services["v0"]))
     result = await network.submit("bank-a", operation_of("TRANSFER", PAYMENT))
     assert (result.code, result.height) == ("OK", height + 1)
@@ -73,6 +76,17 @@ async def lose_the_quorum(network: Network, expected: dict) -> None:
 
 def test_health_of_a_released_deployment_without_a_quorum_is_503(tmp_path: Path) -> None:
     operate(tmp_path, lose_the_quorum, restored("8c7a066", "pbft", tmp_path))
+
+
+async def lose_v3(network: Network, expected: dict) -> None:
+    await network.heights()
+    await network.kill("v3")
+    await trio.sleep(20)
+    assert await http_get(network.services["v0"], "/health") == expected["health"]
+
+
+def test_health_of_a_released_deployment_names_a_validator_that_is_down(tmp_path: Path) -> None:
+    operate(tmp_path, lose_v3, restored("835668c", "snapshot", tmp_path))
 
 
 async def upgrade_and_add_a_holiday(network: Network) -> None:

@@ -15,7 +15,7 @@ import pytest
 
 from tests.cases import slow_if
 from tests.stored.deployment import INVOICE, SAMPLES
-from tests.stored.releases import releases_with
+from tests.stored.releases import RULES_VERSIONS, releases_with
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.conftest import submit
 from tests.unit.processes.network import Network
@@ -88,7 +88,7 @@ def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
 
     restored(commit, sample, tmp_path)
     operate(tmp_path, work)
-    assert collected(chainsim)["rules_version"] == 2
+    assert collected(chainsim)["rules_version"] == RULES_VERSIONS[commit]
 
 
 @pytest.mark.parametrize(
@@ -118,6 +118,25 @@ def test_repeating_a_stored_reference_returns_the_first_result_and_pays_nothing(
     expected = restored(commit, sample, tmp_path)
     if not has_intents:
         (tmp_path / "net/bank-a/submissions.jsonl").unlink()
+    operate(tmp_path, work)
+
+
+def test_a_stored_taxed_coupon_exchange_of_currencies_and_sale_of_gold_keep_their_balances(
+    call, tmp_path: Path
+) -> None:
+    """The amounts follow from ``deployment.toml``. The token has six decimals."""
+
+    async def work(_: Network) -> None:
+        assert await free(call, "mof/tax") == 60_000_00 + 90_000_00
+        assert await free(call, "exchange-b/overseas") == 600_000_00 - 90_000_00
+        assert await free(call, "exchange-a/overseas") == 600_000_00 - 60_000_00 + 7_855_000_00
+        assert await free(call, "bank-a/cash", "USDC") == 50_000_000_000
+        assert await free(call, "client-3/main", "GOLD") == 2_500
+        rest = 'source = "exchange-a/overseas", target = "bank-a/cash", amount = "0.000001 USDC"'
+        assert (await call("exchange-a", "TRANSFER", "--body", rest))["code"] == "OK"
+        assert await free(call, "exchange-a/overseas", "USDC") == 0
+
+    restored("835668c", "pbft", tmp_path)
     operate(tmp_path, work)
 
 
@@ -152,7 +171,7 @@ def test_a_stored_block_archive_alone_exports_the_complete_chain(
         "blocks"
     ]
     cash = [it for it in rows(tmp_path / "tables/balances.csv") if it["account"] == "bank-a/cash"]
-    assert sum(int(it["amount"]) for it in cash) == expected["cash"]
+    assert sum(int(it["amount"]) for it in cash if it["asset"] == "PKR") == expected["cash"]
     receipts = rows(tmp_path / "tables/receipts.csv")
     types = {it["type"] for it in receipts if it["code"] == "OK"}
     assert types >= {"OFFER_SETTLE", "PAYMENT_SETTLE", "HOLIDAYS_ADD", "COUPON_PAY"}

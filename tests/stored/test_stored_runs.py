@@ -3,7 +3,9 @@
 ``6f8ddc4/`` has a quiet run, and two that come out differently today: a fork with evidence and a
 coupon day in a partition. ``f4a4dff/`` has a QBFT run and a run of real processes. ``8c7a066/`` has
 queues, a retail offer, a replayed log with ``inputs/``, a fork under Besu's rules and a run of an
-external protocol. Stored samples never change; each release adds a folder.
+external protocol. ``835668c/`` has tax, gold and an exchange of currencies, a Raft run, a fork
+under Besu's rules, and the timeline of an external protocol's fork. Stored samples never change;
+each release adds a folder.
 """
 
 from __future__ import annotations
@@ -25,9 +27,13 @@ from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (
     BESU,
     COUPON,
-    EXTERNAL,
+    EXTERNALS,
     FORK,
+    LATER_BESU,
+    OVERSEAS,
+    PAXOS,
     QUIET,
+    RAFT,
     REAL,
     RETAIL,
     RUNS,
@@ -40,9 +46,10 @@ from tests.unit.cli.conftest import Chainsim
 
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
+FORKED = (FORK, BESU, LATER_BESU, *EXTERNALS)
 
 
-@pytest.fixture(params=slow_if(lambda name: name in (RETAIL, TRADES), RUNS))
+@pytest.fixture(params=slow_if(lambda name: name in (RETAIL, TRADES, OVERSEAS), RUNS))
 def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return copied(request.param, tmp_path)
 
@@ -85,8 +92,9 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
         assert f'data-culprit="{line["node"]}" data-kind="{line["kind"]}"' in page
     for figure in ("diagram", "heights", "finality", "throughput", "traffic"):
         assert f'id="figure-{figure}"' in page
-    assert "Receipts by type and code" in page
-    assert "balances at the end" in page
+    if summary.get("has_assets", True):
+        assert "Receipts by type and code" in page
+        assert "balances at the end" in page
 
 
 def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path) -> None:
@@ -122,7 +130,7 @@ def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, 
     if run == REAL:
         assert (done.returncode, "real processes" in done.stderr) == (2, True)
         return
-    if run == EXTERNAL:
+    if run in EXTERNALS:
         assert (done.returncode, "add --exec" in done.stderr) == (2, True)
         return
     if run not in DIVERGING and done.returncode == 0:
@@ -153,23 +161,35 @@ def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_p
         assert chainsim("verify", proof["evidence"]).returncode == 0
 
 
+@pytest.mark.parametrize("name", [BESU, LATER_BESU])
 def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
-    chainsim: Chainsim, tmp_path: Path
+    chainsim: Chainsim, tmp_path: Path, name: str
 ) -> None:
-    done = chainsim("forensics", copied(BESU, tmp_path), "--json")
+    done = chainsim("forensics", copied(name, tmp_path), "--json")
     assert done.returncode == 0, done.stderr
     found = json.loads(done.stdout)
     assert (found["culprits"], [fork["sequence"] for fork in found["forks"]]) == (["v1", "v3"], [3])
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in RUNS if name not in (FORK, BESU, EXTERNAL)])
+@pytest.mark.parametrize("name", [name for name in RUNS if name not in (*FORKED, RAFT)])
 def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     chainsim: Chainsim, tmp_path: Path, name: str
 ) -> None:
+    """Raft declares no forensics."""
     done = chainsim("forensics", copied(name, tmp_path))
     assert done.returncode == 0, done.stderr
     assert done.stdout.startswith("No fork: ")
+
+
+def test_the_saved_timeline_of_a_stored_external_run_shows_its_fork_without_the_program(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
+    done = chainsim("replay", copied(PAXOS, tmp_path), "--timeline", "--all")
+    assert done.returncode == 0, done.stderr
+    assert "✗ agreement at 0.831002 s, n2: decided a no-op at index 1 in term 9" in done.stdout
+    assert '✗·· n2 receive accepted from n1: {kind:"accepted", ballot:9, slot:1}' in done.stdout
+    assert "→ write {chosen:1, token:null}" in done.stdout
 
 
 def test_stored_evidence_files_still_verify(chainsim: Chainsim, tmp_path: Path) -> None:
@@ -190,6 +210,7 @@ def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
         assert Path(f"chain.{form}").exists()
 
 
+@pytest.mark.slow
 def test_compare_accepts_stored_runs_and_finds_each_equal_to_itself(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -211,7 +232,7 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
         done = chainsim(command, f"runs/{run}/scenario.toml")
         assert done.returncode == 0, done.stderr
     code = chainsim("run", f"runs/{run}/scenario.toml", "--trace", "off").returncode
-    assert code == (2 if run == EXTERNAL else summary_of(run)["exit_code"])  # it needs --exec
+    assert code == (2 if run in EXTERNALS else summary_of(run)["exit_code"])  # it needs --exec
 
 
 @pytest.mark.parametrize("command", ["shrink", "when"])
