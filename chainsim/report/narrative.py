@@ -15,7 +15,7 @@ from msgspec.structs import astuple, replace
 
 from chainsim.report.plain_words import BROKEN, DOUBTFUL, FORMAL, MISSED, ROLES, STALLS, listed
 from chainsim.results.obligations import wording
-from chainsim.results.outcome import Outcome, outcome_of
+from chainsim.results.outcome import Outcome, idle_faults, outcome_of
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
 from chainsim.text.quantities import plural, seconds
 from consensus.protocol import known
@@ -183,6 +183,8 @@ def _concerns(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
             yield f"no service for {outage.length}, from {span}" + (during and f", when {during}")
         elif concern == "liveness-not-judged":
             yield "whether the network serves its users in time could not be judged"
+        elif concern == "idle-faults":
+            yield f"{plural(len(idle_faults(summary)), 'planned fault')} had no effect"
         else:
             count = plural(summary.obligations.count(concern), "obligation")
             yield f"{count} {wording.LABELS[concern]}"

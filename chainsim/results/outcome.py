@@ -11,9 +11,18 @@ from chainsim.results.outcome_values import Concern, Failure, Outcome, Tone
 if TYPE_CHECKING:
     from chainsim.checks import CheckResult
     from chainsim.results.run_result import RunResult
-    from chainsim.results.summary import CheckLine, RunSummary
+    from chainsim.results.summary import CheckLine, FaultLine, RunSummary
 
-__all__ = ["LONG_OUTAGE_US", "SAFETY_KINDS", "Concern", "Failure", "Outcome", "Tone", "outcome_of"]
+__all__ = [
+    "LONG_OUTAGE_US",
+    "SAFETY_KINDS",
+    "Concern",
+    "Failure",
+    "Outcome",
+    "Tone",
+    "idle_faults",
+    "outcome_of",
+]
 
 SAFETY_KINDS: Final = ("safety", "money")
 LONG_OUTAGE_US: Final = 10_000_000
@@ -33,6 +42,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     found = {
         "outage": outage is not None and outage.length_us >= LONG_OUTAGE_US,
         "liveness-not-judged": is_unjudged,
+        "idle-faults": bool(idle_faults(run)),
     }
     concerns = tuple(it for it in get_args(Concern) if found.get(it) or run.obligations.count(it))
     judged = any(check.judged for check in checks)
@@ -47,3 +57,12 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         judged=judged,
         undecided=is_unjudged and run.transactions.open > 0,
     )
+
+
+def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
+    """The last period of each fault that had no effect in any period, so that the run didn't test
+    it. There are none in a run that was cut short, because their effects may have been to come."""
+    if run.ended in ("interrupted", "failed"):
+        return []
+    effective = {it.index for it in run.faults if not it.nothing}
+    return list({it.index: it for it in run.faults if it.index not in effective}.values())

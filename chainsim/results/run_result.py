@@ -16,7 +16,14 @@ from chainsim.results.measures import Measures
 from chainsim.results.obligations.values import Batch, Obligations, ValueDate
 from chainsim.results.service.periods import Service
 from chainsim.results.settlement_values import LogDelays
-from chainsim.results.summary import Baseline, Ending, ExpectationLine, Transactions, WatcherLine
+from chainsim.results.summary import (
+    Baseline,
+    Ending,
+    ExpectationLine,
+    FaultLine,
+    Transactions,
+    WatcherLine,
+)
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
 from chainsim.text.moments import Clock, clock_of
@@ -84,6 +91,10 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def market(self) -> dict[str, int]:
         return self.measures.market
+
+    @property
+    def faults(self) -> tuple[FaultLine, ...]:
+        return self.measures.faults
 
     @property
     def service(self) -> Service:

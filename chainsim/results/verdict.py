@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from chainsim.results.obligations import wording
-from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, outcome_of
+from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.saturation import WINDOWS_FULL
@@ -39,6 +39,9 @@ MISSED: Final = {
 """Singular and plural predicates for the obligations of a concern."""
 
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
+
+MAX_REASONS: Final = 2
+"""The closing line gives at most this many reasons why faults did nothing."""
 
 MIN_LAG: Final = 3
 """The closing line names a validator this many blocks behind; fewer may still be under way."""
@@ -111,9 +114,22 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
             yield from (
                 f"liveness is not judged: {it.detail}" for it in run.checks if it.name == "liveness"
             )
+        elif concern == "idle-faults":
+            yield from without_effect(idle_faults(run), MAX_REASONS)
         elif with_obligations:
             count = run.obligations.count(concern)
             yield f"{plural(count, 'obligation')} {MISSED[concern][count != 1]}"
+
+
+def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) -> Iterator[str]:
+    """A phrase for the faults of each kind that did nothing for the same reason. The faults beyond
+    ``max_reasons`` phrases are only counted."""
+    idle = Counter((fault.kind, fault.nothing) for fault in faults if fault.nothing)
+    named = idle.most_common(max_reasons)
+    for (kind, reason), count in named:
+        yield f"{plural(count, f'{kind} fault')} did nothing: {reason}"
+    if others := idle.total() - sum(count for _, count in named):
+        yield f"{plural(others, 'other fault')} did nothing"
 
 
 def losses(summary: RunSummary) -> Iterator[str]:

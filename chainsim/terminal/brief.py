@@ -15,7 +15,7 @@ from chainsim.results.obligations.values import BREACHES, Obligations, Total
 from chainsim.results.service.periods import Service
 from chainsim.results.settlement_values import Auction
 from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
-from chainsim.results.verdict import headline, lag, losses, saturation
+from chainsim.results.verdict import headline, lag, losses, saturation, without_effect
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.obligations import STYLES
@@ -205,6 +205,4 @@ def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
     for line in summary.expectations:
         if not line.asked and line.subject in OF_WORKLOAD:
             yield f"refused: {line.name}: {line.got}"
-    idle = Counter((fault.kind, fault.nothing) for fault in summary.faults if fault.nothing)
-    for (kind, reason), count in idle.items():
-        yield f"{plural(count, f'{kind} fault')} did nothing: {reason}"
+    yield from (it for it in without_effect(summary.faults) if it not in headline(summary))

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
+from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.results.verdict import verdict, without_effect
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
+from chainsim.simulation.faults.idle import ONE_AT_A_TIME
 from scenarios.loader import load_text
 
 BASE = """
@@ -110,7 +114,37 @@ def test_add_validator_counts_as_effective_only_if_the_ledger_accepts_it() -> No
     add = '[[faults]]\nkind = "add-validator"\nnode = "{}"\nat = "{}"\n'
     first, second = faults(OBSERVERS + add.format("w1", "1s") + add.format("w2", "1s"))
     assert first.touched == {"changes of the committee": 1}
-    assert second.nothing == "refused by the ledger: E_STATE"
+    assert second.nothing == f"refused by the ledger: E_STATE ({ONE_AT_A_TIME})"
+
+
+def test_refused_additions_turn_the_closing_line_amber_and_keep_the_exit_code() -> None:
+    add = '[[faults]]\nkind = "add-validator"\nnode = "{}"\nat = "1s"\n'
+    observers = OBSERVERS + '[[observers]]\nid = "w3"\n'
+    summary = summary_of(observers + "".join(map(add.format, ("w1", "w2", "w3"))))
+    assert (summary.exit_code, outcome_of(summary).tone) == (0, "warning")
+    assert summary.outcome is not None
+    assert summary.outcome.concerns == ("idle-faults",)
+    assert verdict(summary).startswith(
+        "2 add-validator faults did nothing: refused by the ledger: E_STATE (only one change of "
+        "the validator set can be in progress); no violation found: "
+    )
+    assert not outcome_of(replace(summary, ended="interrupted")).concerns
+
+
+def test_a_repeated_fault_that_had_an_effect_once_leaves_the_closing_line_green() -> None:
+    slow = 'kind = "slow-fsync"\nnode = "v1"\nfactor = 2\nat = "1s"\nfor = "1s"\nevery = "8s"'
+    summary = summary_of(f"[[faults]]\n{slow}\n")
+    assert [bool(line.nothing) for line in summary.faults] == [False, True]
+    assert outcome_of(summary).tone == "good"
+
+
+def test_idle_faults_beyond_the_limit_of_reasons_are_only_counted() -> None:
+    lines = [FaultLine(kind="pause", nodes=(), from_us=0, nothing=reason) for reason in "abbcd"]
+    assert list(without_effect(lines, 2)) == [
+        "2 pause faults did nothing: b",
+        "1 pause fault did nothing: a",
+        "2 other faults did nothing",
+    ]
 
 
 REVOKE = """
@@ -142,7 +176,7 @@ def test_revoke_licence_counts_as_effective_only_if_the_ledger_accepts_it(notice
     if notice == "1s":
         assert line.touched == {"licences revoked": 1}
     else:
-        assert line.nothing == "refused by the ledger: E_EDGE"
+        assert line.nothing.startswith("refused by the ledger: E_EDGE (")
 
 
 MALLORY = """

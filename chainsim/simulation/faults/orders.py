@@ -41,7 +41,7 @@ class Orders:
                 continue
             window = planned.latest
             if receipt.code != "OK":
-                window.touched.why = f"refused by the ledger: {receipt.code}"
+                window.touched.why = idle.refusal(receipt)
                 continue
             del self._open[key]
             if receipt.type == "LICENCE_SET":

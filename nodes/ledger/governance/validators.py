@@ -36,6 +36,8 @@ __all__ = ["ValidatorUpdate"]
 
 FEWEST: Final = 4
 """A smaller committee tolerates no Byzantine member (PBFT rule 28)."""
+IN_PROGRESS: Final = "a change takes effect after block"
+"""The start of the receipt's detail if an update is refused because another is scheduled."""
 
 
 def configuration(ctx: TxContext) -> Configuration:
@@ -72,7 +74,7 @@ def update(ctx: TxContext, body: ValidatorUpdate) -> None:
     """VALIDATOR_UPDATE: schedule the next committee."""
     current = configuration(ctx)
     if current.scheduled is not None:
-        raise Refused(E_STATE, f"a change takes effect after block {current.scheduled.effective}")
+        raise Refused(E_STATE, f"{IN_PROGRESS} {current.scheduled.effective}")
     members = _changed(ctx, current.members, body)
     if len(members) < FEWEST:
         raise Refused(E_QUORUM, f"{len(members)} validators would remain, {FEWEST} are needed")
