@@ -98,6 +98,18 @@ class RequestPool(Protocol):
         ...
 
 
+class TransferStatus(msgspec.Struct, frozen=True):
+    """The progress of a running state transfer (rule 22)."""
+
+    target: Sequence
+    running_us: int
+    """The time from its start to the replica's last event."""
+    restarts: int
+    """How often it has changed its target."""
+    pieces: int
+    """The valid pieces that have arrived, for all targets."""
+
+
 class StateStore(Protocol):
     """States of the state machine at checkpoints, in pieces (rule 22); kept by the validator.
 
@@ -216,6 +228,11 @@ class FullProtocol(ConsensusProtocol, Protocol):
         ...
 
     @property
+    def transfer(self) -> TransferStatus | None:
+        """The progress of the running state transfer, if any."""
+        ...
+
+    @property
     def request_timeout_us(self) -> int:
         """The current time a request may wait before a view change starts (rule 18)."""
         ...
@@ -251,6 +268,7 @@ _DEFAULTS: Final[dict[str, Any]] = {
     "states_since": lambda _epoch: (),
     "changing": False,
     "fetching": False,
+    "transfer": None,
     "request_timeout_us": 0,
     "halted": "",
     "held": dict,

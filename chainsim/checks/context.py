@@ -13,7 +13,7 @@ from consensus.crypto import Verifier
 from consensus.declaration import Declaration
 from consensus.lazy import lazy
 from consensus.messages import Batch
-from consensus.protocol import DEFAULT, Parameters, declaration_of
+from consensus.protocol import DEFAULT, Parameters, TransferStatus, declaration_of
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
@@ -128,6 +128,8 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     leader: NodeId = ""
     idle: bool = False
     """Whether the protocol says that nothing blocks the validator."""
+    transfer: TransferStatus | None = None
+    """The progress of its state transfer, if one is running."""
 
 
 class LedgerStatus(msgspec.Struct, frozen=True, kw_only=True):

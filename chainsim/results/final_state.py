@@ -77,6 +77,7 @@ def node_status(validator: Validator, held: Mapping[str, int]) -> NodeStatus:
         turn=validator.turn,
         leader=validator.leader,
         idle=isinstance(wait, Idle),
+        transfer=validator.full.transfer,
     )
 
 

@@ -29,7 +29,7 @@ from consensus.messages import (
     StateProof,
     Status,
 )
-from consensus.protocol import Parameters
+from consensus.protocol import Parameters, TransferStatus
 from consensus.types import Committee, Sequence, View
 
 
@@ -160,6 +160,10 @@ class Replica(ABC):
     @property
     def fetching(self) -> bool:
         return self.core.transferring
+
+    @property
+    def transfer(self) -> TransferStatus | None:
+        return self.core.transfer.status()
 
     @property
     def request_timeout_us(self) -> int:

@@ -23,6 +23,7 @@ from consensus.effects import Install, TimerKey
 from consensus.events import Installed
 from consensus.messages import CertifiedState, Checkpoint, FetchState, Message, State
 from consensus.parameters import DEFAULT_LIMITS
+from consensus.protocol import TransferStatus
 from consensus.types import Digest, NodeId, Sequence
 
 TRANSFER: Final[TimerKey] = ("transfer",)
@@ -69,7 +70,15 @@ class StateTransfer:
         self._fresh = False
         """Whether a valid piece arrived since the timer was armed."""
         self._turn = 0
+        self._started_us = self._restarts = self._pieces = 0
         self._answers: Final = Answers(core.parameters.status_interval_us // 2)
+
+    def status(self) -> TransferStatus | None:
+        """The progress of the running transfer, if any."""
+        if self.target is None:
+            return None
+        running_us = self.core.now_us - self._started_us
+        return TransferStatus(self.target.sequence, running_us, self._restarts, self._pieces)
 
     # -- choosing a target -------------------------------------------------------------
 
@@ -105,7 +114,9 @@ class StateTransfer:
     def _aim(self, target: Target) -> None:
         """Start fetching, or change to another target; pieces that both have in common are kept."""
         core = self.core
+        self._restarts += 1
         if self.target is None:
+            self._started_us, self._restarts, self._pieces = core.now_us, 0, 0
             why = f"executed {core.executed}"
             core.milestone("state-transfer-started", core.view, target.sequence, target.digest, why)
             core.set_timer(TRANSFER, core.parameters.status_interval_us)
@@ -215,6 +226,7 @@ class StateTransfer:
             self._asked.pop(message.path, None)
             self._silent.pop(message.sender, None)
             self._fresh = True
+            self._pieces += 1
         elif self._authentic(message):
             if message.piece:
                 self._refuse(message)

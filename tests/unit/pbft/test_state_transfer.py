@@ -272,6 +272,11 @@ def test_rule_22_transfer_switches_to_a_newer_state_if_peers_pruned_the_target(
     target = host.replica.core.transfer.target
     assert target is not None
     assert target.sequence == 80
+    bench.run_for(SECOND)
+    status = host.validator.full.transfer
+    assert status is not None
+    assert (status.target, status.restarts, status.pieces) == (80, 0, 0)
+    assert SECOND <= status.running_us <= 3 * SECOND
     bench.without("r3")
     bench.blocks(81, 100)
     bench.heal()
