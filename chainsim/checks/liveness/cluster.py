@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Final
 
@@ -31,6 +32,8 @@ class ValidatorState:
 
     def __init__(self, context: CheckContext) -> None:
         self.height = self.height_us = 0
+        self.reached: list[tuple[Sequence, int]] = []
+        """Each height that the current process has reached, with its time."""
         self.installed_us = -1
         """When it last installed a state. It had dropped the messages beyond its window."""
         self.epoch = self.view = self.view_us = 0
@@ -112,6 +115,7 @@ class ClusterState:
         """Drop what is known about heights up to ``last``."""
         self.block_us = _above(self.block_us, last)
         for state in self.validators.values():
+            del state.reached[: bisect_left(state.reached, (last + 1,))]
             state.accepted = _above(state.accepted, last)
             state.committed = _above(state.committed, last)
 
@@ -164,12 +168,18 @@ class ClusterState:
         return None
 
     def laggards(self) -> Iterator[tuple[NodeId, Sequence, int]]:
-        """Yield (honest validator, its height, since when its next block has been available)."""
+        """Yield (honest validator, its height, since when it has lacked its next block)."""
         for node in sorted(self.context.honest):
             state = self.validators[node]
             if state.height < self.top:
                 available_us = self.block_us.get(state.height + 1, 0)
                 yield node, state.height, max(available_us, state.height_us)
+
+    def available_us(self, height: Sequence, sources: Iterable[NodeId]) -> int | None:
+        """Since when an honest one of ``sources`` has had a block; None if none has it."""
+        steps = (self.validators[node].reached for node in sources if node in self.context.honest)
+        firsts = (it[bisect_left(it, (height,))] for it in steps if it and it[-1][0] >= height)
+        return min((at_us for _, at_us in firsts), default=None)
 
     def lost_clients(self) -> list[NodeId]:
         """The clients with open requests that no protocol could serve now."""
@@ -276,6 +286,7 @@ class ClusterState:
                 self._on_block(record)
             self.executed_us = self.active_us = now_us
         state.height, state.height_us = record.sequence, now_us
+        state.reached.append((record.sequence, now_us))
         if isinstance(record, Installed):
             state.installed_us = now_us
         state.accepted.pop(record.sequence, None)
@@ -343,7 +354,7 @@ class ClusterState:
         if record.state == "up" and record.node in self.validators:
             # Blocks that were not durable are lost; the replay from its disk shows what is left.
             state = self.validators[record.node]
-            state.height, state.height_us = 0, record.at_us
+            state.height, state.height_us, state.reached = 0, record.at_us, []
         if record.node in self.validators:
             state = self.validators[record.node]
             state.timeouts.restarted()

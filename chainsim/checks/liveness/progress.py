@@ -139,14 +139,15 @@ class Liveness(ClusterCheck):
     def _deadline_before(
         self, now_us: int, node: NodeId, number: int, since_us: int
     ) -> Deadline | None:
-        """The deadline of a waiting node, if it has one before ``now_us``."""
-        del number
-        cluster = self.cluster
+        """The deadline of a waiting node, if it has one before ``now_us``. A validator can fetch
+        its next block only from a quorum that has it."""
+        cluster, is_client = self.cluster, node in self.context.clients
         for quorum in cluster.connectivity.quorums():
             connected_us = cluster.connectivity.connected_since(node, quorum)
-            if connected_us is None:
+            available_us = 0 if is_client else cluster.available_us(number + 1, quorum.members)
+            if connected_us is None or available_us is None:
                 continue
-            start_us = max(since_us, connected_us)
+            start_us = max(since_us, connected_us, available_us)
             due_us = start_us + cluster.bounds.shortest_us
             if due_us < now_us:
                 due_us = start_us + cluster.progress_bound_us(quorum, start_us, node)
@@ -277,7 +278,12 @@ class Liveness(ClusterCheck):
     def _report_stuck_validators(self, end: RunEnd) -> None:
         cluster, connectivity = self.cluster, self.cluster.connectivity
         for node, height, _ in cluster.laggards():
-            if (node, height) not in self._overdue and connectivity.is_reachable(node):
+            has_source = cluster.available_us(height + 1, connectivity.largest_group()) is not None
+            if (
+                (node, height) not in self._overdue
+                and connectivity.is_reachable(node)
+                and has_source
+            ):
                 what = f"lags behind height {cluster.top} at the end, under a permanent fault"
                 self.fail(end.at_us, node, height, what, Failure.LAGGARD)
         # Rule 19: if f+1 validators leave a view, all follow, and the view change completes.

@@ -618,3 +618,18 @@ def test_only_work_queued_early_in_a_wait_extends_the_bound_of_an_opaque_protoco
     story = with_records(told(None), *queues)
     opaque = replace(story.context().protocol, opaque=True)
     assert verdict(story, 400 * SECOND, protocol=opaque).ok != is_overdue
+
+
+def test_a_laggard_has_a_deadline_only_from_when_a_reachable_validator_has_its_next_block() -> None:
+    """v0 alone decides a block, and is then cut off together with the client."""
+    story = Story()
+    block = story.block(SECOND, [ACT])
+    story.decide(SECOND, block, NAMES[:1])
+    story.add(impaired(2, *cut_off("v0")))
+    behind = dict.fromkeys(NAMES[1:], status(0))
+    assert verdict(story, 200 * SECOND, **behind).ok
+    story.add(executed(100 * SECOND, "v1", block))
+    late = verdict(story, 200 * SECOND, **behind).findings
+    assert [(it.node, it.at_us // SECOND) for it in late] == [
+        (node, 100 + BOUND_S) for node in ("v2", "v3")
+    ]
