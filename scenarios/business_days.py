@@ -26,13 +26,34 @@ _LAST_DAY: Final = datetime.date(9998, 12, 31)
 """Later dates are out of range, so that a search for the next business day can't overflow."""
 
 
-class Timetable:
-    """The business days of a run, from ``first`` and without weekends and ``closed`` days.
+class DayGrid:
+    """Divides virtual time into numbered business days.
 
     ``openings_us`` are the times at which the first days open, in ascending order. After the last
     of them, or from time 0 if there are none, days of ``day_us`` follow each other, whether or not
     the scenario opens them on the ledger.
     """
+
+    def __init__(self, day_us: int, openings_us: Sequence[int] = ()) -> None:
+        self.day_us: Final = day_us
+        """The virtual time of one business day."""
+        self.openings_us: Final = tuple(openings_us) or (0,)
+
+    def number_at(self, at_us: int) -> int:
+        """The number, from 0, of the business day that contains a virtual time."""
+        listed = max(1, bisect_right(self.openings_us, at_us)) - 1
+        return listed + max(0, at_us - self.openings_us[-1]) // self.day_us
+
+    def span_us(self, number: int) -> tuple[int, int]:
+        """The start and the length of the business day with this number."""
+        openings = self.openings_us
+        if number + 1 < len(openings):
+            return openings[number], max(1, openings[number + 1] - openings[number])
+        return openings[-1] + (number + 1 - len(openings)) * self.day_us, self.day_us
+
+
+class Timetable(DayGrid):
+    """The dates of a run's business days, from ``first``, without weekends and ``closed`` days."""
 
     def __init__(
         self,
@@ -41,15 +62,13 @@ class Timetable:
         day_us: int,
         openings_us: Sequence[int] = (),
     ) -> None:
+        super().__init__(day_us, openings_us)
         self.first: Final = first
         self.closed: Final = frozenset(closed)
-        self.day_us: Final = day_us
-        """The virtual time of one business day."""
         self.is_real: Final = day_us == CLOCK_DAY_US
         """Whether a business day takes 24 hours of virtual time."""
         self.has_days: Final = bool(openings_us)
         """Whether the scenario opens a day; otherwise the ledger never has a business date."""
-        self._openings_us: Final = tuple(openings_us) or (0,)
         self._holidays: Final = sorted(
             day.toordinal() for day in self.closed if day.weekday() < SATURDAY
         )
@@ -58,7 +77,7 @@ class Timetable:
 
     def date_at(self, at_us: int) -> datetime.date:
         """The business date at a virtual time; ``first`` before the first opening."""
-        number = self._number_at(at_us)
+        number = self.number_at(at_us)
         if number not in self._dates:
             ordinals = range(self.first.toordinal() + 1, _LAST_DAY.toordinal())
             passed = bisect_right(ordinals, self._skipped + number, key=self._business_days_before)
@@ -71,7 +90,7 @@ class Timetable:
         A microsecond of a compressed day spans many on the clock. A whole second is preferred among
         them, so that ``moment_at(time_of(moment))`` gives 10:15:00 again, and not 10:14:59.997.
         """
-        start_us, length_us = self._span_us(self._number_at(at_us))
+        start_us, length_us = self.span_us(self.number_at(at_us))
         passed_us = max(0, at_us - start_us)
         low, high = (-(-us * CLOCK_DAY_US // length_us) for us in (passed_us, passed_us + 1))
         second = -(-low // PPM) * PPM
@@ -99,21 +118,9 @@ class Timetable:
         """The virtual time ``clock_us`` after midnight on ``day``, which is not before ``first``.
         A closed day stands for the next business day."""
         number = self._business_days_before(day.toordinal()) - self._skipped
-        start_us, length_us = self._span_us(number)
+        start_us, length_us = self.span_us(number)
         return start_us + clock_us * length_us // CLOCK_DAY_US
 
     def _business_days_before(self, ordinal: int) -> int:
         weeks, rest = divmod(ordinal - 1, 7)  # ordinal 1 is a Monday
         return weeks * SATURDAY + min(rest, SATURDAY) - bisect_left(self._holidays, ordinal)
-
-    def _number_at(self, at_us: int) -> int:
-        """The number, from 0, of the business day that contains a virtual time."""
-        listed = max(1, bisect_right(self._openings_us, at_us)) - 1
-        return listed + max(0, at_us - self._openings_us[-1]) // self.day_us
-
-    def _span_us(self, number: int) -> tuple[int, int]:
-        """The start and the length of the business day with this number."""
-        openings = self._openings_us
-        if number + 1 < len(openings):
-            return openings[number], max(1, openings[number + 1] - openings[number])
-        return openings[-1] + (number + 1 - len(openings)) * self.day_us, self.day_us

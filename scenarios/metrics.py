@@ -222,7 +222,7 @@ METRICS: Final[dict[str, Metric]] = {
     "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),
     "uptime_ppm": Metric(
         "share",
-        "share of the service timeline that is not `time_down`",
+        "share of the service timeline, or of its opening hours, that is not `time_down`",
         label="uptime",
         row="service",
         short="up",
@@ -278,12 +278,19 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "final_by_value_date_ppm": Metric(
         "share",
-        "share of payments and obligations that settled by the end of the business day on which "
-        "they were due; a refused payment is not settled",
+        "share of payments and obligations that settled by the end, or the close, of the business "
+        "day on which they were due; a refused payment is not settled",
         label="final by value date",
         row="market",
         short="final by value date",
         field="settlement.market.final_by_value_date_ppm",
+    ),
+    "payments_missed_close": Metric(
+        "count",
+        "with `calendar.hours`: payments that settled after the first close that followed their "
+        "request, or that still wait after it; coupons and trades count as obligations instead",
+        label="payments that missed the close",
+        plain="payments missed the close",
     ),
     "late_coupon_days": Metric(
         "count",

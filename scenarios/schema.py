@@ -32,6 +32,7 @@ from scenarios.table import Name, Positive, Role, Table
 from scenarios.units import (
     Bandwidth,
     Duration,
+    Hours,
     Probability,
     Time,
     takes_file,
@@ -49,6 +50,9 @@ class Calendar(Table, frozen=True, kw_only=True):
     lacks that year, the first business day that it has after the last exchange rate of genesis."""
     day: Duration = 20_000_000
     """Virtual time of one business day. Market measures are scaled by it."""
+    hours: Hours | None = None
+    """The market's opening hours on each business day. Uptime and rates count only them, and the
+    close is the cut-off for payments and obligations. Left out: the whole day."""
 
 
 @with_settings(Limits)

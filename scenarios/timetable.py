@@ -3,8 +3,13 @@
 from __future__ import annotations
 
 from scenarios.business_days import CLOCK_DAY_US, Timetable
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
 from scenarios.plan.openings import planned_days
+from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
+from scenarios.workload.days import Days
+from scenarios.workload.market import Market
 
 __all__ = ["CLOCK_DAY_US", "Timetable", "timetable_of"]
 
@@ -14,5 +19,11 @@ def timetable_of(scenario: Scenario, *, drawn: bool = True) -> Timetable:
 
     Without ``drawn``, it omits the holidays that a ``market`` workload draws from the seed.
     """
-    first, closed, openings_us = planned_days(scenario, drawn=drawn)
+    first, closed, openings_us = planned_days(scenario)
+    workloads = scenario.workload
+    market = next((it for it in workloads if isinstance(it, Market)), None)
+    if drawn and market is not None and not any(isinstance(it, Days) for it in workloads):
+        keys = Keys(scenario.seed, "fast")
+        context = context_of(scenario, make_genesis(scenario, keys), keys, workloads.index(market))
+        closed = market.plan(context).closed
     return Timetable(first, closed, scenario.calendar.day, openings_us)

@@ -11,6 +11,7 @@ Duration        "60us" "100ms" "2m" "1h" "90d" "1y"  microseconds, 0 or more
                 or a sum: "82h15m"
 SignedDuration  the same, or with a leading minus    microseconds
 Time            a duration, or 2027-03-29T10:15:00   microseconds since the start
+Hours           "09:00-15:00"                        the same text in canonical form
 Rate            "50/s" "10/m" "0.5/h"                events per hour
 Bandwidth       "100Mbit" "1Gbit" "64kbit/s"         bits per second
 Probability     0.05 "5%"                            parts per million, 0 to 10**6
@@ -71,6 +72,7 @@ _DATE: Final = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
 _CLOCK: Final = r"[0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,6})?)?"
 _TIME: Final = re.compile(f"(?:{_DURATION.pattern}|{_DATE}[T ]{_CLOCK})")
 _DATED: Final = re.compile(f"{_DATE}|[0-9]{{1,2}}:[0-9]{{2}}")
+_HOURS: Final = re.compile(r"([0-9]{1,2}):([0-5][0-9]) *- *([0-9]{1,2}):([0-5][0-9])")
 _RATE: Final = re.compile(_NUMBER + r"\s*/\s*(s|m|min|h)")
 _BANDWIDTH: Final = re.compile(_NUMBER + r"\s*(bit|kbit|Mbit|Gbit)(?:/s)?")
 _PERCENT: Final = re.compile(_NUMBER + r"\s*(%)")
@@ -182,6 +184,25 @@ def show_duration(value_us: int) -> str:
         if value_us and value_us % size == 0 and (unit in ("s", "ms") or value_us >= 10 * size):
             return f"{value_us // size}{unit}"
     return f"{value_us}us" if value_us else "0s"
+
+
+_HOURS_WANTED: Final = 'the clock times of the opening and the close, like "09:00-15:00"'
+
+
+def parse_hours(value: Any) -> tuple[int, int]:
+    """Parse opening hours into two times after midnight, in microseconds. Raises ``UnitError``."""
+    found = _HOURS.fullmatch(value.strip()) if isinstance(value, str) else None
+    if found is None:
+        raise UnitError(f"wanted {_HOURS_WANTED}")
+    opens, closes = (60 * int(found[group]) + int(found[group + 1]) for group in (1, 3))
+    if not opens < closes <= 24 * 60:
+        raise UnitError("wanted a close that is later than the opening, and at most 24:00")
+    return opens * _DURATION_US["m"], closes * _DURATION_US["m"]
+
+
+def _canonical_hours(value: Any) -> str:
+    minutes = (us // _DURATION_US["m"] for us in parse_hours(value))
+    return "-".join(f"{it // 60:02d}:{it % 60:02d}" for it in minutes)
 
 
 _LONGEST_LATENCY_MS: Final = 60_000
@@ -377,6 +398,7 @@ UNITS: Final[dict[str, Unit]] = {
         parse_signed_duration,
         lambda us: "-" + show_duration(-us) if us < 0 else show_duration(us),
     ),
+    "hours": Unit(_HOURS_WANTED, _canonical_hours, str),
     "rate": Unit(_RATE_WANTED, parse_rate, show_rate),
     "bandwidth": Unit(_BANDWIDTH_WANTED, parse_bandwidth, show_bandwidth),
     "probability": Unit(_PROBABILITY_WANTED, parse_probability, show_ppm),
@@ -404,6 +426,7 @@ def takes_file(use: str) -> msgspec.Meta:
 Duration = Annotated[int, _text("duration", _DURATION, "2s")]
 SignedDuration = Annotated[int, _text("signed-duration", _DURATION, "-2s")]
 Time = Annotated[int, _text("time", _TIME, "2s")]
+Hours = Annotated[str, _text("hours", _HOURS, "09:00-15:00")]
 Rate = Annotated[int, _text("rate", _RATE, "50/s")]
 Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]
 Probability = Annotated[

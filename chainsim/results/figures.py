@@ -16,7 +16,7 @@ from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.measured import Measured
 from chainsim.results.obligations.totals import late_coupon_days
 from chainsim.results.request_log import RequestRow
-from chainsim.results.service.periods import OUTAGE_STATES, Service
+from chainsim.results.service.periods import OUTAGE_STATES, Service, State
 from chainsim.results.spans import NEVER_US
 from chainsim.results.tables import Tables
 from scenarios.units import PPM
@@ -106,15 +106,18 @@ def _mean_finality(tables: Tables) -> Value:
 
 def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     """The hourly rate at which requests took a step. It runs from the first due time to the latest
-    of the last due time, the last such step and, if a request has yet to take it, the end."""
-    requests, rows = tables.requests, tables.requests.rows
+    of the last due time, the last such step and, if a request has yet to take it, the end.
+    With opening hours, only the requests, the steps and the time within them count."""
+    requests, rows, hours = tables.requests, tables.requests.rows, tables.service.hours
+    if hours:
+        rows = [row for row in rows if row.due_us in hours]
     if len(rows) < 2:
         return None
     times_us = [at_us for at_us in map(step, rows) if at_us is not None]
-    is_behind = any(step(row) is None for row in requests.open)
+    is_behind = any(row.open and step(row) is None for row in rows)
     last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
-    span_us = last_us - rows[0].due_us
-    steps = max(0, len(times_us) - 1)
+    span_us = tables.service.counted_us(rows[0].due_us, last_us)
+    steps = max(0, (sum(at_us in hours for at_us in times_us) if hours else len(times_us)) - 1)
     return (steps * HOUR_US + span_us // 2) // span_us if span_us > 0 else None
 
 
@@ -139,12 +142,20 @@ def _of_service(formula: Callable[[Service], Value]) -> Formula:
     return lambda t: formula(t.service) if t.service.periods and not t.service.unknown_us else None
 
 
+def _share(*states: State) -> Formula:
+    """The share of the counted time in these states; unknown before the market first opens."""
+    return _of_service(lambda it: it.share_ppm(*states) if it.totals_us() else None)
+
+
 def _time_down(service: Service) -> Value:
     down_us = service.time_us(*OUTAGE_STATES)
     if service.periods[-1].state not in OUTAGE_STATES:
         return down_us
     last = service.outages()[-1]
-    return AtLeast(down_us, down_us + last.until_us - service.length_us if last.is_over else None)
+    if not last.is_over:
+        return AtLeast(down_us)
+    rest_us = service.counted_us(service.length_us, last.until_us)
+    return AtLeast(down_us, down_us + rest_us) if rest_us else down_us
 
 
 def _longest_outage(service: Service) -> Value:
@@ -205,14 +216,15 @@ FORMULAS: Final[dict[str, Formula]] = {
     "submit_to_final_p50": partial(_wait, 50),
     "submit_to_final_p99": partial(_wait, 99),
     "longest_wait": _longest_wait,
-    "uptime_ppm": _of_service(lambda it: it.share_ppm("serving", "saturated")),
+    "uptime_ppm": _share("serving", "saturated"),
     "time_down": _of_service(_time_down),
     "time_slow": _of_service(lambda it: it.time_us("saturated")),
     "time_no_quorum": _of_service(lambda it: it.time_us("no-quorum")),
-    "availability_ppm": _of_service(lambda it: it.availability_ppm),
+    "availability_ppm": _share("serving"),
     "longest_recovery": _of_service(_longest_outage),
     "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,
     "final_by_value_date_ppm": _by_value_date,
+    "payments_missed_close": lambda t: it.count if (it := t.value_date.missed_close) else None,
     "late_coupon_days": lambda t: late_coupon_days(t.obligations, t.value_date.day_us),
     "obligations_unpaid": partial(_obligations, "unpaid"),
     "obligations_failed": partial(_obligations, "failed"),

@@ -33,10 +33,12 @@ from chainsim.results.tables import Tables
 from chainsim.simulation.followers import Ticket
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
+from chainsim.text.amounts import tokens_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from scenarios.genesis import decimals_of
+from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
@@ -73,11 +75,13 @@ class Measurement:
         self._client_of: Final = client_of
         self._downtime: Final = downtime
         self._window: Final = audit.books.genesis.policies.request_window
+        self._tokens: Final = tokens_of(audit.books.genesis)
         self.history: Final = History(context.committee, context.protocol, context.honest)
         self.log: Final = RequestLog(self.history)
-        self.service: Final = ServiceTracker(suite.cluster, self.log, world.faults.fault)
+        hours = None if plan is None else hours_of(scenario)
+        self.service: Final = ServiceTracker(suite.cluster, self.log, world.faults.fault, hours)
         days = None if plan is None else planned_openings(item for item, _ in plan)
-        self.obligations: Final = Register(suite, scenario.calendar.day, days)
+        self.obligations: Final = Register(suite, scenario.calendar.day, days, hours)
         self._watchers: Final = Watchers(context.watchers)
         self._chain: Final = AgreedChain()
         self._sealed: Tables | None = None
@@ -120,14 +124,17 @@ class Measurement:
 
     def _tables(self, ended: Ending, at_us: int) -> Tables:
         """A simulation that ends early has no fault left to change it. So its service timeline
-        covers the workloads' whole period, a lost quorum stays lost, and what waits now will wait
-        all day."""
+        covers the workloads' whole period and the last day's opening hours, a lost quorum stays
+        lost, and what waits now will wait all day."""
         scenario = self._scenario
         if ended == "interrupted" or self._world.KIND != "simulated":
             service = self.service.read(at_us)
         else:
             stops = (getattr(workload, "stop", None) or 0 for workload in scenario.workload)
-            service = self.service.read(at_us, scenario.duration, max(stops, default=0))
+            traffic_us = max(stops, default=0)
+            if (hours := self.service.hours) and self._is_idle(ended):
+                traffic_us = max(traffic_us, hours.of_day_at(max(at_us, traffic_us - 1))[1])
+            service = self.service.read(at_us, scenario.duration, traffic_us)
         requests = self.requests(at_us, service)
         idle_until_us = scenario.duration if self._is_idle(ended) else None
         self.obligations.requested(requests.planned)
@@ -142,7 +149,8 @@ class Measurement:
         clock, at_us = self.obligations.clock(), tables.requests.end_us
         paid = payments(tables.requests, self.obligations.queued, by_execution=self._plan is None)
         until_us = clock.end_of_day_at(at_us) if self._is_idle(ended) else at_us
-        return replace(tables, value_date=value_date(paid, tables.obligations, clock, until_us))
+        found = value_date(paid, tables.obligations, clock, until_us, self._tokens)
+        return replace(tables, value_date=found)
 
     def judge(
         self,

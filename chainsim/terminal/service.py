@@ -20,7 +20,8 @@ def service_table(service: Service, clock: Clock, dot: str) -> Table:
     """A table of the network's time in each availability state, and its longest disruptions."""
     table, gap = grid("", "", header=False), f" {dot} "
     totals = (f"{LABELS[state]} {seconds(us)}" for state, us in service.totals_us().items())
-    table.add_row(f"of {seconds(service.length_us)}", gap.join(totals))
+    whole = seconds(service.counted_us(0, service.length_us))
+    table.add_row(f"of {whole} open" if service.hours else f"of {whole}", gap.join(totals))
     shown, more = service.longest_impaired(PERIODS_SHOWN)
     for period in shown:
         words = Text(f"{seconds(period.length_us)} ", "bold").append(str(period), "not bold")

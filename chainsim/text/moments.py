@@ -9,9 +9,8 @@ import msgspec
 
 from chainsim.text.quantities import seconds
 from consensus.lazy import lazy
-from scenarios.plan.openings import planned_days
 from scenarios.schema import Scenario
-from scenarios.timetable import CLOCK_DAY_US, Timetable
+from scenarios.timetable import CLOCK_DAY_US, Timetable, timetable_of
 
 SECOND_US: Final = 1_000_000
 
@@ -82,11 +81,11 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 def clock_of(scenario: Scenario) -> Clock:
     """The clock of a scenario; it has no dates if days are compressed and none is opened."""
-    day_us = scenario.calendar.day
-    first, closed, openings_us = planned_days(scenario, drawn=True)
-    if day_us != CLOCK_DAY_US and not openings_us:
+    days = timetable_of(scenario)
+    if not (days.is_real or days.has_days):
         return Clock()
     # A run may go on past its duration to settle.
-    last = Timetable(first, closed, day_us, openings_us).date_at(2 * scenario.duration + day_us)
-    within = tuple(sorted(day for day in closed if first <= day <= last))
-    return Clock(first=first, day_us=day_us, closed=within, openings_us=tuple(openings_us))
+    last = days.date_at(2 * scenario.duration + days.day_us)
+    within = tuple(sorted(day for day in days.closed if days.first <= day <= last))
+    openings_us = days.openings_us if days.has_days else ()
+    return Clock(first=days.first, day_us=days.day_us, closed=within, openings_us=openings_us)

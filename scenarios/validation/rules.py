@@ -22,6 +22,7 @@ from scenarios.faults.membership import ProactiveRecovery
 from scenarios.genesis import client_cities, investor_cities
 from scenarios.genesis_spec import PartySpec
 from scenarios.keys import Keys
+from scenarios.opening_hours import OpeningHours
 from scenarios.plan.attackers import busy_problems, client_parties, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
@@ -245,6 +246,10 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
         yield ScenarioError("duration", "wanted a time above zero")
     if scenario.calendar.day == 0:
         yield ScenarioError("calendar.day", "wanted a time above zero")
+    elif text := scenario.calendar.hours:
+        opens_us, closes_us = OpeningHours(text, scenario.calendar.day).of_day(0)
+        if opens_us == closes_us:
+            yield ScenarioError("calendar.day", "too short to contain calendar.hours")
     for path, fault in entries("faults", scenario.faults, Fault):
         for name in ("at", "until"):
             value = getattr(fault, name)

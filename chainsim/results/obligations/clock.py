@@ -14,6 +14,7 @@ from typing import Final
 
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.transactions import DayOpen, decode
+from scenarios.opening_hours import OpeningHours
 from scenarios.workload import Submission
 
 
@@ -46,10 +47,18 @@ def starts_of(
 class BusinessClock:
     """Converts between business dates and times of the run."""
 
-    def __init__(self, starts: Mapping[date, int], day_us: int, *, timed: bool = True) -> None:
+    def __init__(
+        self,
+        starts: Mapping[date, int],
+        day_us: int,
+        *,
+        timed: bool = True,
+        hours: OpeningHours | None = None,
+    ) -> None:
         """``starts`` gives each day's opening time; if ``timed``, the last lasts ``day_us``."""
         self.day_us: Final = day_us
         self.timed: Final = timed
+        self.hours: Final = hours
         self._days: Final = sorted(starts)
         self._starts: Final = sorted(starts.values())
 
@@ -72,13 +81,24 @@ class BusinessClock:
         """Whether a time belongs to a day that is opened, so that there is a value date to miss."""
         return bool(self._starts) and at_us < self._starts[-1] + self.day_us
 
+    def has_cut_off(self, at_us: int) -> bool:
+        """Whether a payment that is requested at a time can be late."""
+        return self.hours is not None or self.has_day_at(at_us)
+
+    def cut_off(self, at_us: int) -> int:
+        """When a payment that is requested at a time is due: at the next close or, without opening
+        hours, at the end of the day."""
+        return self.hours.close_after(at_us) if self.hours else self.end_of_day_at(at_us)
+
     def end_of(self, day: date) -> int | None:
-        """When ``day``, or else the next business day, ends; None if the run doesn't tell."""
+        """When ``day``, or else the next business day, ends or closes; None if that is unknown."""
         place = bisect_left(self._days, day)
         if place == len(self._days):
             return None
         if day < self._days[0]:
             return self._starts[0]
+        if self.hours:
+            return self.hours.close_after(self._starts[place])
         if place + 1 < len(self._days):
             return self._starts[place + 1]
         return self._starts[place] + self.day_us if self.timed else None

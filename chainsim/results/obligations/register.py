@@ -27,13 +27,18 @@ from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.receipts import NETTING, Receipt
+from scenarios.opening_hours import OpeningHours
 
 
 class Register:
     """Tracks who owes what by when, and reports what it settles to the check ``obligations``."""
 
     def __init__(
-        self, suite: CheckSuite, day_us: int, planned: Sequence[tuple[int, date]] | None
+        self,
+        suite: CheckSuite,
+        day_us: int,
+        planned: Sequence[tuple[int, date]] | None,
+        hours: OpeningHours | None = None,
     ) -> None:
         """Follow the audit of ``suite``. ``planned`` are the scenario's openings of days; None if
         the chain follows no plan."""
@@ -44,6 +49,7 @@ class Register:
         self._checks: Final = [it for it in suite.checks if isinstance(it, SettledObligations)]
         self._day_us: Final = day_us
         self._planned: Final = planned
+        self._hours: Final = hours
         self._opened: Final[dict[date, int]] = {}
         self._today: date | None = None
         self._now_us = 0
@@ -94,7 +100,9 @@ class Register:
         books = self._books
         first = books.genesis.first_business_day
         starts = starts_of(self._planned or (), self._opened, first, books.holidays)
-        return BusinessClock(starts, self._day_us, timed=self._planned is not None)
+        return BusinessClock(
+            starts, self._day_us, timed=self._planned is not None, hours=self._hours
+        )
 
     def requested(self, rows: Iterable[RequestRow]) -> None:
         """Date each queued payment by its request, which an outage may have kept waiting."""
@@ -264,13 +272,16 @@ class Register:
 
 def _judged(batch: Batch, clock: BusinessClock, now_us: int, until_us: int) -> Batch:
     """A copy of ``batch`` with its due time, outcome and delay."""
-    day = batch.due_date
-    if batch.agreed_us is not None and clock.timed and not clock.has_day_at(batch.agreed_us):
+    day, limits = batch.due_date, [batch.due_us]
+    if batch.agreed_us is not None and clock.hours:  # after the close, it is the next day's trade
+        limits.append(close_us := clock.cut_off(batch.agreed_us))
+        day = clock.today(close_us - 1) if clock.has_day_at(close_us - 1) else None
+    elif batch.agreed_us is not None and clock.timed and not clock.has_day_at(batch.agreed_us):
         day = None  # the scenario opens no further day, so there is no value date to miss
-    limits = [batch.due_us, clock.end_of(day) if day else None]
+    limits.append(clock.end_of(day) if day else None)
     queued_us = batch.queued_us if clock.timed else None
-    if queued_us is not None and (batch.ended_us is None or clock.has_day_at(queued_us)):
-        limits.append(clock.end_of_day_at(queued_us))
+    if queued_us is not None and (batch.ended_us is None or clock.has_cut_off(queued_us)):
+        limits.append(clock.cut_off(queued_us))
     due_us = min((limit for limit in limits if limit is not None), default=None)
     end_us = now_us if batch.ended_us is None else batch.ended_us
     late_us = 0 if due_us is None else max(0, end_us - due_us)

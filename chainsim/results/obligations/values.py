@@ -49,7 +49,7 @@ class Batch(msgspec.Struct, kw_only=True):
     """Whether it is paid out of the cash that a subscription reserved."""
     due_date: datetime.date | None = None
     due_us: int | None = None
-    """The end of the due date or an earlier deadline; None if that time is not known."""
+    """The end or the close of the due date, or an earlier deadline; None if it is not known."""
     queued_us: int | None = None
     """For a payment: when it was queued. It is due by the end of that day."""
     agreed_us: int | None = None
@@ -174,6 +174,30 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
         return sum(self.counts.get(outcome, 0) for outcome in outcomes)
 
 
+class Payer(msgspec.Struct, frozen=True, kw_only=True):
+    """The payments of one party that missed the close."""
+
+    party: str
+    count: int
+    amounts: dict[str, int]
+    """The cash by currency. A transfer of securities or metal adds none."""
+
+
+class MissedClose(msgspec.Struct, frozen=True, kw_only=True):
+    """The payments that settled after their cut-off, or still wait after it."""
+
+    count: int
+    requested: int
+    """The number of all payments, including those that were on time or refused."""
+    unsettled: int
+    """The part of ``count`` that still waits at the end."""
+    amounts: dict[str, int]
+    payers: tuple[Payer, ...]
+    """The parties with the most such payments."""
+    decimals: dict[str, int]
+    """The decimal places of the chain's tokens."""
+
+
 class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
     """The payments and obligations behind ``final_by_value_date_ppm``, by result."""
 
@@ -187,6 +211,8 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
     day_us: int = 0
     waiting: int = 0
     """Payments that are neither settled nor overdue at the end; ``total`` omits them."""
+    missed_close: MissedClose | msgspec.UnsetType = msgspec.UNSET
+    """Only with ``calendar.hours``."""
 
     @property
     def total(self) -> int:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Final
 
@@ -10,6 +10,7 @@ from chainsim.results.obligations.values import (
     BREACHES,
     MINUTES_PER_DAY,
     Delayed,
+    MissedClose,
     Obligation,
     Obligations,
     Outcome,
@@ -22,6 +23,7 @@ from chainsim.text.quantities import long_duration, plural, seconds
 
 MAX_NAMED: Final = 3
 """The number of totals that a sentence names for each outcome; the rest are counted."""
+MAX_PAYERS: Final = 5
 
 FULL_DAY_US: Final = MINUTES_PER_DAY * 60_000_000
 
@@ -156,7 +158,7 @@ def _named(owed: Obligations, total: Total) -> str:
 def value_date_causes(found: ValueDate) -> str:
     """Why the share that was final by value date is below 100 %; empty if it isn't."""
     causes = {
-        "settled on a later day": found.late,
+        "settled after the close" if found.missed_close else "settled on a later day": found.late,
         "refused or failed": found.refused,
         "overdue": found.unsettled,
         "still waiting": found.waiting,
@@ -171,7 +173,28 @@ def value_date_causes(found: ValueDate) -> str:
 
 
 def missed_days(found: ValueDate, clock: Clock) -> Iterator[str]:
-    """Says that payments missed their value date. Compressed days are too short for that to be
-    news: a healthy chain settles some payments on the next one."""
-    if clock.is_real and found.late:
+    """Says that payments missed the close or their value date. Compressed days are too short for
+    the latter to be news: a healthy chain settles some payments on the next one."""
+    if missed := found.missed_close:
+        if missed.count:
+            payments = f"{missed.count:,} of {plural(missed.requested, 'payment')}"
+            yield f"{payments}{_cash(missed, missed.amounts)} missed the close"
+    elif clock.is_real and found.late:
         yield f"{plural(found.late, 'payment')} settled on a later business day"
+
+
+def missed_close(missed: MissedClose) -> Iterator[str]:
+    """The number and the cash of the payments that missed the close: in all, then by sender."""
+    total = f"{missed.count:,} of {plural(missed.requested, 'payment')}"
+    waiting = f", of which {missed.unsettled:,} never settled" if missed.unsettled else ""
+    yield total + _cash(missed, missed.amounts) + waiting
+    named = missed.payers[:MAX_PAYERS]
+    for payer in named:
+        yield f"{payer.count:,} from {payer.party}{_cash(missed, payer.amounts)}"
+    if rest := missed.count - sum(payer.count for payer in named):
+        yield f"{rest:,} from other parties"
+
+
+def _cash(missed: MissedClose, by_currency: Mapping[str, int]) -> str:
+    sums = (amount(minor, code, decimals=missed.decimals) for code, minor in by_currency.items())
+    return f" ({' and '.join(sums)})" if by_currency else ""

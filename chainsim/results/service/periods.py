@@ -12,6 +12,7 @@ import msgspec
 from chainsim.results.spans import Spans
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import long_duration, seconds
+from scenarios.opening_hours import OpeningHours
 from scenarios.rng import PPM
 
 State = Literal["serving", "unknown", "saturated", "stalled", "changing-leader", "no-quorum"]
@@ -114,6 +115,8 @@ class Service(msgspec.Struct, frozen=True):
     """The clients with the most downtime, the longest first."""
     resumed_us: int | None = None
     """The first result after the end of the timeline, if the run went on to settle requests."""
+    hours: OpeningHours | msgspec.UnsetType = msgspec.UNSET
+    """If set, totals and shares count only these hours. Periods and outages keep their lengths."""
 
     @property
     def length_us(self) -> int:
@@ -129,19 +132,21 @@ class Service(msgspec.Struct, frozen=True):
         """The share of the time in the state ``serving``, rounded down."""
         return self.share_ppm("serving")
 
+    def counted_us(self, from_us: int, until_us: int) -> int:
+        """The time between two times that counts: all of it, or that within the opening hours."""
+        return self.hours.within(from_us, until_us) if self.hours else until_us - from_us
+
     def time_us(self, *states: State) -> int:
-        """The total time in these states."""
-        return sum(period.length_us for period in self.periods if period.state in states)
+        """The total counted time in these states."""
+        periods = (period for period in self.periods if period.state in states)
+        return sum(self.counted_us(period.from_us, period.until_us) for period in periods)
 
     def share_ppm(self, *states: State) -> int:
-        return PPM * self.time_us(*states) // max(1, self.length_us)
+        return PPM * self.time_us(*states) // max(1, self.counted_us(0, self.length_us))
 
     def totals_us(self) -> dict[State, int]:
-        """The time in each state that occurred, from best to worst."""
-        totals = dict.fromkeys(LABELS, 0)
-        for period in self.periods:
-            totals[period.state] += period.length_us
-        return {state: us for state, us in totals.items() if us}
+        """The counted time in each state that occurred, from best to worst."""
+        return {state: us for state in LABELS if (us := self.time_us(state))}
 
     def spans(self, *states: State) -> Spans:
         """The times in any of these states."""

@@ -12,6 +12,8 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
+from msgspec import UNSET
+
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import names
 from chainsim.results.request_log import RequestLog, RequestRow
@@ -33,6 +35,7 @@ from consensus.causes import Cause, cause_of
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
 from scenarios.faults import Fault
+from scenarios.opening_hours import OpeningHours
 from scenarios.rng import PPM
 
 RECOVERING: Final = "requests are sent again and validators catch up"
@@ -48,9 +51,14 @@ class ServiceTracker:
     """Builds a run's service timeline. Subscribe it after ``cluster``, ``log`` and its history."""
 
     def __init__(
-        self, cluster: ClusterState, log: RequestLog, fault: Callable[[int], Fault]
+        self,
+        cluster: ClusterState,
+        log: RequestLog,
+        fault: Callable[[int], Fault],
+        hours: OpeningHours | None = None,
     ) -> None:
         """``fault`` looks up a scenario's fault by its index."""
+        self.hours: Final = hours
         self._cluster: Final = cluster
         self._context: Final = cluster.context
         self._log: Final = log
@@ -125,7 +133,7 @@ class ServiceTracker:
         merged: list[Period] = []
         for period in overlay([Period("serving", 0, until_us)], periods):
             extend(merged, period)
-        return Service(tuple(merged), self._clients(until_us))
+        return Service(tuple(merged), self._clients(until_us), hours=self.hours or UNSET)
 
     def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
         sent = self._cluster.requests.sent.items()

@@ -1,0 +1,70 @@
+"""A market's opening hours (``calendar.hours``) as periods of virtual time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import count
+
+import msgspec
+
+from consensus.lazy import lazy
+from scenarios.business_days import CLOCK_DAY_US, DayGrid
+from scenarios.units import parse_hours
+
+
+class OpeningHours(msgspec.Struct, frozen=True, dict=True):
+    """The period of each business day in which the market is open; it doesn't include the close.
+
+    Virtual time has no closed days, so every day has one. A compressed day scales it.
+    """
+
+    text: str
+    """The clock times, such as ``09:00-15:00``."""
+    day_us: int
+    day_starts_us: tuple[int, ...] = ()
+    """The times at which the first days begin, as in ``DayGrid``."""
+
+    @property
+    def clock_us(self) -> int:
+        """The length of one day's opening hours on the clock."""
+        opens_us, closes_us = self._times_us
+        return closes_us - opens_us
+
+    def of_day(self, number: int) -> tuple[int, int]:
+        """The opening and the close of the business day with this number, from 0."""
+        start_us, length_us = self._days.span_us(number)
+        opens_us, closes_us = (start_us + us * length_us // CLOCK_DAY_US for us in self._times_us)
+        return opens_us, closes_us
+
+    def of_day_at(self, at_us: int) -> tuple[int, int]:
+        """The opening and the close of the business day that contains a time."""
+        return self.of_day(self._days.number_at(at_us))
+
+    def __contains__(self, at_us: int) -> bool:
+        opens_us, closes_us = self.of_day_at(at_us)
+        return opens_us <= at_us < closes_us
+
+    def close_after(self, at_us: int) -> int:
+        """The first close that is later than a time."""
+        number = self._days.number_at(at_us)
+        return self.of_day(number + (at_us >= self.of_day(number)[1]))[1]
+
+    def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+        """Yield the start and the end of each open period between two times."""
+        for opens_us, closes_us in map(self.of_day, count(self._days.number_at(from_us))):
+            if opens_us >= until_us:
+                return
+            if max(opens_us, from_us) < min(closes_us, until_us):
+                yield max(opens_us, from_us), min(closes_us, until_us)
+
+    def within(self, from_us: int, until_us: int) -> int:
+        """The time for which the market is open between two times."""
+        return sum(end_us - start_us for start_us, end_us in self.periods(from_us, until_us))
+
+    @lazy
+    def _times_us(self) -> tuple[int, int]:
+        return parse_hours(self.text)
+
+    @lazy
+    def _days(self) -> DayGrid:
+        return DayGrid(self.day_us, self.day_starts_us)

@@ -1,0 +1,144 @@
+"""Figures and cut-offs under ``calendar.hours``, against values that follow from the scenario."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+
+from chainsim.results.summary import RunSummary
+from chainsim.results.verdict import verdict
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from chainsim.terminal.layout import figure_rows
+from scenarios.loader import load_text
+
+SECOND = 1_000_000
+HOUR = 3600 * SECOND
+MARKET = """
+schema = 2
+name = "market"
+duration = 2027-03-31T23:00:00
+validators = 4
+calendar = { start = 2027-03-26, day = "240s", hours = "09:00-15:00" }
+consensus = { signatures = "fast", status_interval = "5s" }
+
+[genesis]
+include = "none"
+calendar = [2027-03-29]
+currencies = ["KES"]
+parties = [
+  { id = "issuer", role = "ministry" }, { id = "agent", role = "central-bank" },
+  { id = "east", role = "bank" }, { id = "west", role = "bank" },
+]
+accounts = [
+  { id = "issuer/cash", owner = "issuer", balance = ["900000.00 KES"] },
+  { id = "east/cash", owner = "east", balance = ["900000.00 KES"] },
+  { id = "west/cash", owner = "west", balance = ["900000.00 KES"] },
+  { id = "east/bonds", owner = "east", balance = ["100000.00 KES B31"] },
+  { id = "west/bonds", owner = "west", balance = ["100000.00 KES B31"] },
+]
+
+[[genesis.series]]
+id = "B31"
+instrument = "bond"
+issue_date = 2026-03-30
+maturity_date = 2031-03-30
+denomination = "10000.00 KES"
+issuer_account = "issuer/cash"
+coupon = 12.5
+"""
+"""An hour takes 10 s. A Friday is followed by a Tuesday, the 30th, on which a coupon is due."""
+DAYS = '{ kind = "days", start = "0s" }'
+
+
+def market(*workloads, outage=None, settings=()):
+    overrides = [f"workload=[{', '.join(workloads)}]", *settings]
+    if outage:
+        times = "at = 2027-03-{}:00, until = 2027-03-{}:00".format(*outage)
+        overrides.append(f'faults=[{{ kind = "crash", nodes = ["v0", "v1"], {times} }}]')
+    return load_text(MARKET, "market", overrides)
+
+
+def run(*workloads, **options):
+    scenario = market(*workloads, **options)
+    return summarise(scenario, build(scenario, memoise=True).run(), 0)
+
+
+def transfers(start, stop, rate="6/m", extra=""):
+    times = f"start = 2027-03-{start}:00, stop = 2027-03-{stop}:00"
+    amounts = 'smallest = "10.00 KES", largest = "10.00 KES"'
+    return f'{{ kind = "transfers", rate = "{rate}", {times}, {amounts}{extra} }}'
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+def test_an_outage_past_the_close_counts_until_the_close_and_its_payments_miss_it(protocol):
+    summary = run(
+        transfers("26T09:00", "26T15:00"),
+        outage=("26T10:30", "26T16:00"),
+        settings=[f"consensus.protocol={protocol}"],
+    )
+    figures, missed = summary.figures, summary.settlement.value_date.missed_close
+    assert (figures["uptime_ppm"], figures["time_down"]) == (250_000, 45 * SECOND)
+    assert figures["longest_recovery"] >= 55 * SECOND
+    assert figures["payments_missed_close"] == 4  # those of 11:00, 12:00, 13:00 and 14:00
+    assert (figures["offered_rate"], figures["final_rate"]) == (360, 60)
+    assert (missed.requested, missed.unsettled, missed.amounts) == (6, 0, {"KES": 4000})
+    assert sum(payer.count for payer in missed.payers) == 4
+    assert all(payer.amounts == {"KES": 1000 * payer.count} for payer in missed.payers)
+    assert "4 of 6 payments (40.00 KES) missed the close" in verdict(summary)
+    assert f"from {missed.payers[0].party} (" in figure_rows(summary, " ")["missed close"]
+
+
+def test_an_outage_at_night_costs_no_uptime_and_a_late_request_belongs_to_the_next_day():
+    summary = run(DAYS, transfers("26T14:00", "26T19:00"), outage=("26T15:30", "30T08:00"))
+    figures = summary.figures
+    assert (figures["uptime_ppm"], figures["time_down"]) == (1_000_000, 0)
+    assert figures["longest_recovery"] >= 165 * SECOND
+    assert figures["payments_missed_close"] == 0
+
+
+def test_uptime_is_a_share_of_the_whole_last_day_although_the_run_ends_earlier():
+    summary = run(transfers("26T09:00", "26T09:10"), outage=("26T10:00", "26T11:30"))
+    assert summary.virtual_time_us < 150 * SECOND
+    assert summary.figures["uptime_ppm"] == 750_000
+
+
+def test_uptime_and_rates_are_unknown_before_the_market_has_opened():
+    summary = run(transfers("26T01:00", "26T04:00"), settings=['duration="50s"'])
+    assert not {"uptime_ppm", "availability_ppm", "final_rate"} & summary.figures.keys()
+
+
+def test_payments_that_never_settle_miss_the_close():
+    summary = run(
+        transfers("26T09:00", "26T15:00"),
+        settings=['faults=[{kind="crash", nodes=["v0","v1"], at="125s"}]', 'duration="160s"'],
+    )
+    missed = summary.settlement.value_date.missed_close
+    assert (missed.count, missed.unsettled) == (2, 2)
+
+
+@pytest.mark.parametrize(("hours", "late"), [("09:00-15:00", 4), ("09:00-18:00", 0)])
+def test_the_close_is_the_cut_off_for_coupons_and_queued_payments(hours, late):
+    summary = run(
+        DAYS,
+        '{ kind = "coupons", start = "0s", pay_after = "140s", redeem_after = "141s" }',
+        transfers("30T13:00", "30T15:00", extra=", queue = true"),
+        outage=("30T12:30", "30T16:00"),
+        settings=[f'calendar.hours="{hours}"'],
+    )
+    assert summary.figures["obligations_late"] == late  # two holders and two payments
+    assert summary.figures["payments_missed_close"] == late // 2
+    assert {it.due_us for it in summary.obligations.worst} <= {390 * SECOND}
+
+
+def test_opening_hours_change_no_digest_and_a_stored_summary_keeps_them():
+    scenario = market(transfers("26T09:00", "26T11:00"))
+    always = msgspec.structs.replace(scenario.calendar, hours=None)
+    with_hours, without = (
+        summarise(it, build(it).run(), 0)
+        for it in (scenario, msgspec.structs.replace(scenario, calendar=always))
+    )
+    assert with_hours.digest == without.digest
+    assert "payments_missed_close" not in without.figures
+    stored = msgspec.json.decode(msgspec.json.encode(with_hours), type=RunSummary)
+    assert stored.service.time_us("serving") == 60 * SECOND
