@@ -73,7 +73,7 @@ class SetTimer(Effect, frozen=True):
 
 
 class AwaitSync(SetTimer, frozen=True):
-    """Arm the timer ``key`` once all earlier writes are durable; in simulations only."""
+    """Arm the timer ``key`` once all earlier writes are durable."""
 
 
 class CancelTimer(Effect, frozen=True):

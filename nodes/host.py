@@ -27,6 +27,7 @@ driver, simulated or real, does it. This is a driver's loop:
                     trace.write(effect)
                 for effect in host.release():
                     network.send(effect)
+                host.arm_synced(now_us)
                 effects = []
 
 ``now_us`` is the driver's time and never goes back; ``clock_us`` is what the node's clock shows. A
@@ -42,6 +43,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from consensus.effects import (
+    AwaitSync,
     Broadcast,
     CancelTimer,
     Compact,
@@ -123,7 +125,7 @@ class Timers:
 class Host:
     """Keeps one node's effects in order, delaying messages until earlier writes are durable."""
 
-    __slots__ = ("_disk", "_messages", "_withheld", "timers")
+    __slots__ = ("_awaited", "_disk", "_messages", "_withheld", "timers")
 
     def __init__(self, disk: Disk, timers: Timers | None = None) -> None:
         self._disk: Final = disk
@@ -132,6 +134,8 @@ class Host:
         """Delayed sends, each with the number of writes that must be durable first."""
         self._withheld: Final[deque[tuple[int, Any]]] = deque()
         """Delayed trace records, each with the number of writes that must be durable first."""
+        self._awaited: Final[deque[tuple[int, AwaitSync]]] = deque()
+        """Delayed timers, each with the number of writes that must be durable first."""
 
     def apply(self, now_us: int, effects: Iterable[Effect]) -> Iterator[Effect]:
         """Apply timer effects, queue messages that depend on unsynced writes, and yield the rest in
@@ -150,6 +154,10 @@ class Host:
             elif kind is CancelTimer:
                 timers.forget(effect.key)  # type: ignore[attr-defined]
                 continue
+            elif kind is AwaitSync:
+                self._awaited.append((disk.appended, effect))  # type: ignore[arg-type]
+                self.arm_synced(now_us)
+                continue
             elif kind is Compute:
                 continue
             yield effect
@@ -166,6 +174,14 @@ class Host:
         messages, disk = self._messages, self._disk
         while messages and messages[0][0] <= disk.synced:
             yield messages.popleft()[1]
+
+    def arm_synced(self, now_us: int) -> bool:
+        """Arm the delayed timers whose preceding writes are now durable; False if there is none."""
+        awaited, before = self._awaited, len(self._awaited)
+        while awaited and awaited[0][0] <= self._disk.synced:
+            _, effect = awaited.popleft()
+            self.timers.set(now_us, effect.key, effect.delay_us)
+        return len(awaited) < before
 
     # Records are emitted only after their fsync, so a crash cannot undo a recorded step.
 
@@ -195,4 +211,5 @@ class Host:
         self.timers.clear()
         self._messages.clear()
         self._withheld.clear()
+        self._awaited.clear()
         return surviving

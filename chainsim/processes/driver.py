@@ -292,6 +292,8 @@ class Driver:
                 self._complete(mark, flush)
                 for message in self._host.release():
                     self._send(message)
+                if self._host.arm_synced(self.now_us()):
+                    self.wake()
                 await self.publish()
                 self._unmarked, self._unsynced = flush, 0
                 self._synced.unpark_all()

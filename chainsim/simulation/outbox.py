@@ -6,7 +6,6 @@ fsync. If an effect triggers a fault that ends the process, the remaining effect
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -26,7 +25,6 @@ class Outbox:
     """Carries out the effects of one host in order."""
 
     __slots__ = (
-        "_awaited",
         "_awaited_events",
         "_disk",
         "_host",
@@ -52,8 +50,6 @@ class Outbox:
         self._on_early_sync = on_early_sync
         self._disk: Final = host.disk
         self._queue: Final = nodes.host.Host(host.disk, timers)
-        self._awaited: Final[deque[tuple[int, do.AwaitSync]]] = deque()
-        """Timers that wait for an fsync, each with the number of writes that it must cover."""
         self.synced_at_us = 0
         """When the last fsync that was started ends."""
         self.is_applying = False
@@ -68,14 +64,12 @@ class Outbox:
             do.Persist: write,
             do.Compact: write,
             do.Buffer: self._buffer,
-            do.AwaitSync: self._await_sync,
         }
 
     def died(self, now_us: int, outlives: int) -> None:
         """At a crash, emit the trace records whose disk writes (up to number ``outlives``)
         survived, and drop all other pending output."""
         self._waiting_us, self.is_applying = None, False
-        self._awaited.clear()
         for what in self._queue.end(outlives):
             self._world.emitter.emit(now_us, self._host, what)
 
@@ -106,8 +100,7 @@ class Outbox:
         """Release messages whose writes are durable now; start an fsync for later writes."""
         for effect in self._queue.release():
             self._send(now_us, self._host, effect)
-        if self._awaited:
-            self._arm_synced(now_us)
+        self._queue.arm_synced(now_us)
         if self._disk.appended != self._disk.started:
             self._sync(now_us)
 
@@ -150,15 +143,6 @@ class Outbox:
 
     def _buffer(self, _now_us: int, _host: HostBase, effect: do.Buffer) -> None:
         self._disk.buffer(effect.write)
-
-    def _await_sync(self, now_us: int, _host: HostBase, effect: do.AwaitSync) -> None:
-        self._awaited.append((self._disk.appended, effect))
-        self._arm_synced(now_us)
-
-    def _arm_synced(self, now_us: int) -> None:
-        while self._awaited and self._awaited[0][0] <= self._disk.synced:
-            _, effect = self._awaited.popleft()
-            self._queue.timers.set(now_us, effect.key, effect.delay_us)
 
     def _store(self, now_us: int, host: HostBase, effect: do.Persist | do.Compact) -> None:
         """A client's write is durable at once; its duration isn't modelled."""

@@ -7,7 +7,7 @@ Ongaro's dissertation (2014). Rule numbers are those of ``consensus/raft/README.
 and restart, but none lies. Progress needs a majority, and any two majorities share a validator.
 
 **Terms** (``core``; rules 1 to 3). Time is divided into numbered terms, each with at most one
-leader. Every message carries its sender's term, and the higher term always wins.
+leader. Every message carries its sender's term, and the higher term wins, except in a pre-vote.
 
 **Elections** (``election``; rules 4 to 9). A validator votes once per term, and only for a
 candidate whose log is at least as new as its own::
@@ -22,7 +22,7 @@ makes the other logs equal to it. Entry i becomes block i::
     client      leader              followers
       | request   |                     |     to all validators; the leader makes a batch
       |---------->| append-entries      |     "after entry i of term t, store these"
-      |           |-------------------->|
+      |           |-------------------->|     the leader writes its own copy meanwhile
       |           |<--- append-reply ---|     stored by a majority: committed
       |<-- reply -|-- append-entries -->|     the new commit index; followers execute and reply too
 

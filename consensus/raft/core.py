@@ -47,9 +47,11 @@ class Core:
         """The leader of this term; empty if it is unknown, or has been silent for T."""
         self.commit_index: Sequence = 0
 
-    def send(self, to: NodeId, kind: type[Rpc], index: Sequence, **fields: Any) -> None:
-        """Send a message of the current term."""
-        message = kind(self.env.chain, 0, self.env.id, self.log.term, index, **fields)
+    def send(
+        self, to: NodeId, kind: type[Rpc], index: Sequence, term: View = 0, **fields: Any
+    ) -> None:
+        """Send a message of the current term, or of ``term`` if that is higher."""
+        message = kind(self.env.chain, 0, self.env.id, max(term, self.log.term), index, **fields)
         self.emit(Send(to, signed(message, self.env.signer)))
 
     def enter_term(self, term: View) -> None:

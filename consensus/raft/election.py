@@ -63,12 +63,15 @@ class Election:
         if granted and not pre_vote:
             self._log.set_term_and_vote(self._log.term, request.sender)
             core.await_leader(Role.FOLLOWER)
-        core.send(request.sender, VoteReply, request.sequence, pre_vote=pre_vote, granted=granted)
+        term = request.view if granted else self._log.term  # a candidate drops lower terms
+        core.send(
+            request.sender, VoteReply, request.sequence, term, pre_vote=pre_vote, granted=granted
+        )
 
     def _may_grant(self, request: RequestVote) -> bool:
-        """Whether the request is of this term, and the vote is still free (rules 2 and 7)."""
+        """Whether the request is of no earlier term, and the vote is still free (rules 2, 7)."""
         is_free = request.pre_vote or self._log.voted_for in ("", request.sender)
-        return request.view == self._log.term and is_free
+        return request.view >= self._log.term and is_free
 
     def _is_up_to_date(self, request: RequestVote) -> bool:
         """Whether the candidate's log is at least as new as this validator's (rule 7)."""

@@ -7,14 +7,16 @@ from typing import Final
 import msgspec
 
 from consensus.declaration import LEADER_ELECTED
-from consensus.effects import Milestone, SetTimer
+from consensus.effects import AwaitSync, Milestone, SetTimer
 from consensus.messages import NULL_BATCH, Batch
 from consensus.raft.core import Core, Role
 from consensus.raft.log import Entry
 from consensus.raft.messages import AppendEntries, AppendReply
-from consensus.types import NodeId, Sequence
+from consensus.types import NodeId, Sequence, View
 
 HEARTBEAT: Final = ("heartbeat",)
+SYNCED: Final = "synced"
+"""The timer ``(SYNCED, term, index)`` expires once the leader's own copy of an entry is durable."""
 MAX_IN_FLIGHT: Final = 256
 """Maximum unacknowledged entries of one follower."""
 MAX_APPEND_BYTES: Final = 1 << 20
@@ -45,6 +47,8 @@ class Leader:
         self._core: Final = core
         self._log: Final = core.log
         self.progress: dict[NodeId, Progress] = {}
+        self._durable_index: Sequence = 0
+        """The last entry of this term that is on the leader's own disk; 0 before the first."""
 
     def start(self) -> None:
         """Begin to lead. The empty entry lets earlier terms' entries commit (rule 10)."""
@@ -53,18 +57,26 @@ class Leader:
         core.emit(Milestone(LEADER_ELECTED, self._log.term))
         core.emit(SetTimer(HEARTBEAT, core.heartbeat_us))
         self.progress = {peer: Progress(self._log.last.index + 1) for peer in core.peers}
+        self._durable_index = 0
         self.propose(NULL_BATCH)
         for peer in core.peers:
             self._probe(peer)
 
     def propose(self, batch: Batch) -> None:
-        """Append an entry, and send it without waiting for earlier ones (rules 10 and 16)."""
-        self._log.store(Entry(self._log.last.index + 1, self._log.term, batch))
+        """Append an entry, and send it while it is being written (rules 3, 10 and 16)."""
+        entry = Entry(self._log.last.index + 1, self._log.term, batch)
+        self._log.store(entry)
+        self._core.emit(AwaitSync((SYNCED, str(entry.term), str(entry.index)), 0))
         for peer in self.progress:
             self._replicate(peer)
-        self._advance_commit_index()
 
     # Timers and links
+
+    def on_synced(self, term: View, index: Sequence) -> None:
+        """Count the leader's own copy of an entry, now that it is durable (rule 14)."""
+        if self._core.role is Role.LEADER and term == self._log.term:
+            self._durable_index = max(self._durable_index, index)
+            self._advance_commit_index()
 
     def on_heartbeat_timer(self) -> None:
         """Send heartbeats. A follower that has missed entries rejects its own (rule 13)."""
@@ -118,16 +130,15 @@ class Leader:
             self._probe(reply.sender)
 
     def _advance_commit_index(self) -> None:
-        """Commit what a majority has, if it ends with an entry of this term (rule 14)."""
+        """Commit what a majority has on disk, if it ends with an entry of this term (rule 14)."""
         core, log = self._core, self._log
-        stored = [log.last.index, *(progress.match_index for progress in self.progress.values())]
+        stored = [self._durable_index, *(peer.match_index for peer in self.progress.values())]
         index = sorted(stored, reverse=True)[core.majority - 1]
         if index > core.commit_index and log.entries[index].term == log.term:
-            # Announce it first: a message would wait until the blocks before it are durable.
+            core.commit(index)
             for peer, progress in self.progress.items():
                 if not progress.is_probing:
-                    self._send(peer, committed=index)
-            core.commit(index)
+                    self._send(peer)
 
     # Sending
 
@@ -154,7 +165,7 @@ class Leader:
                 return tuple(entries[:count])
         return tuple(entries)
 
-    def _send(self, peer: NodeId, entries: tuple[Entry, ...] = (), committed: Sequence = 0) -> None:
+    def _send(self, peer: NodeId, entries: tuple[Entry, ...] = ()) -> None:
         previous = self._log.entries[self.progress[peer].next_index - 1]
         self._core.send(
             peer,
@@ -162,5 +173,5 @@ class Leader:
             previous.index,
             previous_term=previous.term,
             entries=entries,
-            commit_index=max(committed, self._core.commit_index),
+            commit_index=self._core.commit_index,
         )

@@ -30,7 +30,7 @@ class TermAndVote(msgspec.Struct, frozen=True, tag="term"):
 
 
 class Log:
-    """Writes each change to the disk. The host delays later messages until it is durable."""
+    """Writes each change to the disk. Later votes and replies wait until it is durable."""
 
     def __init__(self, emit: Callable[[Effect], None]) -> None:
         self._emit: Final = emit

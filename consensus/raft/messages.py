@@ -14,7 +14,7 @@ class Rpc(Message, frozen=True, dict=True):
     costs no CPU time."""
 
     view: View
-    """The sender's current term."""
+    """The sender's current term; in a granted pre-vote, the candidate's."""
     sequence: Sequence
     """An index of the log; each message type says which."""
     signature: bytes = b""
@@ -52,6 +52,9 @@ class AppendEntries(Rpc, frozen=True, dict=True, kw_only=True, tag="append-entri
     """The entries that follow index ``sequence`` in the leader's log; none in a heartbeat."""
 
     TYPE: ClassVar[str] = "append-entries"
+    WAITS_FOR_DISK: ClassVar[bool] = False
+    """It relies on no pending write: the term was durable before the votes were requested, and the
+    commit index counts only durable copies (rule 3)."""
 
     previous_term: View
     """The term of the entry at ``sequence``."""

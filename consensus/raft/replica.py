@@ -16,7 +16,7 @@ from consensus.protocol import Environment
 from consensus.raft.core import ELECTION, Core, Role
 from consensus.raft.election import Election
 from consensus.raft.follower import Follower
-from consensus.raft.leader import HEARTBEAT, Leader
+from consensus.raft.leader import HEARTBEAT, SYNCED, Leader
 from consensus.raft.log import Entry, TermAndVote
 from consensus.raft.messages import AppendEntries, AppendReply, RequestVote, Rpc, VoteReply
 from consensus.types import NodeId, Sequence, View
@@ -107,11 +107,12 @@ class Replica:
         return env.verifier.verify(key, rpc.signing_bytes, rpc.signature)
 
     def _on_rpc(self, rpc: Rpc) -> None:
-        """Adopt a higher term (rule 1), and drop replies of a lower one (rule 2)."""
+        """Adopt a higher term (rules 1 and 5), and drop replies of a lower one (rule 2)."""
         core = self.core
         if isinstance(rpc, RequestVote) and core.leader and rpc.view >= core.log.term:
             return  # rule 8
-        if rpc.view > core.log.term:
+        is_pre_vote = isinstance(rpc, RequestVote) and rpc.pre_vote
+        if rpc.view > core.log.term and not is_pre_vote:
             core.enter_term(rpc.view)
         match rpc:
             case AppendEntries():
@@ -126,6 +127,8 @@ class Replica:
     def _on_timer(self, now_us: int, key: TimerKey) -> None:
         if key == HEARTBEAT:
             self._leader.on_heartbeat_timer()
+        elif key[0] == SYNCED:
+            self._leader.on_synced(term=int(key[1]), index=int(key[2]))
         elif key != ELECTION:
             self.core.effects.extend(self._requests.on_timer(now_us, key))
         elif self.core.role is Role.LEADER:

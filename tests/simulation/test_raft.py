@@ -56,6 +56,20 @@ def test_single_validator_decides_alone() -> None:
     assert build(quiet("validators=1")).run().metrics["transactions_final"] == 2
 
 
+def test_rule_03_request_waits_for_two_fsyncs_of_one_to_two_times_the_setting() -> None:
+    load = ("duration=60s", "workload[0].rate=1/s", "workload[0].start=5s", "workload[0].stop=15s")
+    fast, slow = (build(quiet(*load, f"disk.fsync={ms}ms")).run().metrics for ms in (1, 101))
+    assert 200_000 < slow["finality_p50"] - fast["finality_p50"] < 330_000
+
+
+def test_rule_14_leader_with_a_stalled_disk_goes_on_deciding_through_its_followers() -> None:
+    fault = 'faults=[{kind="slow-fsync", node="v0", factor=2000.0, at="2s", for="5s"}]'
+    load = ("duration=60s", "workload[0].rate=1/s", "workload[0].stop=6s")
+    result = build(quiet(*load, fault)).run()
+    assert (result.ok, result.metrics["view"]) == (True, 1)
+    assert result.metrics["finality_max"] < 100_000
+
+
 def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_equal() -> None:
     fault = 'faults=[{kind="isolate", node="v0", at="10s", for="220s"}]'
     recorder, skips = Recorder(), []

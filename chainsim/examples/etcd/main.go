@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	sendBeforeSync = flag.Bool("send-before-sync", false, "a deliberate bug: don't wait for the disk")
+	sendBeforeSync = flag.Bool("send-before-sync", false, "a deliberate bug: votes and replies don't wait for the disk")
 	snapshotEvery  = flag.Uint64("snapshot-every", 8, "entries between two log compactions; 0 for none")
 )
 

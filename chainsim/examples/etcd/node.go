@@ -154,8 +154,12 @@ func (n *node) tick(nowUs int64) {
 }
 
 // begin writes what a Ready asks to store. The rest waits for the sync, if raft needs one.
+//
+// As in etcd's server, a leader sends while it writes (Ongaro's dissertation, 10.2.1). Raft may
+// count the leader's copy early, but a commit index leaves only in a later Ready, after the sync.
 func (n *node) begin(ready raft.Ready) {
-	if status := n.raw.BasicStatus(); status.Term != n.term || status.Lead != n.leader {
+	status := n.raw.BasicStatus()
+	if status.Term != n.term || status.Lead != n.leader {
 		n.term, n.leader = status.Term, status.Lead
 		named := effect{Type: "leader", Term: &status.Term}
 		if n.leader != raft.None {
@@ -168,8 +172,9 @@ func (n *node) begin(ready raft.Ready) {
 		n.emit(effect{Type: "write", Data: stored})
 		n.load(stored)
 	}
-	if *sendBeforeSync {
+	if status.RaftState == raft.StateLeader || *sendBeforeSync {
 		n.send(ready.Messages...)
+		ready.Messages = nil
 	}
 	if ready.MustSync || stored.Snapshot != nil {
 		n.syncing = &ready
@@ -180,9 +185,7 @@ func (n *node) begin(ready raft.Ready) {
 }
 
 func (n *node) finish(ready raft.Ready) {
-	if !*sendBeforeSync {
-		n.send(ready.Messages...)
-	}
+	n.send(ready.Messages...)
 	n.adopt(ready.Snapshot)
 	for _, entry := range ready.CommittedEntries {
 		n.applied = entry.Index

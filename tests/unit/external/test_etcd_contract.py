@@ -116,6 +116,16 @@ def test_confirmed_snapshot_is_followed_by_entries(start) -> None:
     assert (last["kind"], last["index"]) == ("MsgApp", 8)
 
 
+def test_leader_sends_an_entry_before_its_sync_and_the_follower_replies_after_it(start) -> None:
+    cluster = start()
+    cluster.decide_without_c(0)
+    cluster.effects.clear()
+    cluster.event("a", "submit", token="last")
+    cluster.deliver(lambda message: message["to"] == "c")
+    steps = [it.get("kind", it["type"]) for it in cluster.effects if it["type"] in ("send", "sync")]
+    assert steps[:4] == ["MsgApp", "sync", "sync", "MsgAppResp"]
+
+
 def test_paused_follower_keeps_one_tick_and_campaigns_a_time_out_later(start) -> None:
     cluster = start()
     timeout_us, tick_us = cluster.due_us["a"], TIMEOUT_US // 60

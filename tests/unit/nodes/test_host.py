@@ -8,6 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus.effects import (
+    AwaitSync,
     Broadcast,
     CancelTimer,
     Compact,
@@ -66,6 +67,19 @@ def test_messages_wait_for_earlier_writes_but_timers_and_writes_do_not() -> None
     assert driver.host.timers.due_us == {("t",): 15}
     driver.fsync_ends()
     assert driver.left == [(first, 0), (second, 2)]
+
+
+def test_awaited_timer_is_armed_by_the_fsync_of_earlier_writes_and_dropped_by_a_crash() -> None:
+    driver = Driver()
+    driver.work([AwaitSync(("idle",), 1), Persist("log", 1), AwaitSync(("first",), 2)], 10)
+    driver.work([Persist("log", 2), AwaitSync(("second",), 3)], 10)
+    assert not driver.host.arm_synced(15)
+    driver.fsync_ends()
+    assert driver.host.arm_synced(20)
+    assert driver.host.timers.due_us == {("idle",): 11, ("first",): 22}
+    driver.host.end()
+    driver.fsync_ends()
+    assert not driver.host.arm_synced(30)
 
 
 def test_one_fsync_covers_all_that_was_appended_when_it_started() -> None:

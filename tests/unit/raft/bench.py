@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, TypeVar
 
 from consensus.crypto import FastScheme
-from consensus.effects import Deliver, Effect, Persist, Send, SetTimer, TimerKey
+from consensus.effects import AwaitSync, Deliver, Effect, Persist, Send, SetTimer, TimerKey
 from consensus.encoding import digest_of
 from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import NULL_BATCH, Request, signed
@@ -43,6 +43,9 @@ class Node:
         self.delivered: list[int] = []
         self.effects: list[Effect] = []
         """The effects of the last event."""
+        self.has_slow_disk = False
+        """Whether an fsync lasts until ``sync`` is called, instead of ending with its event."""
+        self._awaited: list[TimerKey] = []
         self.boot()
 
     def boot(self, *blocks: Any) -> None:
@@ -57,13 +60,27 @@ class Node:
         )
         self.replica = Replica(environment)
         self.core = self.replica.core
+        self._awaited.clear()
         self.handle(Boot(0, tuple(self.disk), blocks))
 
     def handle(self, event: Event) -> None:
-        self.effects = self.replica.handle(event)
-        for effect in self.effects:
+        self.effects = []
+        self._apply(event)
+        if not self.has_slow_disk:
+            self.sync()
+
+    def sync(self) -> None:
+        """Make all writes durable, and add what follows to the effects of the last event."""
+        while self._awaited:
+            self._apply(TimerFired(0, self._awaited.pop(0)))
+
+    def _apply(self, event: Event) -> None:
+        for effect in self.replica.handle(event):
+            self.effects.append(effect)
             if isinstance(effect, Persist):
                 self.disk.append(effect.record)
+            elif isinstance(effect, AwaitSync):
+                self._awaited.append(effect.key)
             elif isinstance(effect, SetTimer):
                 self.timers[effect.key] = effect.delay_us
             elif isinstance(effect, Deliver):

@@ -8,7 +8,7 @@ from consensus.effects import Persist, Send
 from consensus.events import Receive
 from consensus.messages import signed
 from consensus.raft.core import ELECTION, Role
-from consensus.raft.messages import RequestVote
+from consensus.raft.messages import RequestVote, VoteReply
 from tests.unit.raft.bench import CHAIN, SIGNERS, Node, leader
 
 
@@ -73,6 +73,24 @@ def test_rule_05_pre_votes_change_neither_term_nor_vote() -> None:
     assert [it.pre_vote for it in node.sent(RequestVote)] == [True]
     assert node.grants("a", 1, (1, 1), pre_vote=True)
     assert node.disk == written
+
+
+@pytest.mark.parametrize(("last", "reply"), [((1, 1), (True, 5)), ((0, 0), (False, 1))])
+def test_rule_05_pre_vote_of_a_higher_term_is_answered_without_entering_that_term(
+    last: tuple[int, int], reply: tuple[bool, int]
+) -> None:
+    node = Node(1)
+    written = list(node.disk)
+    node.grants("a", 5, last, pre_vote=True)
+    assert [(it.granted, it.view) for it in node.sent(VoteReply)] == [reply]
+    assert (node.replica.view, node.disk) == (1, written)
+
+
+def test_rule_05_refused_pre_candidate_enters_the_voters_higher_term() -> None:
+    node = Node(1)
+    node.expire()
+    node.receive(VoteReply, "a", 5, 1, pre_vote=True, granted=False)
+    assert (node.replica.view, node.core.role) == (5, Role.FOLLOWER)
 
 
 def test_rule_06_pre_votes_start_a_term_but_only_votes_win_it() -> None:

@@ -11,7 +11,7 @@ from consensus.messages import NULL_BATCH, Batch, Request
 from consensus.opaque import Decision
 from consensus.raft import leader as leading
 from consensus.raft.log import Entry
-from consensus.raft.messages import AppendEntries
+from consensus.raft.messages import AppendEntries, AppendReply
 from consensus.records import ExecutedBlock
 from tests.unit.raft.bench import Node, leader, request
 
@@ -80,6 +80,41 @@ def test_rule_14_entry_of_an_earlier_term_commits_only_with_one_of_the_current_t
     node.get_reply(3)
     assert node.delivered == [1, 2, 3]
     assert [it.commit_index for it in node.sent(AppendEntries)] == [3]
+
+
+def test_rule_14_leader_counts_its_own_copy_only_after_its_fsync() -> None:
+    node = pipelining()
+    node.has_slow_disk = True
+    propose(node, 1)
+    node.get_reply(2)
+    node.expire(leading.HEARTBEAT)
+    assert (node.delivered, node.sent(AppendEntries)[0].commit_index) == ([1], 1)
+    node.sync()
+    assert (node.delivered, node.sent(AppendEntries)[-1].commit_index) == ([1, 2], 2)
+
+
+def test_rule_14_majority_of_followers_commits_before_the_leaders_fsync() -> None:
+    node = pipelining()
+    node.has_slow_disk = True
+    propose(node, 1)
+    node.get_reply(2)
+    node.receive(AppendReply, "c", 1, 1, success=True, match_index=2)
+    assert node.delivered == [1, 2]
+
+
+def test_rule_14_fsync_of_an_earlier_leadership_does_not_count_for_a_replaced_entry() -> None:
+    node = pipelining()
+    for number in (1, 2):
+        propose(node, number)
+    node.append(2, (1, 1), 2)
+    node.has_slow_disk = True
+    for _ in ("lease", "election"):
+        node.expire()
+    node.get_vote(2, pre_vote=True)
+    node.get_vote(3, pre_vote=False)
+    node.expire((leading.SYNCED, "1", "3"))
+    node.get_reply(3)
+    assert (node.terms, node.delivered) == ([1, 2, 3], [1])
 
 
 def test_rule_15_follower_commits_only_what_the_message_has_confirmed() -> None:
