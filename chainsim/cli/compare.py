@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -14,14 +16,16 @@ from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
-    from chainsim.report.differences import Comparison
+    from rich.console import RenderableType
+
+    from chainsim.report.differences import Comparison, Row
 
 NAME_WIDTH: Final = 30
 """Maximum width of the name column, per 80 terminal columns."""
 
 HASH_ROWS: Final = ("digest", "state root")
 DIGITS: Final = 16
-"""Hash digits shown on a terminal; HTML and JSON have the full value."""
+"""Maximum number of hash digits shown on a terminal; HTML and JSON have the full value."""
 
 
 @click.command("compare")
@@ -106,8 +110,42 @@ def _fields(compared: Comparison) -> dict[str, object]:
     }
 
 
+def _place(row: Row) -> tuple[str, str]:
+    """A row's heading and its name below it. The long paths of the settlement are split."""
+    parent, dot, name = row.name.rpartition(".")
+    if row.section == "settlement" and dot:
+        return f"{row.section}: {parent}", name
+    return row.section, row.name
+
+
+def _sections(rows: Sequence[Row], runs: Sequence[str], width: int) -> Iterator[RenderableType]:
+    """The names of the runs, then each heading with a table of its rows; all columns line up."""
+    from rich.table import Column, Table
+    from rich.text import Text
+
+    def cells(row: Row, room: int = DIGITS) -> list[str]:
+        values = [it[: min(room, DIGITS)] if row.name in HASH_ROWS else it for it in row.values]
+        return [f"{' ' if row.equal else '≠'} {_place(row)[1]}", *values, row.change]
+
+    def table(lines: Sequence[Sequence[str]], style: str = "") -> Table:
+        found = Table.grid(*(Column(width=it, overflow="fold") for it in widths), padding=(0, 2))
+        for line in lines:
+            found.add_row(*map(Text, line[: len(widths)]), style=style)
+        return found
+
+    names, *values, changes = (max(map(len, it)) for it in zip(*map(cells, rows), strict=True))
+    names = min(names, width * NAME_WIDTH // 80)
+    room = max(1, (width - names - (changes and changes + 2)) // len(runs) - 2)
+    widths = [names, *(min(room, max(*values, len(run))) for run in runs)]
+    widths += [max(changes, len("change"))] if changes else []
+    headers = (it if len(it) <= room else "-\n".join(it.rsplit("-", 1)) for it in runs)
+    yield table([("", *headers, "change")], "dim")
+    for heading, group in groupby(rows, key=lambda row: _place(row)[0]):
+        yield Text(heading, style="bold")
+        yield table([cells(row, room) for row in group])
+
+
 def _show(compared: Comparison, *, everything: bool) -> None:
-    from rich.table import Table
     from rich.text import Text
 
     from chainsim.report.differences import verdict
@@ -115,26 +153,9 @@ def _show(compared: Comparison, *, everything: bool) -> None:
     console = output.console()
     if compared.words:
         console.print(Text(f"{compared.words}\n"))
-    rows = compared.rows if everything else compared.differing
-    changes = any(row.change for row in rows)
-    section = ""
-    table = Table(box=None, header_style="dim", pad_edge=False)
-    for name in ("", *compared.runs, *(["change"] if changes else [])):
-        table.add_column(name, overflow="fold")
-    longest = max((len(row.name) for row in rows), default=0)
-    # A fixed width: rich ignores min_width when it shrinks columns, and truncates the last one.
-    table.columns[0].width = min(longest + 2, console.width * NAME_WIDTH // 80)
-    table.columns[-1].no_wrap = changes
-    for row in rows:
-        if row.section != section:
-            section = row.section
-            table.add_row(Text(section, style="bold"))
-        mark = "  " if row.equal else "≠ "
-        values = [v[:DIGITS] if row.name in HASH_ROWS else v for v in row.values]
-        cells = [Text(f"{mark}{row.name}"), *map(Text, values)]
-        table.add_row(*cells, *([Text(row.change)] if changes else []))
-    if rows:
-        console.print(table)
+    if rows := compared.rows if everything else compared.differing:
+        for part in _sections(rows, compared.runs, console.width):
+            console.print(part)
     for parting in compared.partings:
         if parting.difference is not None:
             first = compared.runs[0]

@@ -8,6 +8,7 @@ milestone by milestone, up to the first difference.
 from __future__ import annotations
 
 import tomllib
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from itertools import zip_longest
 from pathlib import Path
@@ -26,6 +27,8 @@ from scenarios.metrics import METRICS
 
 ABSENT: Final = "(none)"
 """Placeholder for a value that a run lacks."""
+ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
+"""The fields that identify an obligation, auction, bid or log row in a list of the settlement."""
 
 
 class Row(msgspec.Struct, frozen=True):
@@ -181,7 +184,7 @@ SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
     "expectations": _expectations,
     "misbehaviour": lambda s: {f"{line.node}: {line.kind}": "proven" for line in s.misbehaviour},
     "validators": _validators,
-    "settlement": lambda s: dict(_flat(msgspec.to_builtins(s.settlement))),
+    "settlement": lambda s: dict(_flat(msgspec.to_builtins(s.settlement), keys=ITEM_KEYS)),
     "run": _identity,
 }
 """Extracts each section's values from a summary; shown in order after scenario and figures."""
@@ -196,16 +199,30 @@ def _scenario(folder: Path) -> dict[str, str]:
         return {}
 
 
-def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
+def _flat(value: Any, path: str = "", keys: Sequence[str] = ()) -> Iterator[tuple[str, str]]:
     """Flattens nested data into (path, text) pairs, such as ``faults[0].at`` and ``3s``."""
     if isinstance(value, dict):
         for name, item in value.items():
-            yield from _flat(item, f"{path}.{name}" if path else name)
-    elif isinstance(value, list):
-        for number, item in enumerate(value):
-            yield from _flat(item, f"{path}[{number}]")
+            yield from _flat(item, f"{path}.{name}" if path else name, keys)
+    elif isinstance(value, list | tuple):
+        for label, item in _labelled(value, keys):
+            yield from _flat(item, f"{path}[{label}]", keys)
     elif value is not None:
         yield path, str(value)
+
+
+def _labelled(items: Sequence[Any], keys: Sequence[str]) -> Iterator[tuple[str, Any]]:
+    """Labels each item of a list with its fields ``keys``, or else with its position. An item is
+    thus compared with its counterpart, wherever another run lists that."""
+    seen = Counter[str]()
+    for position, item in enumerate(items):
+        fields = item if isinstance(item, dict) else {}
+        if label := " ".join(str(fields[key]) for key in keys if fields.get(key)):
+            seen[label] += 1
+            label += f" ({seen[label]})" if seen[label] > 1 else ""
+            yield label, {name: it for name, it in fields.items() if name not in keys and it != ""}
+        else:
+            yield str(position), item
 
 
 def _keys(found: Any) -> list[str]:

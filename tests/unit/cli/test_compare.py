@@ -214,3 +214,24 @@ def test_compare_rejects_missing_or_duplicate_labels(
     done = chainsim("compare", "x", "y", *(word for name in labels for word in ("--label", name)))
     assert done.returncode == 2
     assert complaint in done.stderr
+
+
+def test_compare_gives_a_row_to_each_differing_field_of_an_obligation(
+    chainsim: Chainsim, runs: list[str]
+) -> None:
+    def total(reference: str, amount: int) -> dict[str, object]:
+        fixed = {"kind": "coupon", "series": "PIB-5Y", "outcome": "on-time", "currency": "PKR"}
+        more = {"count": 1, "due_date": None, "late_minutes": 0}
+        return {**fixed, **more, "reference": reference, "amount": amount}
+
+    lists = ([total("1", 500), total("2", 600)], [total("2", 700), total("1", 500)])
+    for run, totals in zip(runs, lists, strict=False):
+        file = Path(run) / "summary.json"
+        summary = json.loads(file.read_text())
+        summary["settlement"]["obligations"]["totals"] = totals
+        file.write_text(json.dumps(summary))
+    shown = chainsim("compare", runs[0], runs[1], COLUMNS="80").stdout
+    *_, heading, row, last = shown.splitlines()
+    assert heading == "settlement: obligations.totals[coupon PIB-5Y 2]"
+    assert row.split() == ["≠", "amount", "600", "700"]
+    assert last.startswith("1 of ")
