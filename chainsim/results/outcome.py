@@ -42,7 +42,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     found = {
         "outage": outage is not None and outage.length_us >= LONG_OUTAGE_US,
         "liveness-not-judged": is_unjudged,
-        "idle-faults": bool(idle_faults(run)),
+        "idle-faults": not violated and bool(idle_faults(run)),
     }
     concerns = tuple(it for it in get_args(Concern) if found.get(it) or run.obligations.count(it))
     judged = any(check.judged for check in checks)
