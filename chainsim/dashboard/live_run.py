@@ -106,11 +106,11 @@ class LiveRun:
 
     def advance(self, until_us: int, deadline_ns: int) -> None:
         """Runs up to ``until_us``, until ``stop_when`` holds, to the end of the run, or until the
-        wall clock passes ``deadline_ns``."""
+        wall clock passes ``deadline_ns``. It also returns if the run has to be executed again."""
         world = self.simulation.world
         until_us = min(until_us, self.scenario.duration)
         self.halted_by = None
-        while not self.over and self.halted_by is None:
+        while not self.over and self.halted_by is None and world is self.simulation.world:
             start_ns = wall_clock.now_ns()
             if start_ns >= deadline_ns or world.now_us >= until_us:
                 break
@@ -287,6 +287,8 @@ class LiveRun:
             self.simulation.world.scheduler.halt(record.at_us)
 
     def _check_honest_set(self, record: FaultChanged) -> None:
-        """Flags the checks' list of honest validators as stale if one of them turns Byzantine."""
-        if record.active and self.scenario.faults[record.index].makes_hostile():
+        """Flags the checks' list of honest validators as stale if one of them turns Byzantine, and
+        the faults have changed since the list was made. Otherwise it would come out the same."""
+        faults = self.scenario.faults
+        if record.active and faults[record.index].makes_hostile() and faults != self._byzantine_for:
             self._honest_set_stale |= not self.simulation.context.honest.isdisjoint(record.nodes)

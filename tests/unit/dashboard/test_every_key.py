@@ -1,0 +1,77 @@
+"""Every key and every entry of the fault menus works under every protocol."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from chainsim import wall_clock
+from chainsim.dashboard.app import KEYS, App
+from chainsim.dashboard.live_faults import LIVE_FAULTS, behaviours_for
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.trace.recorder import Recorder
+from consensus.protocol import PROTOCOLS
+from scenarios.loader import load_text
+from tests.unit.dashboard.support import EVER_NS, finish, screen, until, unwatched
+
+NAMES = (*PROTOCOLS, "besu", "chainsim.examples.two_phase:TwoPhase")
+TEXT = """
+schema = 2
+name = "keys"
+duration = "400ms"
+validators = 4
+consensus = {{ protocol = "{}", signatures = "fast" }}
+workload = [{{ kind = "requests", rate = "5/s", start = "0s", stop = "400ms" }}]
+"""
+AMNESIA = 'faults = [{ kind = "crash", node = "v0", mode = "amnesia", at = "100ms" }]'
+MAX_EXECUTIONS = 60
+
+
+def started(protocol: str, folder: Path, more: str = "") -> App:
+    """A dashboard at 50 ms. The test fails, and doesn't hang, if it keeps executing the run."""
+    recorders = (Recorder() for _ in range(MAX_EXECUTIONS))
+    run = LiveRun(load_text(TEXT.format(protocol) + more), recorders.__next__)
+    until(run, 50_000)
+    return App(run, 1_000, folder=folder)
+
+
+def press(app: App, *keys: str) -> None:
+    """Presses keys, and completes the seek that each may start."""
+    for key in keys:
+        app.press(key)
+        while app.run.goal is not None:
+            app.tick(wall_clock.now_ns() + EVER_NS)
+
+
+@pytest.mark.parametrize("protocol", NAMES)
+def test_the_dashboard_draws_and_quits_after_every_key(protocol: str, tmp_path: Path) -> None:
+    app = started(protocol, tmp_path)
+    for key in KEYS:
+        assert not app.leaving
+        press(app, key)
+        assert "keys" in screen(app, 80, 24)
+        press(app, "escape")
+        if app.run.over:
+            press(app, "g", *"0.05", "enter")
+    assert app.leaving
+
+
+@pytest.mark.parametrize("protocol", NAMES)
+def test_every_fault_of_the_menus_runs_and_can_be_undone(protocol: str, tmp_path: Path) -> None:
+    behaviours = behaviours_for(started(protocol, tmp_path).run.model.info.protocol)
+    for menu, entries in (("f", LIVE_FAULTS), ("b", behaviours)):
+        for entry in entries:
+            app = started(protocol, tmp_path)
+            press(app, menu, entry.key, "g", *"0.07", "enter")
+            assert (len(app.run.live_faults), app.run.now_us) == (1, 70_000), entry.label
+            assert app.run.executions <= 2, entry.label
+            press(app, "u", "q")
+            assert (app.run.live_faults, app.leaving) == ((), True), entry.label
+
+
+@pytest.mark.parametrize("protocol", NAMES)
+def test_amnesia_in_the_scenario_needs_only_one_execution(protocol: str, tmp_path: Path) -> None:
+    run = started(protocol, tmp_path, AMNESIA).run
+    assert finish(run).digest == unwatched(run.scenario).digest
+    assert run.executions == 1
