@@ -120,8 +120,8 @@ def print_events(simulation: Simulation) -> None:
 
 def replay_live(
     scenario: Scenario, folder: Path, at_us: int | None, speed: int | None
-) -> tuple[bool, str]:
-    """Replays a run in the dashboard; returns whether it matched its recording, and a message."""
+) -> tuple[int, str]:
+    """Replays a run in the dashboard; returns the exit code, and whether it matched, in words."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.live_run import LiveRun
     from chainsim.dashboard.replay_check import ReplayCheck
@@ -133,4 +133,4 @@ def replay_live(
         app.player.playing = False
         run.go_to(at_us)
     _watch(app)
-    return check.equal(run), check.status(run)
+    return check.exit_code(run), check.status(run)

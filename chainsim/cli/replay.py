@@ -67,9 +67,9 @@ def command(
     scenario = load_recorded(folder, to_run=True)
     pace, at_us = dashboard.speed_of(speed, live=live), dashboard.time_of(at, scenario, live=live)
     if live and not verify and dashboard.possible(as_json=as_json):
-        equal, message = dashboard.replay_live(scenario, folder, at_us, pace)
+        exit_code, message = dashboard.replay_live(scenario, folder, at_us, pace)
         output.note(f"{folder}: {message}")
-        return ExitCode.OK if equal else ExitCode.DIVERGED
+        return exit_code
 
     with watching(scenario) as progress:
         replayed = replay(scenario, folder, progress)

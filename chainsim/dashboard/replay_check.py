@@ -7,6 +7,7 @@ from typing import Final
 
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.scene import Statement
+from chainsim.exit_codes import ExitCode
 from chainsim.runs.replay import Comparison, comparison_with, recorded_of
 from chainsim.trace.recorder import Recorder
 
@@ -34,6 +35,13 @@ class ReplayCheck:
         if self._comparison is not None and self._comparison.difference is not None:
             return False
         return run.result is None or self._digest in (None, run.result.digest)
+
+    def exit_code(self, run: LiveRun) -> int:
+        """The code of a plain replay; before the end of the run, the code that was recorded."""
+        if not self.equal(run):
+            return ExitCode.DIVERGED
+        ended = run.result or self._recorded
+        return ended.exit_code if ended else ExitCode.INTERRUPTED
 
     def statement(self, run: LiveRun) -> Statement:
         return Statement("REPLAY", "good" if self.equal(run) else "bad", self.status(run))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import datetime
+from collections import Counter
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import msgspec
@@ -21,6 +23,7 @@ from chainsim.results.measured import Measured
 from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
+from consensus.lazy import lazy
 from consensus.types import Committee, NodeId, View
 
 
@@ -48,7 +51,7 @@ class Statement(NamedTuple):
     text: str
 
 
-class Scene(msgspec.Struct, frozen=True, kw_only=True):
+class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The run state and UI state needed to draw one frame."""
 
     info: RunInfo
@@ -103,15 +106,19 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
         form = "{} {}" if clock.is_real else "{1} ({0})"
         return list(map(form.format, days, texts))
 
-    @property
+    @lazy
     def view(self) -> View:
-        """The highest view active at a running node of this epoch, or else the last one entered."""
-        epoch = self.committee.epoch
-        nodes = (node for node in self.probe.nodes if node.up and node.epoch == epoch)
-        views = [node.view for node in nodes if node.active]
-        if not views and not self.info.protocol.rounds:
-            changes = self.model.view_changes
-            views = [c.view for c in changes if c.entered and c.committee.epoch == epoch]
+        """The view that most validators are in or, while they change to it, the last one entered
+        before it. If they are no quorum, it is at least the last view that a quorum entered."""
+        committee, nodes = self.committee, self.voting
+        changes = [c for c in self.model.view_changes if c.committee.epoch == committee.epoch]
+        if self.info.protocol.rounds:  # rounds of earlier heights don't count
+            changes, nodes = [], tuple(it for it in nodes if it.executed >= self.model.height)
+        entered = [it.view for it in nodes if it.active] + [c.view for c in changes if c.entered]
+        common, count = most_common_view(nodes) if nodes else (max(entered, default=0), 0)
+        views = [view for view in entered if view <= common]
+        if count < committee.quorum:
+            views += [c.view for c in changes if len(c.entered) >= committee.quorum]
         return max(views, default=0)
 
     @property
@@ -141,6 +148,11 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True):
         running, committee = len(self.voting), self.committee
         stuck = running - len(changing) < committee.quorum <= running
         return bool(changing) and (stuck or len(changing) >= committee.weak_quorum)
+
+
+def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
+    """The view that most nodes are in or change to (the highest in a tie), and their number."""
+    return max(Counter(node.view for node in nodes).items(), key=lambda it: (it[1], it[0]))
 
 
 class Collector:

@@ -48,5 +48,6 @@ def fault_words(change: ViewChange, found: Why, *, past: bool) -> str:
 def causes(history: History, change: ViewChange, clock: Clock, *, past: bool = False) -> str:
     """Describes why the view changed: the old leader's fault, and a validator's reason."""
     found = why(history, change, clock)
-    said = f"{change.node} says: {with_names(change.cause)}"
+    said = f"says: {with_names(change.cause)}" if change.cause else "gave no cause"
+    said = f"{change.node} {said}"
     return f"{fault_words(change, found, past=past)}; {said}" if found else said

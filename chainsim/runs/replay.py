@@ -80,6 +80,7 @@ class Recorded(msgspec.Struct, frozen=True):
     checks: tuple[RecordedCheck, ...] = ()
     world: WorldKind = "simulated"
     protocol: str = ""
+    exit_code: int = 0
 
     @property
     def real(self) -> bool:

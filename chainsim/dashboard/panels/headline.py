@@ -10,7 +10,7 @@ from chainsim.dashboard.blockers import LABEL, blocker_lines, fitted
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.readings import SERVICE
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
-from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.scene import Scene, most_common_view
 from chainsim.dashboard.view_causes import causes, fault_words, why
 from chainsim.dashboard.wording import stamp, with_names
 from chainsim.results.coalitions import Coalition
@@ -150,7 +150,8 @@ def _since(scene: Scene) -> str:
     """Describes when and why the current primary took over; empty if it has led from the start."""
     model, clock = scene.model, scene.info.clock
     epoch = model.committee.epoch
-    change = next((c for c in reversed(model.view_changes) if c.committee.epoch == epoch), None)
+    changes = (c for c in reversed(model.view_changes) if c.committee.epoch == epoch)
+    change = next((c for c in changes if c.view <= scene.view or scene.info.protocol.rounds), None)
     if change is None:
         return f"new committee since {clock.at(model.history.entered[epoch])}" if epoch else ""
     if change.entered_us is None:
@@ -158,13 +159,12 @@ def _since(scene: Scene) -> str:
     since = f"since {clock.at(change.entered_us)}"
     found = why(model.history, change, clock)
     if found is None:
-        return f"{since}: {with_names(change.cause)}"
+        return f"{since}: {with_names(change.cause)}" if change.cause else since
     return f"{since}, {'as ' if found.verb else ''}{fault_words(change, found, past=True)}"
 
 
 def _view_change(scene: Scene) -> Row:
-    wanted = max(node.view for node in scene.changing)
-    calling = sum(1 for node in scene.changing if node.view == wanted)
+    wanted, calling = most_common_view(node for node in scene.changing if node.view > scene.view)
     committee = scene.committee
     key = (committee.epoch, wanted)
     changes = reversed(scene.model.view_changes)
