@@ -110,7 +110,7 @@ class LiveRun:
         world = self.simulation.world
         until_us = min(until_us, self.scenario.duration)
         self.halted_by = None
-        while not self.over and self.halted_by is None and world is self.simulation.world:
+        while world is self.simulation.world and not self.over and self.halted_by is None:
             start_ns = wall_clock.now_ns()
             if start_ns >= deadline_ns or world.now_us >= until_us:
                 break
