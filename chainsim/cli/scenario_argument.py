@@ -43,10 +43,19 @@ def load(
     )
     for item in read:
         if isinstance(item, str):
-            output.note(f"warning: {argument}: {item}")
+            _warn_once(f"warning: {argument}: {item}")
         elif files is not None:
             files(str(item))
     return _noted(scenario)
+
+
+def _warn_once(warning: str) -> None:
+    """Prints a warning once in a command, which may load its scenario for each varied value."""
+    context = click.get_current_context(silent=True)
+    printed = context.meta.setdefault("chainsim.warnings", set()) if context else set()
+    if warning not in printed:
+        printed.add(warning)
+        output.note(warning)
 
 
 def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:

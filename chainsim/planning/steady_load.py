@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from math import isqrt
 from typing import Final
 
 import msgspec
@@ -16,8 +17,7 @@ from chainsim.results.requests import Requests
 from nodes.client import QUEUE_FULL
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
-from scenarios.workload.dvp import Dvp
-from scenarios.workload.transfers import Transfers
+from scenarios.workload.steady import Steady
 
 LENGTHENING: Final = 10
 """The long run of a load lasts at least this many times as long as the scenario says."""
@@ -34,6 +34,8 @@ MAX_REQUESTS: Final = 50_000
 NOISE_REQUESTS: Final = 2
 NOISE_DIVISOR: Final = 10
 """A steady backlog varies by up to ``NOISE_REQUESTS`` plus this fraction of itself."""
+NOISE_DEVIATIONS: Final = 3
+"""Random arrivals add this many standard deviations; that of a count is its square root."""
 _WORKLOAD: Final = re.compile(r"workload\[([0-9]+)\]")
 
 
@@ -49,7 +51,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     """The workloads with a ``rate`` that run together from ``start_us`` to ``stop_us``."""
 
     scenario: Scenario
-    workloads: dict[int, Transfers | Dvp]
+    workloads: dict[int, Steady]
     """By position in the scenario."""
     start_us: int
     stop_us: int
@@ -141,6 +143,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         early = _lowest(changes, self.start_us + quarter_us, self.start_us + 2 * quarter_us)
         late = _lowest(changes, self.stop_us - quarter_us, self.stop_us)
         noise = NOISE_REQUESTS + early // NOISE_DIVISOR
+        if any(workload.arrivals == "random" for workload in self.workloads.values()):
+            noise += NOISE_DEVIATIONS * isqrt(late)
         return Backlog(
             growing=late - early > noise or any(it.reason == QUEUE_FULL for it in requests.rows),
             growth_per_hour=(late - early) * HOUR_US // max(1, 2 * quarter_us),
@@ -150,7 +154,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
     """The constant-rate workloads that overlap the one that setting ``path`` belongs to, or else
     the one that stops last; None if no workload has a rate."""
-    steady = {i: w for i, w in enumerate(scenario.workload) if isinstance(w, Transfers | Dvp)}
+    steady = {i: w for i, w in enumerate(scenario.workload) if isinstance(w, Steady)}
     if not steady:
         return None
     named = _WORKLOAD.match(path)
@@ -168,8 +172,8 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
     )
 
 
-def _requests_per_hour(workload: Transfers | Dvp) -> int:
-    return workload.rate * (3 if isinstance(workload, Dvp) else 1)
+def _requests_per_hour(workload: Steady) -> int:
+    return workload.rate * workload.each
 
 
 def _lowest(changes: Counter[int], since_us: int, until_us: int) -> int:

@@ -45,7 +45,7 @@ class Trades:
         shortest_us = max(MIN_SAMPLE_US, MIN_BLOCKS * interval_us, 4 * steps_us)
         count = max(MIN_SAMPLE, min(SAMPLE, per_hour), -(-shortest_us * per_hour // HOUR_US))
         stop_us = self.since_us + count * HOUR_US // per_hour
-        workload = replace(model, rate=per_hour, start=start_us, stop=stop_us)
+        workload = replace(model, rate=per_hour, start=start_us, stop=stop_us, arrivals="even")
         self.scenario: Final = replace(
             scenario, workload=(workload,), faults=(), expect=Expect(), duration=stop_us + 1
         )

@@ -18,7 +18,7 @@ from nodes.ledger.versions import LATEST_RULES, RULES_V3
 from scenarios.errors import ScenarioError, unknown
 from scenarios.keys import Keys
 from scenarios.rng import Stream
-from scenarios.units import show_duration, show_rate
+from scenarios.units import show_duration
 
 
 class Definition(msgspec.Struct, frozen=True):
@@ -119,8 +119,6 @@ class Context(msgspec.Struct, frozen=True):
 
 
 HOUR_US: Final = 3_600_000_000
-MAX_SUBMISSIONS: Final = 10_000_000
-"""The limit per workload: the plan is kept in memory, at about 1 kB per submission."""
 
 
 class Submission(msgspec.Struct, frozen=True):
@@ -198,26 +196,3 @@ def size_problems(path: str, body: AnyBody, remedy: str) -> Iterator[ScenarioErr
     if len(Transaction(body).encode()) > MAX_OPERATION_BYTES:
         limit = f"exceeds the {MAX_OPERATION_BYTES:,} bytes of a transaction"
         yield ScenarioError(path, f"{TYPES[type(body)]} {limit}; {remedy}", only_new_runs=True)
-
-
-def period_problems(
-    rate: int, start_us: int, stop_us: int, duration_us: int
-) -> Iterator[ScenarioError]:
-    """Report a steady workload whose period is empty, outlasts the run or plans too much."""
-    if start_us >= stop_us:
-        yield ScenarioError("stop", "wanted a time later than start")
-    elif stop_us > duration_us:
-        yield ScenarioError("stop", "later than the end of the run (duration)")
-    yield from steady_problems(rate, start_us, min(stop_us, duration_us))
-
-
-def steady_problems(
-    rate: int, start_us: int, stop_us: int, each: int = 1
-) -> Iterator[ScenarioError]:
-    """Report a workload whose hourly ``rate``, times ``each``, plans too many submissions."""
-    count = each * rate * (stop_us - start_us) // HOUR_US
-    if count > MAX_SUBMISSIONS:
-        planned = f"{show_rate(rate)} until stop comes to {count:,} submissions"
-        yield ScenarioError(
-            "rate", f"{planned}, wanted at most {MAX_SUBMISSIONS:,}: lower it, or stop earlier"
-        )

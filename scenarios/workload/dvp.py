@@ -10,25 +10,20 @@ from nodes.ledger.records import Series
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.genesis_spec import PartyId
 from scenarios.rng import Stream
-from scenarios.units import Duration, Rate, Time, UnitError, ten_thousandths
-from scenarios.workload.base import HOUR_US, Context, Submission, Workload, steady_problems
+from scenarios.units import Duration, UnitError, ten_thousandths
+from scenarios.workload.base import Context, Submission
+from scenarios.workload.steady import Steady
 
 _PER_100_E4 = 1_000_000
 
 
-class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
+class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     """Random trades at a steady rate, each proposed, accepted and settled ``step`` apart.
 
     Seller, buyer, size and price are random. Each party trades through ``PARTY/bonds`` and
     ``PARTY/cash``. One trade in ``cancel_one_in`` is cancelled instead of settled.
     """
 
-    rate: Rate
-    """The rate at which trades are proposed."""
-    start: Time = 1_000_000
-    """When the first trade is proposed."""
-    stop: Time
-    """The time from which no more trades are proposed."""
     series: str
     """The security that is traded."""
     between: tuple[PartyId, ...]
@@ -53,6 +48,10 @@ class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
     """Whether the buyer matches each trade (DVP_MATCH) instead of accepting it, so that the ledger
     settles it once it is funded. A trade that is to be cancelled is then not matched."""
 
+    @property
+    def each(self) -> int:
+        return 2 if self.queue else 3
+
     def submissions(self, context: Context) -> Iterator[Submission]:
         steps = sorted(self._steps(context), key=lambda item: item.at_us)
         yield from (item for item in steps if item.at_us < context.duration_us)
@@ -60,9 +59,7 @@ class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
     def _steps(self, context: Context) -> Iterator[Submission]:
         stream = context.stream("dvp")
         series = context.definitions()[self.series].series
-        count = 0
-        while (at_us := self.start + count * HOUR_US // self.rate) < self.stop:
-            count += 1
+        for count, at_us in enumerate(self.arrival_times(context), 1):
             first = stream.below(len(self.between))
             second = (first + 1 + stream.below(len(self.between) - 1)) % len(self.between)
             seller, buyer = self.between[first], self.between[second]
@@ -101,17 +98,9 @@ class Dvp(Workload, frozen=True, kw_only=True, tag="dvp"):
             deadline_us=at_us + self.deadline,
         )
 
-    def steady_count(self) -> int:
-        return (2 if self.queue else 3) * self.rate * (self.stop - self.start) // HOUR_US
-
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.series_problems("series", self.series, self.start)
-        if self.start >= self.stop:
-            yield ScenarioError("stop", "wanted a time later than start")
-        if self.stop > context.duration_us:
-            yield ScenarioError("stop", "later than the end of the run (duration)")
-        stop = min(self.stop, context.duration_us)
-        yield from steady_problems(self.rate, self.start, stop, each=2 if self.queue else 3)
+        yield from self.period_problems(context.duration_us)
         if len(self.between) < 2:
             yield ScenarioError("between", "wanted at least two parties")
         accounts = [account.id for account in context.genesis.accounts]

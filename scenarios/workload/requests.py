@@ -7,19 +7,13 @@ from collections.abc import Iterator
 from nodes.ledger.transactions import Noop
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
-from scenarios.units import Rate, Time
-from scenarios.workload.base import HOUR_US, Context, Submission, Workload, period_problems
+from scenarios.workload.base import Context, Submission
+from scenarios.workload.steady import Steady
 
 
-class Requests(Workload, frozen=True, kw_only=True, tag="requests"):
+class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
     """Requests without content (NOOP) at a steady rate, from ``start`` until ``stop``."""
 
-    rate: Rate
-    """The rate at which requests are sent."""
-    start: Time = 1_000_000
-    """When the first request is sent."""
-    stop: Time
-    """The time from which no more requests are sent."""
     senders: tuple[PartyId, ...] = ()
     """The parties from which each request's sender is drawn. Left out: all of genesis, except the
     validators and the parties that attack."""
@@ -30,16 +24,12 @@ class Requests(Workload, frozen=True, kw_only=True, tag="requests"):
         return self.senders or tuple(id_ for id_ in others if id_ not in context.attackers)
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        stream, senders, count = context.stream("requests"), self._senders(context), 0
-        while (at_us := self.start + count * HOUR_US // self.rate) < self.stop:
-            count += 1
+        stream, senders = context.stream("requests"), self._senders(context)
+        for at_us in self.arrival_times(context):
             yield Submission.of(at_us, stream.pick(senders), Noop())
 
-    def steady_count(self) -> int:
-        return self.rate * (self.stop - self.start) // HOUR_US
-
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        yield from period_problems(self.rate, self.start, self.stop, context.duration_us)
+        yield from self.period_problems(context.duration_us)
         yield from context.v3_problems(kind="requests")
         known = [party.id for party in context.genesis.parties]
         for index, name in enumerate(self.senders):

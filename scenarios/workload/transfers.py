@@ -11,8 +11,9 @@ from nodes.ledger.transactions import Money as Quantity
 from nodes.ledger.transactions import PaymentQueue, Transfer
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
-from scenarios.units import Amount, Duration, Money, Rate, Time, parse_amount
-from scenarios.workload.base import HOUR_US, Context, Submission, Workload, period_problems
+from scenarios.units import Amount, Duration, Money, parse_amount
+from scenarios.workload.base import Context, Submission
+from scenarios.workload.steady import Steady
 
 _SENDERS = ("dealer", "sbp")
 """Roles that may always transfer; a VASP may while it is licensed."""
@@ -20,19 +21,13 @@ SMALLEST: Final = "1.00 PKR"
 LARGEST: Final = "1000.00 PKR"
 
 
-class Transfers(Workload, frozen=True, kw_only=True, tag="transfers"):
+class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     """Random cash transfers at a steady rate, from ``start`` until ``stop``.
 
     Source, target and amount are random. Balances are not tracked, so large amounts make some
     transfers fail with E_FREE_BAL, unless they are queued.
     """
 
-    rate: Rate
-    """The rate at which transfers are sent."""
-    start: Time = 1_000_000
-    """When the first transfer is sent."""
-    stop: Time
-    """The time from which no more transfers are sent."""
     between: tuple[AccountId, ...] = ()
     """The accounts among which cash moves. Left out: all that hold the currency at the start and
     whose owner may send."""
@@ -70,18 +65,13 @@ class Transfers(Workload, frozen=True, kw_only=True, tag="transfers"):
         stream = context.stream("transfers")
         accounts = self.accounts(context.genesis)
         low, high = self._limits(context.genesis)
-        count = 0
-        while (at_us := self.start + count * HOUR_US // self.rate) < self.stop:
-            count += 1
+        for at_us in self.arrival_times(context):
             first = stream.below(len(accounts))
             second = (first + 1 + stream.below(len(accounts) - 1)) % len(accounts)
             source, target = accounts[first], accounts[second]
             amount = low.minor + stream.below(high.minor - low.minor + 1)
             body = self._payment(at_us, source.id, target.id, Quantity(low.asset, amount))
             yield Submission.of(at_us, source.owner, body)
-
-    def steady_count(self) -> int:
-        return self.rate * (self.stop - self.start) // HOUR_US
 
     def _payment(
         self, at_us: int, source: str, target: str, amount: Quantity
@@ -93,7 +83,7 @@ class Transfers(Workload, frozen=True, kw_only=True, tag="transfers"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         low, high = self._limits(context.genesis)
-        yield from period_problems(self.rate, self.start, self.stop, context.duration_us)
+        yield from self.period_problems(context.duration_us)
         if low.asset != high.asset:
             yield ScenarioError("largest", f"wanted {low.asset} as in smallest, got {high.asset}")
         elif low.minor > high.minor:

@@ -88,6 +88,21 @@ def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
     assert row.backlog.growth_per_hour / 3600 == pytest.approx(50 - 10 / 0.3, rel=0.2)
 
 
+@pytest.mark.parametrize(("rate", "grows"), [("20/s", False), ("60/s", True)])
+def test_backlog_of_random_arrivals_grows_only_above_the_capacity(rate: str, grows: bool) -> None:
+    settings = (*CASES["block-size"].settings, "workload[0].arrivals=random", f"{RATE}={rate}")
+    for seed in (1, 3):
+        assert measure(network((*settings, f"seed={seed}")), ()).is_growing == grows
+
+
+def test_a_load_of_plain_requests_is_lengthened_and_keeps_its_arrivals() -> None:
+    requests = 'workload=[{kind="requests",rate="50/s",stop="6s",arrivals="random"}]'
+    load = steady_load(network((requests,)), RATE)
+    assert load is not None
+    (longer,) = load.lasting(load.long_us).scenario.workload
+    assert (longer.stop, longer.arrivals) == (51 * SECOND_US, "random")
+
+
 @pytest.mark.parametrize("at", ["0s", "500ms"])
 def test_requests_of_a_dead_client_are_no_backlog(at: str) -> None:
     dead = f'faults=[{{kind="crash",node="dealer-a",at="{at}"}}]'

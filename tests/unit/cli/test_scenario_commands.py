@@ -105,3 +105,11 @@ def test_smallest_coalitions_contain_no_redundant_role() -> None:
         Coalition(("bank", "ministry"), 3),
     )
     assert smallest(roles, 8) == ()
+
+
+def test_validate_and_run_warn_once_of_load_that_locks_onto_the_block_timer(chainsim) -> None:
+    settings = ("--set", "consensus.block_interval=1s", "--set", "workload[0].rate=2/s")
+    for command in (("validate",), ("run", "--vary", "seed=1,2", "--jobs", "1")):
+        done = chainsim(*command, "quick", "--set", "consensus.signatures=fast", *settings)
+        assert done.returncode == 0, done.stderr
+        assert done.stderr.count("workload[0] is evenly spaced at 2/s") == 1

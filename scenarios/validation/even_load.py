@@ -1,0 +1,55 @@
+"""Warns of evenly spaced load that meets the block timer at only a few phases.
+
+A request's wait for the next block depends on that phase, so finality then reflects the load's
+``start`` more than the network, and other seeds don't change it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice, pairwise
+from typing import Final
+
+from scenarios.schema import Scenario, conduct
+from scenarios.units import show_duration, show_rate
+from scenarios.workload.base import HOUR_US
+from scenarios.workload.steady import Steady
+
+MIN_ARRIVALS: Final = 10
+"""Fewer arrivals miss much of the block interval however they are spread."""
+MAX_ARRIVALS: Final = 50_000
+"""The number of arrivals that are examined."""
+NEGLIGIBLE_US: Final = 100_000
+"""An error in the wait for a block that deserves no warning."""
+
+
+def lock_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning for each workload that can lock onto the timer and states no ``arrivals``."""
+    interval_us = scenario.consensus.block_interval
+    has_empty_blocks = conduct(scenario).empty_block_us is not None
+    for index, load in enumerate(scenario.workload):
+        if not isinstance(load, Steady) or load.arrivals is not None:
+            continue
+        missed_us = _missed_us(load, interval_us, has_empty_blocks=has_empty_blocks)
+        if missed_us > NEGLIGIBLE_US and 4 * missed_us >= interval_us:
+            yield (
+                f"workload[{index}] is evenly spaced at {show_rate(load.rate)} and can lock onto "
+                f"the block interval of {show_duration(interval_us)}, which distorts finality; "
+                'set arrivals = "random", or "even" to confirm it'
+            )
+
+
+def _missed_us(load: Steady, interval_us: int, *, has_empty_blocks: bool) -> int:
+    """The longest part of the block interval into which no arrival falls."""
+    gap_us = HOUR_US // load.rate
+    if min(gap_us, interval_us) <= NEGLIGIBLE_US:
+        return 0
+    phases = sorted(at_us % interval_us for at_us in islice(load.even_times(), MAX_ARRIVALS))
+    if len(phases) < MIN_ARRIVALS:
+        return 0
+    if gap_us > interval_us and not has_empty_blocks:
+        # Each arrival restarts the timer, so none waits for it. Of random arrivals, about half
+        # or more would wait if the mean gap is below two intervals.
+        return interval_us if gap_us < 2 * interval_us else 0
+    missed_us = max(late - early for early, late in pairwise([*phases, phases[0] + interval_us]))
+    return min(missed_us, gap_us)
