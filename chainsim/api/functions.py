@@ -155,7 +155,7 @@ def sweep(
     kinds: Iterable[str] = (),
     behaviours: Iterable[str] = (),
     worst: str | None = None,
-    attackers: int | None = None,
+    attackers: int | Iterable[str] | None = None,
     no_evidence: bool = False,
     stop_on_failure: bool = False,
     fail_late: bool = False,
@@ -179,9 +179,7 @@ def sweep(
         kinds=_joined(kinds),
         behaviours=_joined(behaviours),
         worst=worst,
-        attackers=None
-        if attackers is None
-        else whole_number("attackers", attackers, MAX_VALIDATORS),
+        attackers=_attackers(attackers),
         no_evidence=no_evidence,
         stop_on_failure=stop_on_failure,
         fail_late=fail_late,
@@ -210,6 +208,13 @@ def _seconds(time: str | timedelta) -> float:
         return parse_duration(plain(time, "time")) / 1e6
     except UnitError as error:
         raise Refused(f"time: {error}, got {time!r}") from None
+
+
+def _attackers(attackers: int | Iterable[str] | None) -> str | None:
+    """The argument of ``sweep`` as the text of ``--attackers``."""
+    if isinstance(attackers, Iterable):
+        return _joined(attackers)
+    return None if attackers is None else str(whole_number("attackers", attackers, MAX_VALIDATORS))
 
 
 def _joined(items: Iterable[object]) -> str:

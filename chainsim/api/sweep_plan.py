@@ -55,7 +55,8 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     regressions: bool = False
     worst: str | None = None
     """The figure to make worst."""
-    attackers: int | None = None
+    attackers: str | None = None
+    """The number of validators that attack, or their ids separated by commas."""
     no_evidence: bool = False
 
 
@@ -78,7 +79,8 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
         further=() if plan.spec is False else specified(base) if plan.spec else judges(base),
     )
     if plan.worst is not None:
-        job = _with_goal(job, Goal(plan.worst, plan.attackers or 1, plan.no_evidence), plan)
+        attackers = 1 if plan.attackers is None else _attackers(plan.attackers, base)
+        job = _with_goal(job, Goal(plan.worst, attackers, plan.no_evidence), plan)
     elif plan.attackers or plan.no_evidence:
         raise Refused("--attackers and --no-evidence need --worst METRIC")
     if plan.resume and plan.spec is None:
@@ -92,6 +94,16 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
     elif plan.sizes or plan.kinds or plan.behaviours:
         raise Refused("--strategy ledger draws no faults: leave out --sizes, --kinds, --behaviours")
     return job
+
+
+def _attackers(text: str, base: Scenario) -> int | tuple[str, ...]:
+    """Parse ``--attackers``: a number, or ids of the base's validators. Raises ``Refused``."""
+    if not text.isdecimal():
+        ids = tuple(validator.id for validator in base.validators)
+        return tuple(dict.fromkeys(known_names("--attackers", text, ids)))
+    if not 1 <= int(text) <= MAX_VALIDATORS:
+        raise Refused(f"--attackers: wanted 1 to {MAX_VALIDATORS} or validators' ids, got {text}")
+    return int(text)
 
 
 def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:

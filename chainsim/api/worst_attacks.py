@@ -57,12 +57,13 @@ def worst_of(
     return Worst(
         metric=search.goal.metric,
         lowest=search.goal.lowest,
-        attackers=search.goal.attackers,
+        attackers=search.attacks.count,
         no_evidence=search.goal.no_evidence,
         baseline=search.baseline,
         own_faults=len(search.attacks.base.faults),
         attacks=tuple(_saved(search, trial, folder, shrunk=done) for trial, done in chosen),
         unknown=search.unknown,
+        named=search.attacks.named,
     )
 
 

@@ -70,9 +70,10 @@ MAX_SEED: Final = 2**63 - 1
 )
 @click.option(
     "--attackers",
-    type=click.IntRange(min=1),
-    metavar="N",
-    help="With --worst: the number of attacking validators, up to f.  [default: 1]",
+    "--attacker",
+    metavar="N|A,B",
+    multiple=True,
+    help="With --worst: the attacking validators, up to f, or only their number.  [default: 1]",
 )
 @click.option("--no-evidence", is_flag=True, help="With --worst: only attacks that leave no proof.")
 @click.option(
@@ -109,7 +110,7 @@ def command(
     kinds: str | None,
     behaviours: str | None,
     worst: str | None,
-    attackers: int | None,
+    attackers: tuple[str, ...],
     no_evidence: bool,
     shrink: bool,
     spec: bool | None,
@@ -147,7 +148,7 @@ def command(
             kinds=kinds,
             behaviours=behaviours,
             worst=worst,
-            attackers=attackers,
+            attackers=",".join(attackers) if attackers else None,
             no_evidence=no_evidence,
             shrink=shrink,
             spec=spec,

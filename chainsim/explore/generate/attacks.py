@@ -68,13 +68,15 @@ def method_of(fault: Fault) -> str:
 
 
 class Attacks:
-    """Draws and varies the attacks of ``count`` validators on a scenario. Raises ``CantDraw``."""
+    """Draws and varies the attacks of validators on a scenario. Raises ``CantDraw``."""
 
-    def __init__(self, base: Scenario, model: FaultModel, count: int) -> None:
+    def __init__(self, base: Scenario, model: FaultModel, attackers: int | tuple[str, ...]) -> None:
+        """``attackers`` are the ids of the validators that attack, or only their number."""
         self.base: Final = base
         self._cast: Final = cast_of(base)
         self._model: Final = admitted(model, self._cast.protocol)
-        self._count: Final = count
+        self.named: Final = () if isinstance(attackers, int) else attackers
+        self.count: Final = attackers if isinstance(attackers, int) else len(attackers)
         overrun_us = OVERRUN * self._cast.timeout_us
         self._end_us: Final = min(base.duration, self._cast.busy_us + overrun_us)
         kinds = [*drawn_kinds(self._model), *rare_kinds(self._model)]
@@ -87,15 +89,17 @@ class Attacks:
         """The behaviours and fault kinds that an attack may use."""
         if not self.methods:
             raise CantDraw("none of the chosen faults is one that a validator can cause")
-        if len(found := self.team(self._cast.ids)) < count:
-            room = plural(len(found), "attacker")
-            raise CantDraw(f"the fault budget of {base.name} allows {room}, not {count}")
+        if len(found := self.team(())) < self.count:
+            allowed = f"the fault budget of {base.name} allows {plural(len(found), 'attacker')}"
+            among = f" among {', '.join(self.named)}" if self.named else ""
+            raise CantDraw(f"{allowed}{among}, not {self.count}")
 
     def team(self, preferred: tuple[str, ...]) -> tuple[str, ...]:
-        """The first validators, of ``preferred`` and then all, that may be faulty together."""
+        """The first validators, of ``preferred`` and then all, that may be faulty together.
+        If the attackers are named, no others are considered."""
         team: tuple[str, ...] = ()
-        for id_ in dict.fromkeys((*preferred, *self._cast.ids)):
-            if len(team) < min(self._count, self._cast.f):
+        for id_ in self.named or dict.fromkeys((*preferred, *self._cast.ids)):
+            if len(team) < min(self.count, self._cast.f):
                 lost = with_faults(self.base, [Crash(nodes=(*team, id_), at=1)])
                 team += (id_,) * (lost.faults != self.base.faults)
         return team

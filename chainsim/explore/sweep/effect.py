@@ -37,7 +37,8 @@ class Goal(msgspec.Struct, frozen=True):
     """The target of a search for the worst attack: a metric, and limits on the attackers."""
 
     metric: str
-    attackers: int = 1
+    attackers: int | tuple[str, ...] = 1
+    """The number of validators that attack, or their ids."""
     no_evidence: bool = False
 
     @property

@@ -61,7 +61,7 @@ class Search:
         ids = tuple(validator.id for validator in job.base.validators)
         place = ids.index(self.baseline.leader) if self.baseline.leader in ids else 0
         self._leaders: Final = self.attacks.team(ids[place:])
-        """The leader and its successors."""
+        """The leader and its successors, unless the attackers are named."""
         self._untried: Final = list(self.attacks.methods)
         Stream(job.origin, "explore/worst/order").shuffle(self._untried)
         self._proposed: Final[dict[int, Attack]] = {}

@@ -52,6 +52,8 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
     attacks: tuple[WorstAttack, ...]
     unknown: int
     """The number of runs that aren't ranked, because their figure is unknown."""
+    named: tuple[str, ...] = ()
+    """The ids of the attackers, if the user chose them."""
 
 
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
@@ -59,6 +61,7 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
     usual = worst.baseline
     title = f"{'Lowest' if worst.lowest else 'Highest'} {worst.metric} found for "
     title += plural(worst.attackers, "attacking validator")
+    title += f" ({', '.join(worst.named)})" if worst.named else ""
     yield Text(f"\n{title}{', leaving no evidence' * worst.no_evidence}", "bold")
     without = "with only the scenario's own faults" if worst.own_faults else "without faults"
     yield Text(f"  {usual.text} {without}; {_view_changes(usual)}")

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from chainsim import sweep
 from chainsim.api import worst_attacks
 from chainsim.explore.generate.attacks import Attack, Attacks
 from chainsim.explore.generate.budget import Budget
@@ -54,6 +55,30 @@ def test_search_improves_on_the_default_delay_and_its_file_gives_the_figure(
     assert "In this attack, the delay is" in attack["description"][0]
     same = replace(saved, faults=(), title=quick_base().title, description=quick_base().description)
     assert brief_toml(same) == brief_toml(quick_base())
+
+
+@pytest.mark.parametrize("named", [("v2",), ("v5", "v3")])
+def test_named_attackers_are_the_only_ones_in_every_attack(named: tuple[str, ...]) -> None:
+    base = load_text(QUICK, overrides=["validators=7"])
+    attacks, stream = Attacks(base, FaultModel(), named), Stream(1, "test")
+    for method in attacks.methods:
+        attack = attacks.fresh(method, attacks.team(("v0",)), stream, plain=False)
+        for _ in range(5):
+            assert attack.attackers == named
+            assert all(attack.actors(fault) for fault in attack.faults)
+            attack = attacks.varied(attack, attack, stream) if attack.faults else attack
+
+
+def test_a_named_attacker_attacks_instead_of_the_leader(chainsim: Chainsim) -> None:
+    options = ("--kinds", "crash", "--seeds", "1", "--no-shrink", "--attacker", "v2")
+    worst = search(chainsim, "messages_dropped", *options)["worst"]
+    assert (worst["attackers"], worst["named"]) == (1, ["v2"])
+    [attack] = worst["attacks"]
+    assert [fault.selectors() for fault in load(attack["file"]).faults] == [("v2",)]
+    text = chainsim("explore", "./base.toml", "--worst", "messages_dropped", *options).stdout
+    assert "found for 1 attacking validator (v2)" in text
+    found = sweep("./base.toml", worst="messages_dropped", attackers=["v2"], kinds="crash", seeds=1)
+    assert list(found.attacks["attackers"]) == ["v2"]
 
 
 def test_no_evidence_excludes_an_equivocator(chainsim: Chainsim) -> None:
@@ -154,6 +179,10 @@ def test_worst_is_lowest_for_work_done_and_highest_for_waits() -> None:
     [
         ("--worst finality_p5", 'did you mean "finality_p50"?'),
         ("--no-evidence", "need --worst"),
+        ("--worst time_down --attacker v1 --attacker v2", "1 attacker among v1, v2, not 2"),
+        ("--worst time_down --attacker v11", '--attackers: there is no "v11"; did you mean'),
+        ("--worst time_down --attackers 0", "wanted 1 to 512 or validators' ids, got 0"),
+        ("--attacker v1", "need --worst METRIC"),
         ("--worst time_down --attackers 2", "allows 1 attacker, not 2"),
         ("--worst time_down --sizes 7", "leave out --sizes"),
         ("--worst time_down --kinds remove-validator", "can't draw remove-validator"),
