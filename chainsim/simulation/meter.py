@@ -28,8 +28,8 @@ class ResourceUse(msgspec.Struct, frozen=True, kw_only=True):
     max_wait_us: int
     """The longest time that a piece of work spent in the queue."""
     saturated_us: int
-    """Total length of the periods in which the resource was busy without a break for at least one
-    time-out, and delayed work by at least a quarter of one."""
+    """The busy time of the periods in which the resource delayed work by at least a quarter of a
+    time-out, and was busy for at least a whole one. Breaks shorter than the delay don't count."""
     window_us: int
     busy_series_ppm: tuple[int, ...]
     """The busy share in each window of ``window_us``, from time 0."""
@@ -42,9 +42,9 @@ class Meter:
 
     # fmt: off
     __slots__ = (
-        "_busy", "_emit", "_free_us", "_node", "_notable_us", "_period_delay_us", "_period_us",
-        "_reported", "_resource", "_saturated_us", "_timeout_us", "_total_us", "_waits",
-        "_window_end_us", "_window_us",
+        "_busy", "_carried_us", "_emit", "_free_us", "_node", "_notable_us", "_period_delay_us",
+        "_period_us", "_reported", "_resource", "_saturated_us", "_timeout_us", "_total_us",
+        "_waits", "_window_end_us", "_window_us",
     )
     # fmt: on
 
@@ -60,6 +60,8 @@ class Meter:
         self._total_us = self._free_us = self._saturated_us = 0
         self._period_us = self._period_delay_us = 0
         """Start of the current busy period, and the longest notable delay in it."""
+        self._carried_us = 0
+        """The length of the slow busy periods that led to this one with only short breaks."""
         self._window_us = self._window_end_us = timeout_us
         self._busy = [0]
         """Cumulative busy time at the start of each window."""
@@ -70,9 +72,8 @@ class Meter:
         if now_us >= self._window_end_us:
             self._advance(now_us)
         if start_us > self._free_us:
-            if self._period_delay_us:
-                self._saturated_us += self._saturation_us(now_us)
-                self._period_delay_us = 0
+            if self._period_delay_us or self._carried_us:
+                self._end_period(now_us, start_us - self._free_us)
             self._period_us = start_us
         elif start_us - now_us > self._waits[-1]:
             self._waits[-1] = start_us - now_us
@@ -138,10 +139,25 @@ class Meter:
         ahead_us = self._free_us - at_us
         return self._total_us - ahead_us if ahead_us > 0 else self._total_us
 
-    def _saturation_us(self, now_us: int) -> int:
+    @property
+    def _is_slow(self) -> bool:
+        return SATURATION_SHARE * self._period_delay_us >= self._timeout_us
+
+    def _slow_us(self, now_us: int) -> int:
         length_us = min(self._free_us, now_us) - self._period_us
-        is_saturated = min(length_us, SATURATION_SHARE * self._period_delay_us) >= self._timeout_us
-        return length_us if is_saturated else 0
+        return self._carried_us + (length_us if self._is_slow else 0)
+
+    def _saturation_us(self, now_us: int) -> int:
+        slow_us = self._slow_us(now_us)
+        return slow_us if slow_us >= self._timeout_us else 0
+
+    def _end_period(self, now_us: int, break_us: int) -> None:
+        if self._is_slow and break_us < self._period_delay_us:
+            self._carried_us = self._slow_us(now_us)
+        else:
+            self._saturated_us += self._saturation_us(now_us)
+            self._carried_us = 0
+        self._period_delay_us = 0
 
     def _advance(self, now_us: int) -> None:
         while now_us >= self._window_end_us:

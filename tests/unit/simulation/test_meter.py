@@ -64,6 +64,19 @@ def test_a_resource_is_saturated_only_after_a_timeout_of_work_and_a_quarter_time
     assert meter.read(5000).saturated_us == saturated
 
 
+@pytest.mark.parametrize(("break_us", "saturated"), [(599, 3000), (600, 0)])
+def test_breaks_shorter_than_the_delay_do_not_end_a_saturation_and_are_not_counted(
+    break_us, saturated
+):
+    meter = Meter("a", "disk", 1000, [].append)
+    for at in range(0, 5 * (600 + break_us), 600 + break_us):
+        meter.work(at, at, at + 600)
+    assert meter.read(8000).saturated_us == saturated
+    for at in (8000, 8100):
+        meter.work(at, at, at + 1)
+    assert meter.read(9000).saturated_us == saturated
+
+
 @pytest.mark.parametrize("verify", ["150us", "5ms"])
 def test_fast_and_plain_paths_measure_equal_resource_use(verify, monkeypatch):
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", 1)
