@@ -352,7 +352,7 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "view_changes_attempted": Metric(
         "count",
-        "views that any validator tried to change to",
+        "views that any validator tried to change to, and Raft's terms with or without a winner",
         label="view changes attempted",
         field="view_changes_attempted",
         shows_zero=False,

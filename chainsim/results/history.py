@@ -7,6 +7,7 @@ checks keep a model of their own, so that a mistake here can't hide a violation.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from itertools import takewhile
 from typing import Final
 
 import msgspec
@@ -23,6 +24,7 @@ from chainsim.trace.records import (
     FaultTouched,
     NodeChanged,
     Reached,
+    Signed,
 )
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.misbehaviour import Misbehaviour
@@ -95,6 +97,8 @@ class History:
         ]
         self.elected: NodeId = ""
         """The winner of the highest term, in protocols that report elections."""
+        self.terms: Final[dict[View, int]] = {}
+        """When each term after the first began, with or without a winner, if messages show that."""
         self.evidence: Final[dict[tuple[NodeId, str], Misbehaviour | None]] = {}
         """The first proof by (culprit, kind), in order of time."""
         self.entered: Final[dict[int, int]] = {committee.epoch: 0}
@@ -122,6 +126,8 @@ class History:
         subscribe(Reached, self._on_election, (LEADER_ELECTED,))
         if self.protocol.elects:  # followers report no election: their decisions show the term
             subscribe(Reached, self._on_term, ("committed", LEADER_ELECTED))
+        if self.protocol.opaque:  # nor does a candidate, but its messages have the new term
+            subscribe(Signed, self._on_message)
 
     # Queries
 
@@ -164,8 +170,19 @@ class History:
     @property
     def views_attempted(self) -> int:
         """The number of new views that were entered, or that an honest validator asked for."""
-        changes = self.view_changes.values()
-        return sum(bool(it.entered) or any(map(self.is_honest, it.callers)) for it in changes)
+        asked = {
+            place
+            for place, it in self.view_changes.items()
+            if it.entered or any(map(self.is_honest, it.callers))
+        }
+        return len(asked) + len(self.terms.keys() - {view for _, _, view in asked})
+
+    def failed_elections(self, from_us: int, until_us: int) -> int:
+        """The number of terms that began in a period, and gave way to another without a winner."""
+        begun = takewhile(lambda it: it[1] >= from_us, reversed(self.terms.items()))
+        terms = sorted(term for term, at_us in begun if at_us <= until_us)
+        won = takewhile(lambda it: it.at_us >= from_us, reversed(self.leads))
+        return len(set(terms[:-1]) - {lead.view for lead in won})
 
     # Blocks, views and leaders
 
@@ -239,6 +256,10 @@ class History:
         views = self.views.setdefault(record.node, [])
         if record.view > (views[-1][1] if views else 0):
             views.append((record.at_us, record.view, True))
+
+    def _on_message(self, record: Signed) -> None:
+        if record.view > 1 and self.is_honest(record.node):
+            self.terms.setdefault(record.view, record.at_us)
 
     def _on_epoch(self, record: Reached) -> None:
         committee = self._follows[record.node] = self.epochs.at(record.sequence + 1)

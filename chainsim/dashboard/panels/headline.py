@@ -129,6 +129,12 @@ def _answer(label: str, style: str, *spans: str | tuple[str, str]) -> Row:
 def _leading(scene: Scene) -> Row:
     if scene.view_change:
         return _view_change(scene)
+    history = scene.model.history
+    if history.leads[-1].view < scene.view and scene.view in history.terms:
+        failed = history.failed_elections(history.leads[-1].at_us, scene.now_us)
+        state = span(f"⟳ electing a leader for term {scene.view}", "warn")
+        count = f"; {plural(failed, 'election')} failed" if failed else ""
+        return _answer(scene.info.protocol.say("VIEWS"), "alarm", state, count)
     primary = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
     wrong = _faults(scene, primary)
     words = f" leads view {scene.view}; height {scene.model.height + 1} is next"

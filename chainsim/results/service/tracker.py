@@ -17,6 +17,7 @@ from msgspec import UNSET
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import names
 from chainsim.results.request_log import RequestLog, RequestRow
+from chainsim.results.service.elections import explained
 from chainsim.results.service.periods import (
     ClientDowntime,
     Period,
@@ -245,8 +246,10 @@ class ServiceTracker:
                 can_meet = conduct.joins_early or self._returned_in_one_round
                 cause = NEXT_ROUND if can_meet and not conduct.resends else ROUNDS_APART
                 return Period("stalled", max(due_us, lost_us), until_us, cause)
-        if leader_cause:
-            return Period("changing-leader", due_us, until_us, leader_cause)
+        failed = length_us > self.late_us and self._history.failed_elections(since_us, until_us)
+        if leader_cause or failed:
+            cause = explained(leader_cause, self._cluster, self._history, since_us, until_us)
+            return Period("changing-leader", due_us, until_us, cause)
         if (lost_us := self._quorum.first_loss_us(since_us, until_us)) is not None:
             return Period("stalled", max(due_us, lost_us), until_us, RECOVERING)
         # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
