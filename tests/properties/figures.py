@@ -101,6 +101,11 @@ class _Draws(random.Random):
             "faults": self.faults(),
         }
 
+    def opening_hours(self, workloads):
+        hours = {"hours": self.choice(("09:00-15:00", "00:00-12:00", "07:13-24:00"))}
+        is_market = workloads[0]["kind"] == "market"
+        return hours if is_market else hours | {"day": self.choice(("800ms", "3s", "7s"))}
+
     def consensus(self):
         protocol = self.choice(("pbft", "qbft", "besu"))
         timeout = self.choice(("600ms", "1s", "2s"))
@@ -133,7 +138,7 @@ class _Draws(random.Random):
     def workload(self):
         kind = self.choice(("low", "low", "low", "low", "high", "high", "dvp", "dvp", "script"))
         start = self.choice((0, 0, 250, 1000))
-        span = {"start": _ms(start), "stop": _ms(self.stop)}
+        span = {"start": _ms(start), "stop": _ms(self.stop), "arrivals": "even"}
         if kind == "low":
             return {"kind": "transfers", "rate": self.choice(("20/m", "1/s", "2/s", "4/s")), **span}
         if kind == "high":
@@ -223,7 +228,13 @@ class _Draws(random.Random):
 
 def generate(seed):
     """The scenario of a seed, as a dict."""
-    return _Draws(seed).scenario(seed)
+    draws = _Draws(seed)
+    scenario = draws.scenario(seed)
+    if seed % 4 == 1:
+        scenario["calendar"] |= draws.opening_hours(scenario["workload"])
+    if seed % 3 == 2 and seed > 2:  # such links could explain gaps as long as a change of leader
+        scenario["network"] = {"latency": {"kind": "constant", "value": "70ms"}, "loss": "1%"}
+    return scenario
 
 
 # Comparisons. Each yields one line for each mismatch, which begins with its subject and a colon.
@@ -282,7 +293,7 @@ def _timeline(summary, expected, scenario):
     if not least_us <= length_us <= duration_us:
         yield f"timeline length: got {length_us}, wanted {least_us} to {duration_us}"
     figures = summary.get("figures", {})
-    if {"time_down", "time_slow"} <= figures.keys():
+    if {"time_down", "time_slow"} <= figures.keys() and "hours" not in scenario["calendar"]:
         serving_us = sum(it.until_us - it.from_us for it in periods if it.state == "serving")
         total_us = figures["time_down"] + figures["time_slow"] + serving_us
         yield from _differs("down + slow + serving", total_us, length_us)
@@ -489,6 +500,7 @@ def _covered(folder, expected, every_output):
     unborrowed = recount(folder, borrow=False)
     situations = {
         "no-quorum periods": "no-quorum" in states,
+        "a derived change of leader": bool(expected.new_leaders),
         "client downtime": any(it.down_us for it in requests),
         "client downtime that counts": any(it.down_us > it.uncounted_us for it in requests),
         "open requests": any(it.outcome == "open" for it in requests),

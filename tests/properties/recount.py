@@ -3,10 +3,14 @@
 This module uses the standard library only, and prefers brute force to speed. Times are integer
 microseconds, and a span includes its start but not its end.
 
-Periods without a quorum follow from the node and fault records. Three facts come from
-``summary.json``, because the trace doesn't give them simply: the end of the run, the length of the
-service timeline, and its periods in the ``BORROWED`` states. The validator set must be fixed, and
-only the faults in ``STOPPING`` and ``CUTTING`` may occur.
+Periods without a quorum follow from the node and fault records. Those of changing the leader follow
+from the gaps between results in which validators entered a new view; no latency or time-out enters.
+
+Three facts come from ``summary.json``, because the trace doesn't give them simply: the end of the
+run, the length of the service timeline, and its periods in the ``BORROWED`` states. Its periods of
+changing the leader add only the start within a block interval and the gaps without a new view, and
+only if the trace makes them plausible. The validator set must be fixed, and only the faults in
+``STOPPING`` and ``CUTTING`` may occur.
 """
 
 from __future__ import annotations
@@ -18,7 +22,7 @@ import tomllib
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from fractions import Fraction
-from itertools import combinations, pairwise
+from itertools import combinations, pairwise, product
 from math import ceil, floor, inf
 from pathlib import Path
 from typing import NamedTuple
@@ -30,8 +34,9 @@ STOPPING = ("crash", "restart", "pause", "late-start")
 CUTTING = ("partition", "isolate", "flapping")
 BORROWED = ("changing-leader", "stalled", "saturated")
 DOWN = ("no-quorum", "changing-leader", "stalled")
+CALLED = "view-change-started"
 RANKS = {"p50": 50, "p99": 99, "max": 100}
-RECORDS = ("offered", "submitted", "final", "refused", "node", "fault")
+RECORDS = ("offered", "submitted", "final", "refused", "node", "fault", "reached")
 
 
 class Period(NamedTuple):
@@ -80,6 +85,8 @@ class Recount(NamedTuple):
     """None for a figure that must be absent."""
     at_least: set[str]
     mean_us: int | None
+    new_leaders: list[Period]
+    """The periods of changing the leader that follow from the trace alone."""
 
 
 def recount(folder: Path, *, borrow=True) -> Recount:
@@ -97,10 +104,15 @@ def recount(folder: Path, *, borrow=True) -> Recount:
     horizon_us = max(end_us, length_us) + 1  # a request can be due at the very end
     borrowed = [period for period in given if borrow and period.state in BORROWED]
 
-    stopped = _stopped(records, horizon_us)
-    no_quorum = _no_quorum(scenario, records, stopped, horizon_us)
-    states = _states(no_quorum, borrowed, horizon_us)
+    stopped, cuts = _stopped(records, horizon_us), _cuts(scenario, records, horizon_us)
+    no_quorum = _no_quorum(scenario, cuts, stopped, horizon_us)
     requests = _requests(records)
+    gaps = _gaps(scenario, requests, stopped, cuts, end_us)
+    new_leaders = _new_leaders(scenario, records, gaps)
+    # Earlier periods win. A stall may have a new view too, but has another cause.
+    known = [it for it in borrowed if it.state == "stalled"] + new_leaders
+    known += [it for it in borrowed if _is_plausible(it, records)]
+    states = _states(no_quorum, known, horizon_us)
     for request in requests:
         _measure(request, stopped[request.client], states, end_us)
     periods = [
@@ -109,10 +121,13 @@ def recount(folder: Path, *, borrow=True) -> Recount:
         if from_us < length_us
     ]
     latency, at_least, mean_us = _latency(requests)
-    figures = latency | _counts(requests) | _rates(requests, end_us) | _service(periods)
-    if periods and periods[-1].state not in ("serving", "saturated"):
+    hours = _opening_hours(scenario, max(horizon_us, service["resumed_us"] or 0))
+    figures = latency | _counts(requests) | _rates(requests, hours, end_us)
+    figures |= _service(periods, hours)
+    may_grow = service["resumed_us"] is None or _within(hours, length_us, service["resumed_us"])
+    if periods and periods[-1].state in DOWN and may_grow:
         at_least.add("time_down")
-    return Recount(requests, periods, no_quorum, figures, at_least, mean_us)
+    return Recount(requests, periods, no_quorum, figures, at_least, mean_us, new_leaders)
 
 
 def microseconds(text):
@@ -182,8 +197,10 @@ def _windows(records, horizon_us):
 
 
 def _cuts(scenario, records, horizon_us):
-    """By pair of validators, the spans in which their link failed in at least one direction."""
+    """By pair of nodes, the spans in which their link failed in at least one direction. A pair is
+    two validators in their order, or a client and a validator."""
     ids = [validator["id"] for validator in scenario["validators"]]
+    clients = {record["node"] for record in records if record["record"] == "offered"}
     cuts = defaultdict(list)
     for start, until_us in _windows(records, horizon_us):
         fault = scenario["faults"][start["index"]]
@@ -197,7 +214,7 @@ def _cuts(scenario, records, horizon_us):
             down_us, up_us = microseconds(fault["down"]), microseconds(fault["up"])
             starts = range(start["at_us"], until_us, down_us + up_us)
             spans = [(at_us, min(at_us + down_us, until_us)) for at_us in starts]
-        for pair in combinations(ids, 2):
+        for pair in (*combinations(ids, 2), *product(clients, ids)):
             if _separates(fault, start["nodes"], pair):
                 cuts[pair] += spans
     return cuts
@@ -210,11 +227,10 @@ def _separates(fault, targets, pair):
     return any((pair[0] in group) != (pair[1] in group) for group in groups)
 
 
-def _no_quorum(scenario, records, stopped, horizon_us):
+def _no_quorum(scenario, cuts, stopped, horizon_us):
     """The spans in which no set of validators of quorum size is running and fully connected."""
     ids = [validator["id"] for validator in scenario["validators"]]
     quorum = ceil(Fraction(len(ids) + (len(ids) - 1) // 3 + 1, 2))
-    cuts = _cuts(scenario, records, horizon_us)
     changes = [span for spans in (*cuts.values(), *map(stopped.__getitem__, ids)) for span in spans]
     lost = []
     for from_us, until_us in _slices(changes, horizon_us):
@@ -226,25 +242,90 @@ def _no_quorum(scenario, records, stopped, horizon_us):
     return [period[1:] for period in joined(lost)]
 
 
-def _states(no_quorum, borrowed, horizon_us):
-    known = [*(Period("no-quorum", *span) for span in no_quorum), *borrowed]
+def _gaps(scenario, requests, stopped, cuts, end_us):
+    """The spans without a result in which a running client waited for one, and had links to all
+    validators but f."""
+    ids = [validator["id"] for validator in scenario["validators"]]
+    waits = defaultdict(list)
+    for it in requests:
+        if it.sent_us is not None:
+            waits[it.client].append((it.sent_us, it.final_us or it.refused_us or end_us))
+
+    def is_waiting(client, at_us):
+        if _covers(stopped[client], at_us) or not _covers(waits[client], at_us):
+            return False
+        return 3 * sum(_covers(cuts.get((client, node), ()), at_us) for node in ids) < len(ids)
+
+    results = {request.final_us for request in requests}
+    changes = [it for spans in (waits, stopped, cuts) for own in spans.values() for it in own]
+    gaps = []
+    for from_us, until_us in _slices(changes, end_us):
+        if any(is_waiting(client, from_us) for client in waits):
+            continues = gaps and gaps[-1][1] == from_us and from_us not in results
+            gaps.append((gaps.pop()[0] if continues else from_us, until_us))
+    return gaps
+
+
+def _new_leaders(scenario, records, gaps):
+    """A gap is a change of leader if a view was first entered in it, later than a block interval
+    after its start. It counts from the end of that interval, when a block was certainly due."""
+    has_rounds = scenario["consensus"]["protocol"] != "pbft"
+    entered = {}
+    for record in records:
+        if record.get("event") == "new-view-entered":
+            entered.setdefault((has_rounds and record["sequence"], record["view"]), record["at_us"])
+    interval_us = microseconds(scenario["consensus"]["block_interval"])
+    return [
+        Period("changing-leader", from_us + interval_us, until_us)
+        for from_us, until_us in gaps
+        if any(from_us + interval_us < at_us <= until_us for at_us in entered.values())
+    ]
+
+
+def _is_plausible(period, records):
+    """A change of leader contains no result, and follows a fault or a call for a new view."""
+    if period.state != "changing-leader":
+        return True
+    results = (it["at_us"] for it in records if it["record"] == "final")
+    causes = (it for it in records if it["record"] == "fault" or it.get("event") == CALLED)
+    return not any(period.from_us < at_us < period.until_us for at_us in results) and any(
+        it["at_us"] <= period.until_us for it in causes
+    )
+
+
+def _states(no_quorum, others, horizon_us):
+    known = [*(Period("no-quorum", *span) for span in no_quorum), *others]
     return joined(
         (next((it.state for it in known if _covers([it[1:]], from_us)), "serving"), from_us, until)
         for from_us, until in _slices([period[1:] for period in known], horizon_us)
     )
 
 
-def _service(periods):
-    def total(*states):
-        return _length(period[1:] for period in periods if period.state in states)
+def _opening_hours(scenario, horizon_us):
+    """The spans in which the market is open. Days follow each other from the start of a ``days`` or
+    ``market`` workload, or from 0."""
+    calendar = scenario["calendar"]
+    if "hours" not in calendar:
+        return [(0, horizon_us)]
+    day_us = microseconds(calendar["day"])
+    starts = (it["start"] for it in scenario["workload"] if it["kind"] in ("days", "market"))
+    times = re.findall(r"(\d+):(\d+)", calendar["hours"])
+    opens_us, closes_us = ((60 * int(h) + int(m)) * day_us // (24 * 60) for h, m in times)
+    midnights = range(microseconds(next(starts, "0s")), horizon_us, day_us)
+    return [(midnight + opens_us, midnight + closes_us) for midnight in midnights]
 
-    length_us = _length(period[1:] for period in periods)
+
+def _service(periods, hours):
+    def total(*states):
+        return sum(_length(_within(hours, *it[1:])) for it in periods if it.state in states)
+
+    length_us = total("serving", "saturated", *DOWN)
     return {
         "time_no_quorum": total("no-quorum"),
         "time_down": total(*DOWN),
         "time_slow": total("saturated"),
-        "availability_ppm": total("serving") * PPM // length_us if length_us else PPM,
-        "uptime_ppm": (length_us - total(*DOWN)) * PPM // length_us if length_us else PPM,
+        "availability_ppm": total("serving") * PPM // length_us if length_us else None,
+        "uptime_ppm": (length_us - total(*DOWN)) * PPM // length_us if length_us else None,
     }
 
 
@@ -318,7 +399,8 @@ def _counts(requests):
     }
 
 
-def _rates(requests, end_us):
+def _rates(requests, hours, end_us):
+    requests = [request for request in requests if _covers(hours, request.due_us)]
     due = [request.due_us for request in requests]
     sent = [request.sent_us for request in requests if request.sent_us is not None]
     final = [request.final_us for request in requests if request.final_us is not None]
@@ -327,8 +409,10 @@ def _rates(requests, end_us):
     def rate(times, is_unfinished):
         if len(due) < 2:
             return None
-        span_us = max(*due, *times, end_us if is_unfinished else 0) - min(due)
-        exact = Fraction(max(0, len(times) - 1) * HOUR, span_us or 1)
+        span_us = _length(_within(hours, min(due), max(*due, *times, end_us * is_unfinished)))
+        exact = Fraction(
+            max(0, sum(_covers(hours, at_us) for at_us in times) - 1) * HOUR, span_us or 1
+        )
         return floor(exact + Fraction(1, 2)) if span_us else None
 
     return {

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+import chainsim
 from tests.cases import sized, slow_if
 from tests.properties import recount
 from tests.properties.figures import compare
@@ -35,3 +36,22 @@ def test_the_recount_imports_only_the_standard_library():
     modules = [it.name for node in nodes if isinstance(node, ast.Import) for it in node.names]
     modules += [node.module for node in nodes if isinstance(node, ast.ImportFrom)]
     assert {module.partition(".")[0] for module in modules} <= sys.stdlib_module_names
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_the_recount_finds_a_change_of_leader_without_the_summary(tmp_path, protocol):
+    """The links are so slow and lossy that they could explain a gap of this length."""
+    scenario = {
+        "name": "slow-links",
+        "duration": "20s",
+        "validators": 4,
+        "calendar": {"day": "12s", "hours": "04:00-12:00"},
+        "network": {"latency": {"kind": "constant", "value": "40ms"}, "loss": "0.01%"},
+        "consensus": {"protocol": protocol, "request_timeout": "600ms", "signatures": "fast"},
+        "workload": [{"kind": "transfers", "rate": "20/s", "start": "2s", "stop": "4s"}],
+        "faults": [{"kind": "crash", "node": "primary", "at": "3s"}],
+    }
+    run = chainsim.run(scenario, out=tmp_path)
+    expected = recount.recount(Path(run.folder), borrow=False).figures
+    assert 500_000 < expected["time_down"] <= run.summary.figures["time_down"]
+    assert run.summary.figures["uptime_ppm"] == pytest.approx(expected["uptime_ppm"], abs=25_000)

@@ -63,6 +63,38 @@ def test_a_crash_of_the_primary_costs_a_retransmission_and_a_time_out():
     assert period.length_us == pytest.approx(4 * SECOND, abs=SECOND // 2)
 
 
+def with_a_far_validator(tmp_path, protocol, fault):
+    """Six of seven validators are in one city, and the last is a round trip of 400 ms away."""
+    pings = tmp_path / "pings.csv"
+    pings.write_text(
+        "from,to,round_trip_ms\nislamabad,karachi,2\nislamabad,far,400\nkarachi,far,400"
+    )
+    return run(
+        fault,
+        f'network.latency = {{ file = "{pings}" }}',
+        f"cities = {[*['islamabad'] * 6, 'far']}",
+        f'consensus.protocol = "{protocol}"\nconsensus.request_timeout = "500ms"',
+        rate="20/s", stop="3500ms", n=7,
+    )  # fmt: skip
+
+
+@pytest.mark.parametrize(("protocol", "down_ms"), [("pbft", 1000), ("qbft", 550), ("raft", 1100)])
+def test_a_change_of_leader_is_an_outage_although_a_far_link_could_explain_its_length(
+    tmp_path, protocol, down_ms
+):
+    fault = '{ kind = "crash", node = "primary", at = "3s" }'
+    period = impaired(with_a_far_validator(tmp_path, protocol, fault))[0]
+    assert period.state == "changing-leader"
+    assert period.length_us == pytest.approx(1000 * down_ms, rel=0.3)
+
+
+def test_a_leader_that_returns_before_its_time_out_was_down_meanwhile(tmp_path):
+    fault = '{ kind = "pause", node = "v0", at = "3s", for = "300ms" }'
+    [period] = impaired(with_a_far_validator(tmp_path, "pbft", fault))
+    assert period.cause == "v0 is paused"
+    assert period.until_us == pytest.approx(3_350_000, abs=50_000)
+
+
 def test_an_outage_that_ends_after_the_duration_has_its_real_length():
     faults = '{ kind = "crash", node = "v0", at = "4s" }'
     summary = run(faults, 'consensus.request_timeout = "30s"', stop="6s", duration="20s")

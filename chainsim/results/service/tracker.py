@@ -4,6 +4,10 @@ A *gap* is a time in which work waits and no request becomes final. Work waits i
 connected client has an open request, or f+1 validators are between views. A gap is an outage if its
 leader failed or was abandoned, if it follows a loss of the quorum, or if it is too long to be a
 retransmission. An idle network with a dead leader counts as serving: the next request replaces it.
+
+A failed leader or a lost quorum does not always cause the gap around it, since a block may be under
+way already. It certainly does if it still blocks a request after the next block was due. Otherwise
+the gap must be longer than any that the slowest link could explain.
 """
 
 from __future__ import annotations
@@ -91,6 +95,8 @@ class ServiceTracker:
         """When the last block was proposed, if the protocol shows that."""
         self._gap_cause = ""
         """Why the leader is being changed in the current gap; empty if it isn't."""
+        self._blocked_us = 0
+        """The last time at which a request waited without a working leader or without a quorum."""
         self._led_us: int | None = None
         """When the leader was elected, if that was in the current gap and it still works."""
         self._gaps: Final[list[Period]] = []
@@ -124,8 +130,8 @@ class ServiceTracker:
         ``traffic_us``, or to ``end_us`` if the quorum is lost."""
         until_us = max(now_us, min(traffic_us, end_us) if self._quorum.working else end_us)
         gaps = [*self._gaps]
-        self._note_leader()
-        gaps += self._outages(now_us)
+        is_blocked = self._blame_leader() and self._request_waits()
+        gaps += self._outages(now_us, now_us if is_blocked else self._blocked_us)
         outages = overlay(gaps, self._quorum.periods(until_us))
         periods = overlay(self._saturated(now_us, outages), outages)
         since_us, cause = self._unknown_since
@@ -165,16 +171,12 @@ class ServiceTracker:
     def _is_changing(self) -> bool:
         return len(self._changing) > self._committee.f
 
-    def _work_waits(self) -> bool:
+    def _request_waits(self) -> bool:
         sent = self._cluster.requests.sent
-        return (
-            len(sent) > len(self._absent)
-            or any(node not in self._absent for node in sent)
-            or self._is_changing()
-        )
+        return len(sent) > len(self._absent) or any(node not in self._absent for node in sent)
 
     def _update_gap(self, at_us: int) -> None:
-        if not self._work_waits():
+        if not (self._request_waits() or self._is_changing()):
             self._end_gap(at_us)
         elif self._gap_us is None:
             self._gap_us, self._due_us = at_us, self._next_block_us(at_us)
@@ -203,19 +205,19 @@ class ServiceTracker:
 
     def _end_gap(self, at_us: int) -> None:
         if self._gap_us is not None:
-            self._gaps.extend(self._outages(at_us))
+            self._gaps.extend(self._outages(at_us, self._blocked_us))
         self._gap_us, self._gap_cause, self._led_us = None, "", None
 
-    def _outages(self, until_us: int) -> list[Period]:
+    def _outages(self, until_us: int, blocked_us: int) -> list[Period]:
         """The outages of the current gap. An election doesn't explain a stall that follows it."""
         since_us, cause = self._gap_us, self._gap_cause
         if since_us is None:
             return []
         if stall := self._stall_after_election(until_us):
-            if change := self._outage(since_us, self._due_us, stall.from_us, cause):
+            if change := self._outage(since_us, self._due_us, stall.from_us, cause, blocked_us):
                 return [change, stall]
             cause = ""
-        outage = self._outage(since_us, self._due_us, until_us, cause)
+        outage = self._outage(since_us, self._due_us, until_us, cause, blocked_us)
         return [outage] if outage else []
 
     def _stall_after_election(self, until_us: int) -> Period | None:
@@ -233,12 +235,13 @@ class ServiceTracker:
         self._led_us = None
 
     def _outage(
-        self, since_us: int, due_us: int, until_us: int, leader_cause: str = ""
+        self, since_us: int, due_us: int, until_us: int, leader_cause: str = "", blocked_us: int = 0
     ) -> Period | None:
         """The outage within a gap between results; None if normal delays explain the gap."""
         parameters, bounds = self._context.parameters, self._cluster.bounds
         conduct, length_us = self._context.conduct, until_us - since_us
-        if until_us - due_us <= self._needed_us - parameters.block_interval_us:
+        explained_us = 0 if blocked_us > due_us else self._needed_us - parameters.block_interval_us
+        if until_us - due_us <= explained_us:
             return None
         if not (conduct.joins_early and conduct.resends):
             lost_us = self._quorum.first_loss_us(since_us, until_us)
@@ -272,15 +275,24 @@ class ServiceTracker:
         cause = UNANSWERED if self.untraced else UNKNOWN
         return Period("stalled", due_us, until_us, f"{full} is saturated" if full else cause)
 
-    def _note_leader(self, leader: NodeId | None = None) -> None:
-        """Blame the current gap in service on the leader, if it can't work while a quorum can."""
+    def _blame_leader(self, leader: NodeId | None = None) -> bool:
+        """Blame the current gap on the leader if it can't work while a quorum can, and return
+        whether that is so. A gap keeps its first cause."""
         leader = self._history.leads[-1].node if leader is None else leader
-        if self._gap_us is None or self._gap_cause or not self._quorum.working or not leader:
-            return
+        if self._gap_us is None or not self._quorum.working or not leader:
+            return False
         if leader not in self._quorum.working:
-            self._gap_cause = f"{leader} is {self._out.get(leader, 'cut off')}"
+            cause = f"{leader} is {self._out.get(leader, 'cut off')}"
         elif self._is_changing():
-            self._gap_cause = f"validators give up on {leader}"
+            cause = f"validators give up on {leader}"
+        else:
+            return False
+        self._gap_cause = self._gap_cause or cause
+        return True
+
+    def _note_blocked(self, at_us: int) -> None:
+        if self._request_waits():
+            self._blocked_us = at_us
 
     def _on_request(self, record: records.Record) -> None:
         self._update_gap(record.at_us)
@@ -304,7 +316,8 @@ class ServiceTracker:
             return
         before = self._history.leader_before(record.at_us)
         self._end_term(record.at_us)
-        self._note_leader(before)
+        self._blame_leader(before)
+        self._note_blocked(record.at_us)
         if self._gap_us is not None and not self._gap_cause:
             self._gap_cause = f"{before} lost its term" if before else "first election"
         self._led_us = None if self._gap_us is None else record.at_us
@@ -313,10 +326,12 @@ class ServiceTracker:
         if record.node in self._context.honest:
             self._changing.add(record.node)
             self._update_gap(record.at_us)
-            self._note_leader()
+            if self._blame_leader():
+                self._note_blocked(record.at_us)
 
     def _on_view_entered(self, record: Reached) -> None:
-        self._note_leader(self._history.leader_before(record.at_us))
+        if self._blame_leader(self._history.leader_before(record.at_us)):
+            self._note_blocked(record.at_us)
         self._changing.discard(record.node)
         self._update_gap(record.at_us)
 
@@ -367,7 +382,8 @@ class ServiceTracker:
             self._members_changed(record.at_us)
 
     def _members_changed(self, at_us: int) -> None:
-        self._note_leader()
+        if self._blame_leader() or not self._quorum.working:
+            self._note_blocked(at_us)
         unable = {node: why for why, nodes in self._unable.values() for node in nodes}
         unable |= dict.fromkeys(self._halted, "halted")
         self._out = {
