@@ -61,7 +61,7 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     directory: tuple[NodeId, ...] = ()
     """All nodes that keep the ledger, whether or not they are in the validator set."""
     replica: Callable[[Environment], ConsensusProtocol] | None = None
-    """Makes the replicas of an external protocol; None: ``protocol`` names the factory."""
+    """Makes the replicas of an external protocol or an old run; None: ``protocol`` names them."""
     clients: Clients = Clients()
 
     @property

@@ -62,7 +62,7 @@ BESU_RULES: Final = {
     "max_clock_lead": "1s",
     "late_commits": False,
 }
-"""The rules of Besu 26.3 (commit 3fd224e2e4) with its default options."""
+"""The rules of Besu 26.8.0 with its default options."""
 BESU_PARAMETERS: Final = {
     "blockperiodseconds": "consensus.block_interval",
     "requesttimeoutseconds": "consensus.request_timeout",

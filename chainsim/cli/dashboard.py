@@ -127,7 +127,7 @@ def replay_live(
     from chainsim.dashboard.replay_check import ReplayCheck
 
     check = ReplayCheck(folder)
-    run = LiveRun(scenario, check.recorder)
+    run = LiveRun(scenario, check.recorder, check.legacy)
     app = App(run, speed, replay=check.statement)
     if at_us is not None:
         app.player.playing = False

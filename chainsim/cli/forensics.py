@@ -14,7 +14,7 @@ from chainsim.external.commands import require_internal
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
-    from chainsim.forensics import Investigation
+    from chainsim.runs.investigation import Investigation
     from consensus.declaration import Declaration
     from scenarios.schema import Scenario
 
@@ -31,10 +31,10 @@ AFTER_DIVERGENCE: Final = (
 def command(run: str, as_json: bool) -> int:
     """Identify the validators that provably caused a fork, and write evidence files.
 
-    RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to obtain the
-    logs of its honest validators; proofs go to its evidence/ folder. Exits with 0 whatever the logs
-    show. If the replay differs from the recording, the recorded milestones and proofs are used
-    instead; if there are none, exits with 5.
+    RUN is a path, a unique prefix of a name in runs/, or @last. A forked run stores what the logs
+    of its honest validators show; any other run is replayed. Proofs go to its evidence/ folder.
+    Exits with 0 whatever the logs show. If the replay differs from the recording, the recorded
+    milestones and proofs are used instead; if there are none, exits with 5.
     """
     from chainsim.cli.progress import watching
     from chainsim.forensics import NotReproducible, investigate_run

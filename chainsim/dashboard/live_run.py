@@ -18,6 +18,7 @@ from chainsim.dashboard.view_model import ViewModel
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.runs.build import Simulation
+from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Record
 from nodes.ledger.execution import Ledger
@@ -56,8 +57,11 @@ class LiveRun:
     REAL: ClassVar[bool] = False
     """Whether the run uses real processes, which can't be paused or rewound."""
 
-    def __init__(self, scenario: Scenario, make_recorder: Callable[[], Recorder]) -> None:
+    def __init__(
+        self, scenario: Scenario, make_recorder: Callable[[], Recorder], legacy: Legacy = CURRENT
+    ) -> None:
         self.scenario = scenario
+        self._legacy: Final = legacy
         self.given: Final = scenario.faults
         self._make_recorder: Final = make_recorder
         self._byzantine: frozenset[str] | None = None
@@ -259,7 +263,9 @@ class LiveRun:
         recorder = self._make_recorder()
         if self._byzantine_for != self.scenario.faults:
             self._byzantine = None
-        self.simulation = Simulation(self.scenario, recorder, self._byzantine, ExecutionMemo())
+        self.simulation = Simulation(
+            self.scenario, recorder, self._byzantine, ExecutionMemo(), legacy=self._legacy
+        )
         self._byzantine_for = self.scenario.faults
         all_nodes = frozenset(node.id for node in ledger_nodes(self.scenario))
         self._byzantine = all_nodes - self.simulation.context.honest

@@ -8,7 +8,7 @@ from typing import Final
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.scene import Statement
 from chainsim.exit_codes import ExitCode
-from chainsim.runs.replay import Comparison, comparison_with, recorded_of
+from chainsim.runs.replay import Comparison, comparison_with, legacy_of, recorded_of
 from chainsim.trace.recorder import Recorder
 
 
@@ -18,6 +18,7 @@ class ReplayCheck:
     def __init__(self, folder: Path) -> None:
         self._folder: Final = folder
         recorded = self._recorded = recorded_of(folder)
+        self.legacy: Final = legacy_of(recorded)
         self._digest: Final = (
             recorded.digest if recorded and recorded.ended != "interrupted" else None
         )

@@ -19,6 +19,7 @@ from chainsim.results.summary import Ending
 from chainsim.runs.check_context import check_context
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators
+from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.followers import Ticket
 from chainsim.simulation.scheduler import gc_disabled
@@ -57,10 +58,11 @@ class Simulation(Setup):
         *,
         world: MakeWorld = World,
         genesis: Genesis | None = None,
+        legacy: Legacy = CURRENT,
     ) -> None:
         """``hostile`` names the Byzantine validators (None: derive them); ``further`` adds checks
         from ``ON_REQUEST``. With a ``world`` that isn't simulated, use only ``measurement``."""
-        super().__init__(scenario, recorder, world, genesis)
+        super().__init__(scenario, recorder, world, genesis, legacy)
         self.recorder: Final = recorder
         self.memo: Final = memo
         self.world.add_faults(scenario.faults)
@@ -182,7 +184,7 @@ class Simulation(Setup):
 
     def _dry_run(self, recorder: Recorder) -> None:
         """A dry run that finds which validators the faults hit."""
-        same = Simulation(self.scenario, recorder, frozenset())
+        same = Simulation(self.scenario, recorder, frozenset(), legacy=self.legacy)
         same.world.run(self.scenario.duration, stop=same.settled)
         same.release_child()
 
@@ -245,16 +247,20 @@ def build(
     memoise: bool = False,
     plain: bool = False,
     further: Sequence[str] = (),
+    legacy: Legacy = CURRENT,
 ) -> Simulation:
     """Builds a simulation of a loaded scenario; ``recorder`` receives its trace.
 
     ``memoise`` executes each block once for all validators that never rebooted, as runs and sweeps
     do; ``replay-from-genesis`` is then the second execution. ``plain`` disables the fast path for
     messages, as mutants do. ``further`` names optional checks, such as ``("specification",)``.
+    ``legacy`` is for the replay of an earlier release's run.
     """
     memo = ExecutionMemo() if memoise else None
     with gc_disabled():
-        simulation = Simulation(scenario, recorder or Recorder(), memo=memo, further=further)
+        simulation = Simulation(
+            scenario, recorder or Recorder(), memo=memo, further=further, legacy=legacy
+        )
     simulation.world.plain = (
         plain or simulation.nodes.observe is not None or not code_is_unpatched()
     )

@@ -15,7 +15,7 @@ from chainsim.checks import CheckResult
 from chainsim.exit_codes import Interrupted
 from chainsim.export.sqlite import write_chain, write_table
 from chainsim.results import run_folder, seats
-from chainsim.results.evidence import Origin, write_evidence
+from chainsim.results.evidence import write_evidence
 from chainsim.results.fault_lines import fault_lines
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
@@ -31,14 +31,14 @@ from chainsim.results.summary import (
     to_json,
 )
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.investigation import origin_of
 from chainsim.runs.memory import require_memory
+from chainsim.runs.stored_forks import store_forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from chainsim.timeline.collector import Collector
 from chainsim.trace.recorder import Level, Recorder
 from consensus.external import command_of
-from consensus.types import Committee
-from nodes.validator import Validator
 from scenarios.genesis import rules_version
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
@@ -133,7 +133,7 @@ def record(
                 text = resolved_toml(played.scenario)
                 (folder / run_folder.SCENARIO).write_text(text, encoding="utf-8")
             with gc_disabled():
-                return _save(folder, played, wall_s), played
+                summary = _save(folder, played, wall_s)
         except RunFailed:
             raise  # the folder already has its final name
         except BaseException as error:
@@ -145,6 +145,9 @@ def record(
             if isinstance(error, Exception) and not isinstance(error, MemoryError):
                 raise RunFailed(kept) from error
             raise
+    with suppress(Exception):  # the verdict stands; ``forensics`` would replay and show the error
+        store_forks(Path(summary.run_dir), played.scenario, played.result)
+    return summary, played
 
 
 def play(
@@ -193,33 +196,6 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     except Exception as error:
         raise RunFailed(final) from error
     return summary
-
-
-def origin_of(simulation: Simulation) -> Origin:
-    """The chain parameters and keys needed to verify the simulation's messages as evidence."""
-    return Origin(
-        chain=simulation.genesis.hash,
-        committees=_committees(simulation),
-        window=simulation.parameters.window,
-        scheme=simulation.keys.scheme,
-        protocol=simulation.scenario.consensus.protocol,
-    )
-
-
-def _committees(simulation: Simulation) -> dict[int, Committee]:
-    """The committee of each epoch that a running honest validator can prove (rule 29)."""
-    if simulation.world.KIND == "processes":  # the nodes have exited: use their chain
-        return {
-            committee.epoch: committee for committee in simulation.measurement.history.epochs.all()
-        }
-    known = {0: simulation.genesis.committee}
-    for host in simulation.world.validators:
-        node = host.node
-        if host.id not in simulation.context.honest or not isinstance(node, Validator):
-            continue
-        for certified in node.full.states_since(0):
-            known.setdefault(certified.state.epoch, certified.state.committee)
-    return known
 
 
 def summarise(

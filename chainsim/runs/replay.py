@@ -20,6 +20,7 @@ from chainsim.export.chain import Unreadable, opened
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.runs.build import build
+from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.recorded import play, summarise
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.text.json_input import decode_json
@@ -41,10 +42,6 @@ CHANGED: Final = "the scenario, the code of its protocol or the recording was ch
 
 REAL: Final = "the run used real processes, so it can't be repeated"
 """Explanation shown on an attempt to replay a run of real processes."""
-
-
-WITHOUT_SKIPPING: Final = ("0.1.0", "0.2.0", "0.3.0")
-"""The releases that simulated all idle time, and whose digests covered notes."""
 
 
 class Difference(msgspec.Struct, frozen=True):
@@ -180,11 +177,15 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
         }
 
 
+def legacy_of(recorded: Recorded | None) -> Legacy:
+    """The behaviours of an earlier release that the replay of a recorded run needs."""
+    return CURRENT if recorded is None else RELEASES.get(recorded.version, CURRENT)
+
+
 def as_recorded(scenario: Scenario, folder: Path) -> Scenario:
     """The scenario as the release that made the run in ``folder`` understood it: under its version
     of the ledger's rules, and with idle time simulated if that release could not skip it."""
-    recorded = recorded_of(folder)
-    if recorded is not None and recorded.version in WITHOUT_SKIPPING:
+    if legacy_of(recorded_of(folder)).simulates_idle_time:
         scenario = msgspec.structs.replace(scenario, skip_idle=False)
     version = run_folder.rules_version(folder)
     if version is None or not RULES_V1 <= version <= LATEST_RULES:
@@ -211,7 +212,9 @@ def replay(
     if listen is not None:
         listen(recorder)
     further = recorded.further if recorded else ()
-    simulation = build(scenario, recorder, memoise=True, further=further)
+    simulation = build(
+        scenario, recorder, memoise=True, further=further, legacy=legacy_of(recorded)
+    )
     if trusting and isinstance(simulation.keys.scheme, Ed25519Scheme):
         simulation.keys.scheme.vouch_to(simulation.verifier)
     comparison = comparison_with(folder, recorded, recorder)
@@ -249,7 +252,7 @@ def comparison_with(
 ) -> Comparison | None:
     """Subscribes a ``Comparison`` with the folder's trace to ``recorder``; None without a trace."""
     trace = folder / run_folder.TRACE
-    if recorded and recorded.version in WITHOUT_SKIPPING and command_of(recorded.protocol):
+    if recorded and legacy_of(recorded).hashes_notes and command_of(recorded.protocol):
         recorder.hashes_notes = not trace.exists() or any(map(_is_note, milestones(trace)))
     if not trace.exists():
         return None

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.external.replica import ExternalReplica
 from chainsim.external.session import Session
+from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.memory import require_memory
 from chainsim.runs.nodes import NodeFactories
 from chainsim.runs.settings import chain_spec, world_settings
@@ -22,6 +23,7 @@ from consensus.declaration import Declaration
 from consensus.effects import Effect, Milestone, TimerKey
 from consensus.events import Event
 from consensus.external import NOTE, command_of
+from consensus.protocol import find_protocol
 from consensus.types import NodeId, View
 from nodes.byzantine import COALITION, Accessory, Attacker, Disguise, Draws, Options, disguise
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
@@ -48,13 +50,17 @@ class Setup:
         recorder: Recorder,
         world: MakeWorld = World,
         genesis: Genesis | None = None,
+        legacy: Legacy = CURRENT,
     ) -> None:
         """``genesis`` is given for a deployed network, whose keys don't derive from the seed."""
         self.scenario: Final = scenario
+        self.legacy: Final = legacy
         self.keys: Final = Keys(scenario.seed, scenario.consensus.signatures)
         self.verifier: Final[Verifier] = self.keys.scheme.verifier()
         self.genesis: Final = genesis or make_genesis(scenario, self.keys)
         spec = chain_spec(scenario, self.genesis, self.verifier)
+        if spec.protocol in legacy.replicas:
+            spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))
         is_external = command_of(spec.protocol) is not None
         self.session: Final = (
             Session(spec.protocol, scenario.seed, self._note) if is_external else None

@@ -16,6 +16,8 @@ OWN_BLOCK: Final[TimerKey] = ("own-block",)
 """Expires when a proposal has left."""
 IMPORTED: Final[TimerKey] = ("imported",)
 """Expires when a decided block has been executed."""
+ROUND_CHANGE_EXECUTIONS: Final = 2
+"""Besu validates a ROUND-CHANGE with its block when it logs it, and again when it stores it."""
 
 
 class Preexecution:
@@ -26,10 +28,10 @@ class Preexecution:
         self.is_used: Final = core.options.execute_before_voting
         self._own: Batch | None = None
 
-    def execute(self, batch: Batch | None) -> None:
-        """Delay the effects of the current event by one execution of ``batch``."""
+    def execute(self, batch: Batch | None, times: int = 1) -> None:
+        """Delay the effects of the current event by ``times`` executions of ``batch``."""
         if self.is_used and batch is not None and batch.requests:
-            self.core.out.append(Compute(transactions=len(batch.requests)))
+            self.core.out.append(Compute(transactions=times * len(batch.requests)))
 
     def proposed(self, batch: Batch) -> None:
         """Validate an own block once it is sent, at the same time as the others do."""

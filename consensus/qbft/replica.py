@@ -83,3 +83,11 @@ class Replica(replica.Replica):
 
     def waits_for(self) -> str:
         return waits_for(self.core)
+
+
+class LapsingReplica(Replica):
+    """The replica of 0.4.0 and earlier, for replays: a new round doesn't restart forwarding."""
+
+    def __init__(self, environment: Environment) -> None:
+        super().__init__(environment)
+        self.core.rounds.restarts_forwarding = False

@@ -12,6 +12,7 @@ from consensus.effects import TimerKey
 from consensus.qbft.core import Core
 from consensus.qbft.justification import highest_prepared, round_change_is_valid
 from consensus.qbft.messages import RoundChange
+from consensus.qbft.preexecution import ROUND_CHANGE_EXECUTIONS
 from consensus.qbft.records import RoundChangeRecord
 from consensus.types import View
 
@@ -28,6 +29,8 @@ class Rounds:
         """When the round timer was started; None while it is not running."""
         self._first_us = core.parameters.request_timeout_us
         """The time-out of round 0, excluding the block interval."""
+        self.restarts_forwarding = True
+        """False only in the replay of an earlier release's run."""
 
     # -- the timer (rule 10) ------------------------------------------------------------
 
@@ -109,6 +112,7 @@ class Rounds:
             core.view = view
             core.milestone("new-view-entered", view, core.executed)
         self.restart()
+        self._watch_requests()
 
     def enter(self, view: View) -> None:
         """Enter a later round of the current height."""
@@ -119,7 +123,14 @@ class Rounds:
         core.agreement.current.enter(view, late_commits=core.options.late_commits)
         core.pool.release_selected()
         self.restart()
+        self._watch_requests()
         core.agreement.early.take()
+
+    def _watch_requests(self) -> None:
+        """Go on forwarding the requests that the last round has left over (rule 3). Their timer
+        stops during a replica's own turn, and the next proposer may lack them."""
+        if self.restarts_forwarding and len(self.core.pool):
+            self.core.requests.watch()
 
     def accepted(self) -> None:
         """After a proposal is accepted, record entering its round and arm the round timer."""
@@ -153,7 +164,7 @@ class Rounds:
         core.remember(RoundChangeRecord(signed))
         core.milestone("view-change-started", view, core.executed, cause=cause)
         core.broadcast(signed)
-        core.preexecution.execute(signed.batch)
+        core.preexecution.execute(signed.batch, ROUND_CHANGE_EXECUTIONS)
         self.enter(view)
         core.propose_soon()
 
@@ -177,7 +188,7 @@ class Rounds:
         if round_change_is_valid(message, core.committee, core.authentic):
             changes[message.sender] = message
             core.gossip.relay(message)
-            core.preexecution.execute(message.batch)
+            core.preexecution.execute(message.batch, ROUND_CHANGE_EXECUTIONS)
             if message.prepares:
                 core.agreement.compare(message.prepares)
             if core.options.early_round_change:

@@ -12,7 +12,7 @@ from chainsim.forensics import investigate_scenario
 from chainsim.results.evidence import evidence_file, judge
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
-from chainsim.runs.recorded import origin_of
+from chainsim.runs.investigation import origin_of
 from scenarios.loader import load
 from tests.mutants.client_and_disk import one_reply
 from tests.mutants.log import future_unbounded

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.build import build
+from chainsim.runs.recorded import Played, play, run_recorded
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 
@@ -47,6 +48,48 @@ def test_forensics_accuses_no_validator_without_a_fork(chainsim: Chainsim, tmp_p
     assert done.returncode == 0
     assert done.stdout == "No fork: the logs of mof, sbp, pvara, exchange-a agree on every block.\n"
     assert list((Path(summary.run_dir) / "evidence").iterdir()) == []
+    assert not Path(summary.run_dir, "forensics.json").exists()
+
+
+@pytest.mark.parametrize(("signatures", "level"), [("ed25519", "milestones"), ("fast", "off")])
+def test_fork_keeps_its_culprits_after_a_change_that_breaks_its_replay(
+    chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, signatures: str, level
+) -> None:
+    """No validator sees both votes of a culprit here, so the run itself reports no proof."""
+    scenario = load("besu-restart-forks", [f"consensus.signatures={signatures}"])
+    summary = run_recorded(scenario, tmp_path, level)
+    assert not summary.misbehaviour
+    monkeypatch.setattr("consensus.qbft.schedule.Schedule.wait_us", lambda _self: 0)
+    assert chainsim("replay", summary.run_dir, "--verify").returncode == 5
+    done = chainsim("forensics", summary.run_dir, "--json")
+    found = json.loads(done.stdout)
+    assert (done.returncode, found["culprits"], found["complete"]) == (0, ["v1", "v3"], True)
+    assert [fork["sequence"] for fork in found["forks"]] == [3]
+    assert [chainsim("verify", it["evidence"]).returncode for it in found["proofs"]] == [0, 0]
+
+
+def test_interrupted_run_stores_the_forks_up_to_its_end(chainsim: Chainsim, tmp_path: Path) -> None:
+    def until_1500_ms(scenario, new_recorder) -> Played:
+        simulation = build(scenario, new_recorder())
+        return Played(scenario, simulation, play(simulation, until_us=1_500_000)[0])
+
+    summary = run_recorded(load("colluders-fork"), tmp_path, "off", player=until_1500_ms)
+    found = json.loads(chainsim("forensics", summary.run_dir, "--json").stdout)
+    assert found["culprits"] == ["exchange-a", "exchange-b"]
+    assert 0 < len(found["forks"]) < 10
+
+
+@pytest.mark.parametrize(
+    ("old", "new"), [('"culprit":"exchange-a"', '"culprit":"sbp"'), ('"forks":[', "")]
+)
+def test_forged_or_damaged_stored_forks_are_replaced_by_a_replay(
+    chainsim: Chainsim, forked: Path, tmp_path: Path, old: str, new: str
+) -> None:
+    stored = shutil.copytree(forked, tmp_path / "copy") / "forensics.json"
+    text = stored.read_text("utf-8")
+    assert old in text
+    stored.write_text(text.replace(old, new), "utf-8")
+    assert "guilty: exchange-a, exchange-b." in chainsim("forensics", str(stored.parent)).stdout
 
 
 def test_forensics_exits_5_if_the_replay_diverges_without_saved_proofs(
@@ -67,7 +110,7 @@ def test_forensics_reports_saved_proofs_if_the_replay_diverges(
 ) -> None:
     """Simulates a run recorded by an earlier version."""
     copy = tmp_path / "copy"
-    shutil.copytree(forked, copy)
+    shutil.copytree(forked, copy, ignore=shutil.ignore_patterns("forensics.json"))
     scenario = copy / "scenario.toml"
     text = scenario.read_text("utf-8")
     changed = text.replace('fsync = "2ms"', 'fsync = "3ms"', 1)

@@ -9,7 +9,7 @@ from chainsim.results.equivocation import Equivocations
 from chainsim.results.evidence import evidence_file
 from chainsim.results.history import History
 from chainsim.runs.build import build
-from chainsim.runs.recorded import origin_of
+from chainsim.runs.investigation import origin_of
 from chainsim.trace.records import Proposed
 from consensus.messages import PrePrepare
 from consensus.misbehaviour import Misbehaviour

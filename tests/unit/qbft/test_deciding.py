@@ -86,6 +86,23 @@ def test_rule_03_request_known_to_one_validator_is_decided_despite_crashed_propo
     assert {len(bench[name].blocks) for name in bench.hosts if bench[name].up} == {1}
 
 
+def test_rule_03_proposer_forwards_the_request_that_its_own_block_left_over() -> None:
+    bench = Bench(4, block_max_txs=1)
+    bench.submit(1, to="r0")
+    bench.submit(2, to="r0")
+    bench.run_for(5 * SECOND)
+    assert {len(host.blocks) for host in bench.hosts.values()} == {2}
+    assert not bench.sent["round-change"]
+
+
+def test_rule_03_proposer_forwards_its_request_after_its_own_round_has_failed() -> None:
+    bench = Bench(4)
+    bench.rule = lambda sender, _to, message: (sender, message.TYPE) != ("r0", "proposal")
+    bench.submit(1, to="r0")
+    bench.run_for(20 * SECOND)
+    assert {len(host.blocks) for host in bench.hosts.values()} == {1}
+
+
 def test_rule_03_next_proposal_waits_for_the_block_interval(bench: Bench) -> None:
     bench.submit(1)
     bench.settle()

@@ -16,13 +16,13 @@ CHECKS_TIMES = QbftOptions(max_clock_lead_us=SECOND)
 
 
 @pytest.mark.parametrize(("executes", "count"), [(False, 0), (True, 2)])
-def test_rule_21_blocks_in_proposals_and_round_changes_are_executed(executes, count) -> None:
+def test_rule_21_block_is_executed_once_in_a_proposal_and_twice_in_a_round_change(executes, count):
     bench = Bench(4, qbft=QbftOptions(execute_before_voting=executes))
     block = bench.block(1, 2)
     change = bench.change("r2", 1, block, 0, bench.prepares(block, QUORUM))
-    for message in (bench.proposal(block), change):
+    for message, times in ((bench.proposal(block), 1), (change, 2)):
         effects = bench["r1"].receive(message)
-        assert sum(it.transactions for it in effects if isinstance(it, Compute)) == count
+        assert sum(it.transactions for it in effects if isinstance(it, Compute)) == times * count
 
 
 @pytest.mark.parametrize(

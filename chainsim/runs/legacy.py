@@ -1,0 +1,33 @@
+"""The behaviours of earlier releases that the replay of their runs needs. No new run has them.
+
+A corrected behaviour is kept here only if a stored fork would otherwise lose its culprits. Other
+old runs may replay differently. From 0.5.0 on, the folder of a forked run stores its culprits.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+import msgspec
+
+
+class Legacy(msgspec.Struct, frozen=True, kw_only=True):
+    """The ways in which a release executed a run differently from this one."""
+
+    simulates_idle_time: bool = False
+    hashes_notes: bool = False
+    """Whether the digest covers an external protocol's notes."""
+    replicas: Mapping[str, str] = {}
+    """By protocol, the ``"package.module:Name"`` of a replica that behaves as it did then."""
+
+
+CURRENT: Final = Legacy()
+_LAPSING_QBFT: Final = {"qbft": "consensus.qbft.replica:LapsingReplica"}
+
+RELEASES: Final = {
+    "0.1.0": Legacy(simulates_idle_time=True),
+    "0.2.0": Legacy(simulates_idle_time=True),
+    "0.3.0": Legacy(simulates_idle_time=True, hashes_notes=True, replicas=_LAPSING_QBFT),
+    "0.4.0": Legacy(replicas=_LAPSING_QBFT),
+}

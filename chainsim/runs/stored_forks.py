@@ -1,0 +1,94 @@
+"""``forensics.json``: the forks of a run and the proofs against their culprits.
+
+The release that makes a forked run also investigates it, because a later one may execute the seed
+differently. It executes the run a second time for that, so runs without a fork collect no logs.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Generic, Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.checks.safety.agreement import Agreement
+from chainsim.results.evidence import Origin, evidence_file
+from chainsim.results.run_folder import FORENSICS
+from chainsim.results.run_result import RunResult
+from chainsim.runs.build import build
+from chainsim.runs.investigation import Archive, Investigation
+from consensus.forensics import Findings, Fork
+from consensus.messages.common import M_co
+from consensus.misbehaviour import Misbehaviour
+from consensus.types import Committee, Member, NodeId
+from scenarios.keys import Keys
+from scenarios.schema import Scenario, declared
+
+
+class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
+    """The JSON content of the file; bytes are base64."""
+
+    format: Literal[1] = 1
+    chain: bytes
+    committees: dict[int, tuple[Member, ...]]
+    """The validators of each epoch, with their public keys."""
+    honest: tuple[NodeId, ...]
+    forks: tuple[Fork, ...]
+    """The conflicting decisions, without their votes."""
+    proofs: tuple[Misbehaviour[M_co], ...]
+
+
+def store_forks(folder: Path, scenario: Scenario, result: RunResult) -> None:
+    """Writes the file if the simulated run has forked and its protocol declares forensics."""
+    agrees = all(check.ok for check in result.checks if check.name == Agreement.name)
+    if agrees or result.world != "simulated" or declared(scenario).forensics is None:
+        return
+    simulation = build(scenario, memoise=True)
+    archive = Archive(simulation)
+    if result.ended == "interrupted":
+        simulation.world.run(min(result.virtual_time_us, scenario.duration))
+    elif simulation.run().digest != result.digest:
+        return  # the protocol isn't deterministic, so these are the logs of another execution
+    found = archive.investigate()
+    forks = tuple(
+        Fork(replace(fork.first, votes={}), replace(fork.second, votes={}))
+        for fork in found.findings.forks
+    )
+    content = StoredForks(
+        chain=found.origin.chain,
+        committees={epoch: it.members for epoch, it in found.origin.committees.items()},
+        honest=found.honest,
+        forks=forks,
+        proofs=found.findings.proofs,
+    )
+    if forks:
+        (folder / FORENSICS).write_bytes(msgspec.json.encode(content))
+
+
+def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
+    """Reads the file and verifies its proofs; None if it is missing, damaged or forged."""
+    settings, message = scenario.consensus, declared(scenario).message
+    try:
+        text = (folder / FORENSICS).read_bytes()
+        stored = msgspec.json.decode(text, type=StoredForks[message])  # type: ignore[valid-type]
+        msgspec.msgpack.encode(stored)  # raises for integers too large for a message
+        committees = {epoch: Committee(epoch, it) for epoch, it in stored.committees.items()}
+        f = committees[0].f
+    except (OSError, msgspec.MsgspecError, ValueError, KeyError, RecursionError, OverflowError):
+        return None
+    keys = Keys(scenario.seed, settings.signatures)
+    for id_ in {id_ for committee in committees.values() for id_ in committee.ids}:
+        for rotation in range(len(committees)):
+            keys.validator(id_, rotation)  # a "fast" signature verifies once its key is derived
+    origin = Origin(
+        chain=stored.chain,
+        committees=committees,
+        window=settings.window,
+        scheme=keys.scheme,
+        protocol=settings.protocol,
+    )
+    if any(evidence_file(proof, origin) is None for proof in stored.proofs):
+        return None
+    findings = Findings(forks=stored.forks, proofs=stored.proofs)
+    return Investigation(findings=findings, honest=stored.honest, f=f, origin=origin)
