@@ -40,7 +40,7 @@ class Metric(NamedTuple):
     column: str = ""
     """Its heading in the table of ``--vary``."""
     plain: str = ""
-    """The words that follow its value at the top of the report, for non-technical readers."""
+    """The words that follow its value in reports and comparisons, for non-technical readers."""
     field: str = ""
     """A place in ``summary.json`` that has it, besides ``figures``."""
     shows_zero: bool = True

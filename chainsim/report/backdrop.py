@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any, Final
 
 from chainsim.report import style
-from chainsim.report.narrative import Names
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
 from chainsim.results.history import Lead
@@ -85,7 +84,7 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
 
 def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:
     """Hatches the faults behind a chart, from 0 to ``top``; returns them, named in plain words."""
-    names, end_us = Names(observed.summary, observed.parties), observed.summary.virtual_time_us
+    names, end_us = observed.names, observed.summary.virtual_time_us
     boxes = style.longest(
         [
             (names.fault(it), seconds(it.from_us), seconds(it.until_us or end_us), top, 0)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from itertools import cycle
+from itertools import chain, cycle
 from math import log10
 from typing import Any, Final
 
@@ -14,7 +14,7 @@ from bokeh.models import Range1d, Span
 from chainsim.report import backdrop, style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
-from chainsim.results.service.periods import LABELS, OUTAGE_STATES
+from chainsim.results.service.periods import OUTAGE_STATES, State
 
 MAX_CURVES: Final = 12
 """More validators than this are drawn as a band between the lowest and the highest."""
@@ -29,6 +29,11 @@ MAX_DOTS: Final = 4_000
 MAX_LABELS: Final = 3
 """Limit on the faults that are named in the chart of waits."""
 
+IMPAIRMENTS: Final[dict[str, tuple[State, ...]]] = {
+    "no service": OUTAGE_STATES,
+    "slow service": ("saturated",),
+    "service unknown": ("unknown",),
+}
 MARKERS: Final = {
     "answered": ("circle", style.BLUE),
     "refused": ("x", style.VERMILION),
@@ -47,11 +52,14 @@ def waits(observed: Observed) -> Any:
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
     drawn = style.timed(250, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
     impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
-    for state, colour in style.STATES.items():
-        if spans := [(it.from_us, it.until_us) for it in impaired if it.state == state]:
-            left, right = np.array(spans).T / 1e6
-            label = ("no service: " if state in OUTAGE_STATES else "") + LABELS[state]
+    for label, states in IMPAIRMENTS.items():
+        if spans := [(it.from_us, it.until_us) for it in impaired if it.state in states]:
+            left, right, colour = *(np.array(spans).T / 1e6), style.STATES[states[-1]]
             drawn.quad(left, right, top, 0, color=colour, alpha=0.2, legend_label=label)
+    if hours := summary.service.hours:
+        edges = [0, *chain(*hours.periods(0, summary.virtual_time_us)), summary.virtual_time_us]
+        left, right = np.array(edges).reshape(-1, 2).T / 1e6
+        drawn.quad(left, right, top, 0, color=style.GREY, alpha=0.15, legend_label="market closed")
     faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
     if times := [seconds(us) for it in impaired for us in (it.from_us, it.until_us)]:
         times += [time for box in faults for time in box[1:3]]
@@ -82,7 +90,7 @@ def _focus(drawn: Any, times: list[float]) -> None:
     if 10 * margin < shown.end:
         shown.start = max(shown.start, min(times) - margin)
         shown.end = min(shown.end, max(times) + margin)
-        drawn.xaxis.axis_label = "the part of the run with impaired service; zoom out for the rest"
+        drawn.xaxis.axis_label = "only the part of the run with impaired service"
 
 
 def heights(observed: Observed) -> Any:

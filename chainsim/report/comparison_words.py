@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.report.narrative import holdings
-from chainsim.report.plain_words import listed
+from chainsim.report.plain_words import listed, plain
 from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import RunSummary
 from scenarios.metrics import METRICS
@@ -53,7 +53,7 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
             figures = [own[name] for own in measured]
             spread = max(it.value for it in figures) - min(it.value for it in figures)
             if len({*map(str, figures)}) > 1 and (metric.unit != "duration" or spread >= ALIKE_US):
-                yield [f"{figure} {metric.plain}" for figure in figures]
+                yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 
 
 def _differing_settings(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from sqlite3 import Connection
 
 import msgspec
 
@@ -43,9 +44,7 @@ EMPTY = LedgerMeasures((), (), (), 0)
 
 def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     """Summarises the chain in a run folder; None if it is missing or unreadable."""
-    spec = merged(scenario)
-    home, decimals = home_currency(spec), decimals_of(scenario)
-    units = {it.id: OUNCES if it.metal else series_currency(it, home) for it in spec.series}
+    decimals = decimals_of(scenario)
     try:
         with opened(folder / run_folder.CHAIN) as chain:
             receipts = chain.execute(
@@ -55,8 +54,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
                 "SELECT account, asset, partition, amount FROM balances"
                 " ORDER BY account, asset, partition"
             ).fetchall()
-            for series, metal, currency in chain.execute(DEFINED):
-                units[series] = OUNCES if metal else currency
+            units = units_of(scenario, chain)
     except Unreadable:
         return None
     totals: dict[str, tuple[int, set[str]]] = {}
@@ -75,6 +73,14 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
         ),
         holdings=len(rows),
     )
+
+
+def units_of(scenario: Scenario, chain: Connection) -> dict[str, str]:
+    """The unit of each series: the currency of its face value, or ``OUNCES``."""
+    spec = merged(scenario)
+    home = home_currency(spec)
+    listed = ((it.id, it.metal, series_currency(it, home)) for it in spec.series)
+    return {id_: OUNCES if metal else it for id_, metal, it in (*listed, *chain.execute(DEFINED))}
 
 
 def readable(minor: int, asset: str, units: dict[str, str], decimals: Decimals) -> str:

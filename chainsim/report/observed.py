@@ -16,6 +16,7 @@ import msgspec
 from chainsim.exit_codes import Interrupted, Refused
 from chainsim.external.commands import flag, may_run
 from chainsim.report.messages import MessageLog
+from chainsim.report.names import Names
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
@@ -25,7 +26,7 @@ from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import REAL, UNREADABLE, replay
-from chainsim.runs.settings import world_settings
+from chainsim.runs.settings import parameters, world_settings
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import (
@@ -85,6 +86,16 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     def parties(self) -> dict[str, str]:
         """The full names of the parties that have one, by id."""
         return {party.id: party.name for party in merged(self.scenario).parties if party.name}
+
+    @lazy
+    def late_us(self) -> int:
+        """A request that has waited for longer was held up, even if there was no outage."""
+        settings = parameters(self.scenario)
+        return settings.block_interval_us + settings.request_timeout_us
+
+    @lazy
+    def names(self) -> Names:
+        return Names(self.summary, self.parties)
 
     @property
     def validators(self) -> tuple[str, ...]:

@@ -25,7 +25,9 @@ from chainsim import __version__
 from chainsim.external.commands import flag
 from chainsim.report import charts, differences, ledger, load_charts, spacetime, tables
 from chainsim.report.backdrop import lanes_of
+from chainsim.report.cause import cause
 from chainsim.report.differences import Comparison
+from chainsim.report.impact import Impact
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
 from chainsim.report.style import DASHES, STATES, Strokes
@@ -105,13 +107,15 @@ def page(observed: Observed) -> str:
     return TEMPLATES.get_template("page.html").render(
         summary=summary,
         clock=summary.clock,
-        party_names=observed.parties,
+        names=observed.names,
         tone=outcome_of(summary).tone,
         tones=TONES,
         verdict=verdict(summary),
         story=narrative(summary, observed.parties),
-        meanings=tables.figures(summary, "plain"),
-        headline=tables.figures(summary, "label"),
+        cause=cause(observed),
+        impact=Impact(observed),
+        meanings=tables.key_figures(summary),
+        headline=tables.figures(summary),
         market=tables.market(summary),
         baseline=tables.baseline(summary),
         stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},

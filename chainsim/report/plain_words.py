@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from chainsim.checks import RANKS
-from chainsim.results.summary import Subject
+from chainsim.results.summary import RunSummary, Subject
 from scenarios.faults import FAULTS
+from scenarios.metrics import METRICS
 
 ROLES: Final = {
     "ministry": "the finance ministry",
@@ -27,20 +29,20 @@ DOUBTFUL: Final = frozenset(check.name for check in RANKS if check.doubts_owners
 FORMAL: Final = frozenset(check.name for check in RANKS if check.formal)
 
 STALLS: Final = {
-    "lost-state": "the network stood still, as too many members were not to be relied on",
-    "no-quorum": "the network stood still, as too few members could work together",
-    "livelock": "the network stood still: its members kept changing their leader",
+    "lost-state": "the network stood still, as too many validators were not to be relied on",
+    "no-quorum": "the network stood still, as too few validators could work together",
+    "livelock": "the network stood still: its validators kept changing their leader",
     "deadlock": "the network stood still",
     "empty-blocks": "the network kept running, but recorded nothing that users asked for",
     "starvation": "some users were not served, while others were",
-    "laggard": "a member fell behind the others and did not catch up in time",
-    "mute": "a member was back, but took no part in decisions any more",
-    "old-view": "a member was back, but did not follow the others to their leader",
-    "groundless-view-change": "members changed their leader without a reason",
-    "short-timeouts": "members kept giving their leader less time than the network needs",
-    "long-timeouts": "members would wait too long for the next leader that fails",
-    "broken-invariant": "a member left a step of the protocol undone that was due",
-    "not-forwarded": "a member did not tell all others of a request that was waiting",
+    "laggard": "a validator fell behind the others and did not catch up in time",
+    "mute": "a validator was back, but took no part in decisions any more",
+    "old-view": "a validator was back, but did not follow the others to their leader",
+    "groundless-view-change": "validators changed their leader without a reason",
+    "short-timeouts": "validators kept giving their leader less time than the network needs",
+    "long-timeouts": "validators would wait too long for the next leader that fails",
+    "broken-invariant": "a validator left a step of the protocol undone that was due",
+    "not-forwarded": "a validator did not tell all others of a request that was waiting",
     "silent-client": "some users did not ask again for what was lost",
     "late": "some users were served later than the scenario allows",
     "client-down": "some users' own machines were down, so they got no answer",
@@ -53,13 +55,13 @@ MISSED: Final[dict[Subject | None, str]] = {
     "safety": "the outcome is not the expected one ({got}; wanted: {wanted})",
     "liveness": "the service did not turn out as expected ({got}; wanted: {wanted})",
     "min_height": "the ledger recorded less than it must",
-    "max_view_changes": "the members changed their leader too often ({got}; wanted: {wanted})",
+    "max_view_changes": "the validators changed their leader too often ({got}; wanted: {wanted})",
     "finality_p99": "answers took too long (99 % came within {got}; wanted: {wanted})",
     "obligations": "not every obligation was met in time",
     "culprits": "caught cheating: {got}; expected: {wanted}",
     "sometimes": "something that the scenario is about never happened",
-    "halt_alone_never": "members of one kind, city or owner can stop the network by themselves",
-    "fork_alone_never": "members of one kind, city or owner can split the ledger by themselves",
+    "halt_alone_never": "validators of one kind, city or owner can stop the network by themselves",
+    "fork_alone_never": "validators of one kind, city or owner can split the ledger by themselves",
     "max_downtime_per_year": "too much downtime is expected in a year ({got}; wanted: {wanted})",
     "receipts": "the ledger answered some transactions otherwise than expected",
     "step": "the ledger answered some transactions otherwise than expected",
@@ -68,7 +70,30 @@ MISSED: Final[dict[Subject | None, str]] = {
 }
 """Phrase for an unmet expectation, by its subject; that of None serves for all others."""
 
+IN_HOURS: Final = {
+    "uptime_ppm": "of the opening hours, the network was in service",
+    "time_down": "of the opening hours were without service",
+    "time_slow": "of the opening hours had slow service",
+}
+"""The words that follow the figures which count only opening hours, if a run has them."""
+
+
+def plain(summary: RunSummary, name: str) -> str:
+    """The words that follow the value of a figure."""
+    return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain
+
 
 def listed(words: list[str]) -> str:
     """Joins words as ``a, b and c``."""
     return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
+
+
+def sentences(found: Iterable[str]) -> str:
+    """Turns clauses into sentences, and skips empty ones."""
+    return " ".join(f"{text[0].upper()}{text[1:]}." for text in found if text)
+
+
+def spelled(count: int) -> str:
+    """A count in words up to ten, and in digits above."""
+    words = ("none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")
+    return words[count] if count < len(words) else f"{count:,}"

@@ -14,7 +14,8 @@ import msgspec
 from matplotlib.figure import Figure
 
 from chainsim.report import figure_files
-from chainsim.report.narrative import Names, longest_wait
+from chainsim.report.names import Names
+from chainsim.report.narrative import longest_wait
 from chainsim.report.observed import read_summary, recorded_requests
 from chainsim.report.style import SERIES, time_unit
 from chainsim.results.requests import Requests

@@ -6,11 +6,12 @@ Each number from ``summary.json`` carries its path in that file, so that tests c
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final, Literal
+from typing import Any, Final
 
 import msgspec
 
 from chainsim.report.observed import Observed
+from chainsim.report.plain_words import plain
 from chainsim.report.style import Strokes
 from chainsim.results.measured import Measured
 from chainsim.results.settlement_values import Auction
@@ -20,6 +21,19 @@ from chainsim.terminal.queues import queue_rows
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import per_second, percent, seconds
 from consensus.protocol import known
+
+KEY_FIGURES: Final = (
+    "time_down",
+    "time_slow",
+    "uptime_ppm",
+    "payments_missed_close",
+    "longest_wait",
+    "transactions_final",
+    "transactions_failed",
+    "finality_p50",
+)
+"""The candidates for the first screen, most important first."""
+MAX_KEY_FIGURES: Final = 5
 
 MAX_MOMENTS: Final = 150
 """Limit on the rows of the event table."""
@@ -41,10 +55,17 @@ class Number(msgspec.Struct, frozen=True):
     """The value's dotted path in ``summary.json``."""
 
 
-def figures(summary: RunSummary, place: Literal["label", "plain"]) -> list[Number]:
-    """The recorded figures that are declared with a label of this kind."""
+def figures(summary: RunSummary) -> list[Number]:
+    """The recorded figures that are declared with a label."""
     say = known(summary.protocol).say
-    return [_figure(say(getattr(it.metric, place)), it) for it in summary.shown(place)]
+    return [_figure(say(it.metric.label), it) for it in summary.shown("label")]
+
+
+def key_figures(summary: RunSummary) -> list[Number]:
+    """The figures of the first screen: the first few of ``KEY_FIGURES`` that are not zero."""
+    measured = summary.measured
+    found = [it for name in KEY_FIGURES if (it := measured.get(name)) and it.value]
+    return [_figure(plain(summary, it.name), it) for it in found[:MAX_KEY_FIGURES]]
 
 
 def market(summary: RunSummary) -> list[Number]:

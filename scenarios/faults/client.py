@@ -89,7 +89,7 @@ class PartialSend(ClientFault, frozen=True, kw_only=True, tag="partial-send"):
     Without ``receivers`` each request goes to one random validator.
     """
 
-    PHRASE = "{who} sent requests to some of the members only"
+    PHRASE = "{who} sent requests to some of the validators only"
     SUDDEN = True
 
 

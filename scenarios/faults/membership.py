@@ -57,14 +57,14 @@ class AddValidator(MembershipFault, frozen=True, kw_only=True, tag="add-validato
     It follows the chain before, so that it can vote from its first slot on (PBFT rule 28).
     """
 
-    PHRASE = "{who} joined the network's members"
+    PHRASE = "{who} joined the validators"
     CHANGE = "add"
 
 
 class RemoveValidator(MembershipFault, frozen=True, kw_only=True, tag="remove-validator"):
     """A validator leaves the validator set and becomes an observer; its voting key is erased."""
 
-    PHRASE = "{who} left the network's members"
+    PHRASE = "{who} left the validators"
     CHANGE = "remove"
 
 
@@ -93,7 +93,7 @@ class ProactiveRecovery(Fault, frozen=True, kw_only=True, tag="proactive-recover
     of the committee is in progress.
     """
 
-    PHRASE = "members were restarted in turn with new keys"
+    PHRASE = "validators were restarted in turn with new keys"
     SUDDEN = True
     REBOOTS = True
 

@@ -75,7 +75,7 @@ class FollowsSpecification(Check):
     """Reports the first missed duty, and the first forbidden step, after which checking stops."""
 
     name = "specification"
-    phrase = "a member did not follow the protocol"
+    phrase = "a validator did not follow the protocol"
     runs = "on-request"
     subscribes = ()
 

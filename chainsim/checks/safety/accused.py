@@ -14,7 +14,7 @@ class Accusations(Check):
     """Checks that honest validators accuse only Byzantine ones."""
 
     name = "no-honest-accused"
-    phrase = "an honest member was accused of cheating"
+    phrase = "an honest validator was accused of cheating"
     needs = "signed evidence"
     subscribes = (Accused, Signed, NodeChanged)
 

@@ -44,7 +44,7 @@ class BoundedMemory(Check):
     """Checks that no container of an honest node exceeds its bound."""
 
     name = "bounded-memory"
-    phrase = "a member could be made to store too much"
+    phrase = "a validator could be made to store too much"
     needs = "message buffers"
     subscribes = (Reached, records.Final)
     names = (STABLE, "view-change-started", "state-transfer-started")

@@ -18,7 +18,7 @@ class OneLeader(Check):
     """Checks that no two honest validators report that they were elected in the same term."""
 
     name = "one-leader-per-term"
-    phrase = "two members each won the same election"
+    phrase = "two validators each won the same election"
     runs = "with-elections"
     subscribes = (Reached,)
     names = (LEADER_ELECTED,)

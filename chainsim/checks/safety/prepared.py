@@ -21,7 +21,7 @@ class OnePrepared(Check):
     """Checks that honest validators prepare one digest per (view, sequence) (rules 1 and 4)."""
 
     name = "one-prepared-digest"
-    phrase = "honest members were led towards two contradictory decisions"
+    phrase = "honest validators were led towards two contradictory decisions"
     needs = "votes"
     subscribes = (Reached,)
     names = ("prepared",)

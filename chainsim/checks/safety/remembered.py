@@ -34,7 +34,7 @@ class RememberedCommits(Check):
     COMMIT that its sender sent above the stable checkpoint."""
 
     name = "remembered-commits"
-    phrase = "an honest member forgot a promise that it had signed"
+    phrase = "an honest validator forgot a promise that it had signed"
     needs = "votes or certificates"
     subscribes = (Signed, CertificatesShown, NodeChanged)
 

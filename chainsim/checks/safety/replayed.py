@@ -17,7 +17,7 @@ class Replayed(ChainProperty):
     """Checks that execution results depend only on the genesis and the blocks."""
 
     name = "replay-from-genesis"
-    phrase = "the ledger's record does not lead to the state that members hold"
+    phrase = "the ledger's record does not lead to the state that validators hold"
     doubts_ownership = True
     kind = "safety"
 

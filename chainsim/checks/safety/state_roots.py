@@ -15,7 +15,7 @@ class StateRoots(Check):
     """Checks that honest validators agree on each height's state, replies and checkpoint."""
 
     name = "equal-state-roots"
-    phrase = "honest members came to hold different states of the ledger"
+    phrase = "honest validators came to hold different states of the ledger"
     doubts_ownership = True
     subscribes = (Executed, Installed, Signed, Reached)
     names = ("checkpoint", "checkpoint-stable")

@@ -199,6 +199,7 @@
     const items = [{docid: "report", roots: data.places, root_ids: Object.keys(data.places)}];
     await Bokeh.embed.embed_items({report: read("bokeh-document")}, items);
     bokeh = Bokeh.documents[0];
+    if (innerWidth < 640) for (const model of bokeh.all_models) if (model.type === "Legend") model.ncols = 2;
     all = Object.keys(data.underway).map(named);
     range = named("messages").x_range;
     let pending = 0;

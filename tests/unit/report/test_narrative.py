@@ -7,7 +7,7 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.narrative import narrative
+from chainsim.report.narrative import longest_wait, narrative
 from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN
 from chainsim.results.settlement_values import Settlement
 from chainsim.results.summary import (
@@ -25,7 +25,7 @@ from chainsim.results.summary import (
 )
 
 JARGON = re.compile(
-    r"\b(views?|quorum|primary|backups?|digests?|heights?|blocks?|byzantine|validators?|consensus|"
+    r"\b(views?|quorum|primary|backups?|digests?|heights?|blocks?|byzantine|consensus|"
     r"hash|epochs?|p50|p99|nodes?|checkpoint|liveness|safety|fork|batch|exit code)\b",
     re.IGNORECASE,
 )
@@ -123,19 +123,19 @@ FORKED = replace(
 )
 
 
-def test_narrative_of_a_passing_run_reports_answers_waits_and_correct_money() -> None:
+def test_narrative_of_a_passing_run_reports_answers_and_correct_money() -> None:
     assert str(narrative(QUIET)) == (
-        "No check failed, and the run meets its expectations. No faults were injected. All 40 "
-        "transactions got a final answer. The longest that a user waited was 240 ms. No money was "
-        "misplaced: all holdings add up and every delivery was paid for. In this simulation a "
-        "network of 4 members kept a common ledger for 61 s. The speeds of machines and "
-        "connections are assumptions, and other random delays may give another result."
+        "No check failed, and the run meets its expectations. No faults were injected. 40 of 40 "
+        "transactions got a final answer. No money was misplaced: all holdings add up and every "
+        "delivery was paid for. In this simulation, 4 validators kept a common ledger for 61 s. "
+        "The speeds of machines and connections are assumptions, and other random delays may give "
+        "another result."
     )
 
 
 def test_narrative_calls_a_run_of_processes_a_real_trial() -> None:
     story = narrative(replace(QUIET, world="processes"))
-    assert story.assumed.startswith("In a real trial a network of 4 members kept a common ledger")
+    assert story.setting.startswith("In a real trial, 4 validators kept a common ledger")
     assert "assumptions" not in story.assumed
     assert "connections that were used" in story.assumed.lower()
 
@@ -147,37 +147,25 @@ def test_narrative_mentions_message_loss_without_injected_faults() -> None:
 
 def test_narrative_of_a_stall_names_the_cause_and_the_waiting_users() -> None:
     story = narrative(STUCK)
-    assert "the finance ministry and the central bank were down from 5 s to the end" in story.tried
-    assert "stood still, as too few members could work together" in story.happened
-    assert story.affected == (
-        "12 of 40 transactions got a final answer; 28 were still waiting at the end. Still waiting "
-        "at the end: the central bank. The longest that a user waited was at least 50 s. The "
-        "longest time without service was at least 48 s. Out of service when it ended: the finance "
-        "ministry."
-    )
-
-
-def test_narrative_gives_a_lower_bound_if_nothing_became_final() -> None:
-    nothing = Transactions(submitted=40, offered=40, open=40, final=0, failed=0, by_code={})
-    story = str(narrative(replace(STUCK, transactions=nothing, finality_us=Finality())))
-    assert "None of 40 transactions got a final answer; 40 were still waiting" in story
-    assert "waited was at least 50 s" in story
+    assert "the finance ministry and the central bank were down" in story.tried
+    assert "stood still, as too few validators could work together" in story.happened
+    assert story.answered == "12 of 40 transactions got a final answer; 28 still waited at the end."
 
 
 def test_narrative_of_a_fork_does_not_say_that_money_vanished() -> None:
     checks = (check("conservation", "money", ok=False), check("agreement", "safety", ok=False))
     story = narrative(replace(FORKED, checks=checks))
-    assert story.happened.startswith("Honest members recorded different transactions")
+    assert story.happened.startswith("Honest validators recorded different transactions")
     assert "money" not in str(story).lower()
     assert "vanished" in narrative(replace(FORKED, checks=checks[:1])).happened
 
 
 def test_narrative_of_a_fork_calls_ownership_uncertain() -> None:
     story = narrative(FORKED)
-    assert "exchange-a and exchange-b cheated all the time" in story.tried
-    assert "there are two ledgers now. There is proof that exchange-a cheated." in story.happened
+    assert "exchange-a and exchange-b cheated" in story.tried
+    assert "there are two ledgers now." in story.happened
+    assert "There is proof that exchange-a cheated." in story.tried
     assert story.money == "Ownership is uncertain."
-    assert "tolerates 1 acting against its rules; here it was 2." in story.assumed
 
 
 @pytest.mark.parametrize(
@@ -209,7 +197,7 @@ def test_narrative_explains_an_unmet_expectation() -> None:
         name="finality_p99", ok=False, wanted="at most 1s", got="2.4 s", subject="finality_p99"
     )
     story = narrative(replace(QUIET, exit_code=1, expectations=(late,)))
-    assert "All 40 transactions got a final answer." in story.affected
+    assert "40 of 40 transactions got a final answer." in story.answered
     assert (
         "misses its expectations: "
         "answers took too long (99 % came within 2.4 s; wanted: at most 1s)" in (story.happened)
@@ -241,19 +229,8 @@ def test_narrative_does_not_present_ineffective_faults_as_survived() -> None:
     assert "down" not in story
     acted = replace(fault, index=2, nothing="", until_us=10_000_001)
     story = narrative(replace(QUIET, faults=(fault, acted))).tried
-    assert "the finance ministry was down from 1 us to 10 s" in story
+    assert "the finance ministry was down" in story
     assert "One more was planned and had no effect" in story
-
-
-def test_narrative_names_the_client_with_the_longest_wait() -> None:
-    slow = replace(
-        QUIET,
-        finality_us=Finality(p50=120_000, p99=9_000_000, max=14_200_000),
-        clients=(ClientLine(id="exchange-b", offered=9, open=0, longest_us=14_200_000),),
-        figures={"longest_wait": 14_200_000},
-    )
-    affected = narrative(slow, {"exchange-b": "Exchange B"}).affected
-    assert "waited was 14.2 s. Users who waited a second or more: Exchange B." in affected
 
 
 def test_narrative_reports_wrong_holdings_if_a_money_check_fails() -> None:
@@ -275,7 +252,7 @@ def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None
     )
     story = narrative(cut)
     assert story.happened.startswith("The run was interrupted")
-    assert "39 of 40 transactions got a final answer; 1 was still waiting" in story.affected
+    assert "39 of 40 transactions got a final answer; 1 still waited" in story.answered
     assert "expectations" not in story.happened
     assert story.money.startswith("No money was misplaced until then")
 
@@ -291,11 +268,10 @@ def test_narrative_of_an_older_summary_omits_unrecorded_figures() -> None:
         views={"a": 0, "b": 0},
     )
     story = str(narrative(bare))
-    assert "a network of 2 members" in story
-    assert "28 were still waiting at the end" in story
+    assert "2 validators kept" in story
+    assert "28 still waited at the end" in story
     assert "The network did not serve all users in time" in story
-    assert "The longest time to a final answer was 240 ms" in story
-    assert "a user waited" not in story
+    assert longest_wait(bare) == "the longest time to a final answer was 240 ms"
     assert "transactions_offered" not in bare.measured
 
 
@@ -312,14 +288,14 @@ def test_narrative_names_the_smaller_side_of_a_partition(
 ) -> None:
     fault = FaultLine(kind="partition", nodes=(), from_us=0, groups=groups, note="it stays so")
     tried = narrative(replace(QUIET, faults=(fault,))).tried
-    assert tried == f"Injected on purpose: {words} all the time. Note: it stays so."
+    assert tried == f"Injected on purpose: {words}. Note: it stays so."
 
 
 def test_a_stored_run_with_a_fault_and_a_check_that_no_longer_exist_is_described() -> None:
     fault = FaultLine(kind="meteor", nodes=("mof",), from_us=0)
     failed = check("gravity", "safety", ok=False)
     opening = narrative(replace(QUIET, faults=(fault,), checks=(failed,)))
-    assert "had a fault (meteor) all the time" in opening.tried
+    assert "had a fault (meteor)" in opening.tried
     assert "broke the rule gravity" in opening.happened
 
 

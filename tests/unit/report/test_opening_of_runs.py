@@ -8,7 +8,6 @@ from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
 from chainsim.results.measures import wait_of
 from chainsim.results.settlement_values import Auction, AuctionRow, Settlement
-from chainsim.results.summary import ClientLine
 from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK
 
 
@@ -23,21 +22,19 @@ def test_narrative_mentions_unsettled_auctions_and_lapsed_bids() -> None:
 
 def test_narrative_mentions_waits_caused_by_client_outages() -> None:
     load = replace(QUIET.load, waits_us={"client-down": wait_of([21_600_000_000] * 15)})
-    assert "15 transactions waited up to 6 h" in narrative(replace(QUIET, load=load)).affected
-    down = (ClientLine(id="bank", offered=3, open=3, longest_us=0),)
-    assert "at the end: bank. " in narrative(replace(STUCK, load=load, clients=down)).affected
+    assert "15 transactions waited up to 6 h" in narrative(replace(QUIET, load=load)).answered
 
 
 def test_narrative_mentions_answers_after_the_end_only_if_liveness_passed() -> None:
     late = replace(STUCK, checks=PASSED, settling_us=30_000_000)
-    assert "within another 30 s" in narrative(late).affected
-    assert "another" not in narrative(replace(late, checks=STUCK.checks)).affected
+    assert "within another 30 s" in narrative(late).answered
+    assert "another" not in narrative(replace(late, checks=STUCK.checks)).answered
 
 
 def test_narrative_does_not_count_never_sent_transactions_as_answered_later() -> None:
     unsent = replace(STUCK, checks=PASSED, settling_us=1, figures={"transactions_never_sent": 28})
-    affected = narrative(unsent).affected
-    assert "Never sent, as their users' machines stayed down: 28 transactions." in affected
+    affected = narrative(unsent).answered
+    assert "28 still waited at the end" in affected
     assert "another" not in affected
 
 

@@ -101,9 +101,10 @@ def test_every_number_on_the_page_equals_its_summary_value(reader: Reader, summa
 def test_the_page_shows_each_declared_figure_under_its_labels(
     reader: Reader, observed: Observed
 ) -> None:
-    for place, section in (("plain", "answer"), ("label", "verdict")):
-        for figure in observed.summary.shown(place):
-            assert f"{getattr(figure.metric, place)}{figure}" in reader.ids[section]
+    for figure in observed.summary.shown("label"):
+        assert f"{figure.metric.label}{figure}" in reader.ids["verdict"]
+    wait = observed.summary.measured["longest_wait"]
+    assert f"{wait.metric.plain}{wait}" in reader.ids["answer"]
     assert reader.numbers["figures.longest_wait"]
     assert len(reader.numbers["settlement.market.availability_ppm"]) == 1
     assert "_ppm" not in reader.ids["ledger"]
@@ -115,10 +116,10 @@ def test_a_new_figure_needs_only_its_declaration(
 ) -> None:
     from chainsim.report.page import page
 
-    monkeypatch.setitem(METRICS, "nap", Metric("duration", "", label="nap", plain="was a nap"))
+    monkeypatch.setitem(METRICS, "nap", Metric("duration", "", label="nap"))
     summary = msgspec.structs.replace(observed.summary, figures={"nap": 10**6}, at_least=("nap",))
     numbers = Reader(page(msgspec.structs.replace(observed, summary=summary))).numbers
-    assert numbers["figures.nap"] == [("1000000", "at least 1 s")] * 2
+    assert numbers["figures.nap"] == [("1000000", "at least 1 s")]
     assert "figures.longest_wait" not in numbers
 
 

@@ -37,7 +37,8 @@ def test_a_passing_run_with_a_long_outage_leads_with_it_in_amber(
     assert "<title>holiday, seed 1: needs attention</title>" in html
     assert re.findall(r'class="(?:story|verdict) (\w+)"', html) == ["warning"] * 2
     opening = Reader(html).ids["answer"]
-    assert "! No service for 5 min, from 2027-03-29 00:15 to 00:20, when karachi was" in opening
+    assert "! No service for 5 min, from 2027-03-29 00:15 to 00:20." in opening
+    assert "Two of four validators are in Karachi, and three are needed." in opening
     assert "Bangko <b>Sentral</b>" in opening, "as text"
 
 
@@ -60,7 +61,7 @@ def test_the_chart_of_waits_shows_the_longest_wait_in_front_of_the_outage(outage
     data = {it.label.value: it.renderers[0].data_source.data for it in chart.legend[0].items}
     longest_min = outage.summary.figures["longest_wait"] / 60e6
     assert max(data["answered"]["y"]) == pytest.approx(longest_min)
-    assert [*data["no service: no quorum"]["left"], *data["fault"]["left"]] == [OUTAGE_S] * 2
+    assert [*data["no service"]["left"][:1], *data["fault"]["left"]] == [OUTAGE_S] * 2
     assert OUTAGE_S - 3600 < chart.x_range.start < OUTAGE_S
 
 

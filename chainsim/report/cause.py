@@ -1,0 +1,205 @@
+"""Explains the outcome of a run by who failed, and by how many validators the network needs.
+
+It reads typed facts: faults, stopped processes, leaders and resources. Where they don't explain an
+outage, it says only what was observed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.report.names import city_name, first_few
+from chainsim.report.observed import Observed
+from chainsim.report.plain_words import listed, sentences, spelled
+from chainsim.results.outcome import Outcome, outcome_of
+from chainsim.results.service import tracker
+from chainsim.results.service.periods import Outage, Period
+from chainsim.results.summary import FaultLine, NodeLine
+from chainsim.results.verdict import RESOURCES
+from chainsim.text.quantities import long_duration
+from consensus.types import max_byzantine, quorum_size
+from scenarios.schema import conduct
+
+MAX_FAULTS: Final = 20
+"""Limit on the faults that are searched for the worst moment of a run without an outage."""
+SLOW_RETURNS: Final = (tracker.ROUNDS_APART, tracker.NEXT_ROUND, tracker.RECOVERING)
+"""The reasons for which service does not resume as soon as enough validators are back."""
+
+
+def cause(observed: Observed) -> str:
+    """Why the run turned out as it did, in a few sentences."""
+    return sentences(Causes(observed).clauses())
+
+
+class Causes:
+    """Finds the causes of a broken rule, of the longest outage, of slow service and of waits."""
+
+    def __init__(self, observed: Observed) -> None:
+        self._observed: Final = observed
+        self._summary: Final = observed.summary
+        self._names: Final = observed.names
+        self._history: Final = observed.timeline.history
+        self._faults: Final = [it for it in observed.summary.effective_faults if it.began]
+
+    def clauses(self) -> Iterator[str]:
+        outcome = outcome_of(self._summary)
+        if "safety" in outcome.violated:  # validators halt after that, so outages only follow
+            found = [*self._untrusted(is_broken=True)]
+        else:
+            found = [*self._overload(), *self._outage(), *self._absent(), *self._untrusted()]
+        yield from found or [self._without_cause(outcome)]
+
+    def _without_cause(self, outcome: Outcome) -> str:
+        service = self._summary.service
+        if outcome.violated or service.unknown_us or (self._faults and not service.periods):
+            return "the record of this run doesn't show the cause of any failure or wait"
+        if outcome.tone != "good":
+            return "the network had no outage and was not overloaded"
+        if not self._faults:
+            return "nothing went wrong"
+        starts_us = (it.from_us for it in self._faults[:MAX_FAULTS])
+        shortage = self._shortage(max(starts_us, key=lambda us: len(self._unable(us))))
+        return "the network kept serving despite the faults" + (shortage and f": {shortage}")
+
+    def _untrusted(self, *, is_broken: bool = False) -> Iterator[str]:
+        """Compares the validators that cheated, or forgot their votes, with the number that the
+        protocol tolerates."""
+        summary, faults = self._summary, [it for it in self._faults if it.hostile or it.behaviour]
+        verb = "cheated" if all(it.behaviour for it in faults) else "could not be relied on"
+        if is_broken and not faults and not conduct(self._observed.scenario).remembers_votes:
+            faults = [it for it in self._faults if it.kind in ("crash", "restart")]
+            verb = "restarted and, with these settings, forgot all votes"
+        at_us = summary.first_violation.at_us if summary.first_violation else None
+        hit = {node for it in faults if at_us is None or it.from_us <= at_us for node in it.nodes}
+        members = self._members(faults[0].from_us if faults else 0)
+        ids = [node.id for node in members if node.id in hit]
+        tolerated = max_byzantine(len(members), self._observed.protocol.fault_model)
+        if ids:
+            yield (
+                f"{spelled(len(ids))} of {spelled(len(members))} validators {verb} "
+                f"({self._names.of(ids)}), and such a network tolerates {spelled(tolerated)}"
+            )
+        if is_broken and len(ids) <= tolerated:
+            yield "the number of faulty validators does not explain this failure; see the checks"
+
+    def _outage(self) -> Iterator[str]:
+        outages, outage = self._summary.service.outages(), self._summary.service.longest_outage()
+        if outage is None:
+            return
+        if outages[1:]:
+            yield f"service stopped {len(outages):,} times; the longest outage was {outage.length}"
+        elif "outage" not in outcome_of(self._summary).concerns:
+            yield f"service stopped for {outage.length}"
+        origin = outage.origin
+        if origin.state == "no-quorum":
+            shortage = self._shortage(origin.from_us, is_halted=True)
+            yield shortage or f"too few validators could work together{self._during(origin)}"
+            yield from self._slow_return(outage)
+        elif origin.state == "changing-leader":
+            yield self._failed_leader(origin)
+        else:
+            yield f"enough validators were running, but nothing was completed{self._during(origin)}"
+
+    def _shortage(self, at_us: int, *, is_halted: bool = False) -> str:
+        """Compares the validators that can't take part with the quorum. It is empty if there are
+        none, or if their number contradicts ``is_halted``."""
+        members, unable = self._members(at_us), self._unable(at_us)
+        needed = quorum_size(len(members), self._observed.protocol.fault_model)
+        if not unable or is_halted != (len(members) - len(unable) < needed):
+            return ""
+        share = f"{spelled(len(unable))} of {spelled(len(members))} validators"
+        need = f"and {spelled(needed)} {'is' if needed == 1 else 'are'} needed"
+        how = f"{' or '.join(dict.fromkeys(unable.values()))} ({self._names.of(unable)})"
+        if len(unable) > 1 and (city := city_name(_city_of(set(unable), members))):
+            return f"{share} are in {city}, {need}. Those in {city} were {how}"
+        return f"{share} {'were' if len(unable) > 1 else 'was'} {how}, {need}"
+
+    def _slow_return(self, outage: Outage) -> Iterator[str]:
+        """Explains the time after the quorum's return, if it is a tenth of the outage or more."""
+        back_us = max(it.until_us for it in outage.periods if it.state == "no-quorum")
+        after_us = outage.until_us - back_us
+        if 10 * after_us >= outage.length_us:
+            why = next((f": {it.cause}" for it in outage.periods if it.cause in SLOW_RETURNS), "")
+            yield f"once enough were back, there was no service for {long_duration(after_us)}{why}"
+
+    def _failed_leader(self, period: Period) -> str:
+        leader = self._history.leader_before(period.from_us + 1)
+        failure = self._unable(period.from_us).get(leader)
+        if failure is None:
+            return f"the validators had to choose a new leader{self._during(period)}"
+        who = self._names.party(leader)
+        return f"the leading validator ({who}) was {failure}, and the others had to replace it"
+
+    def _overload(self) -> Iterator[str]:
+        slow = [it for it in self._summary.service.periods if it.state == "saturated"]
+        if not slow:
+            return
+        longest = max(slow, key=lambda it: it.length_us)
+        use = max(self._summary.resources, key=lambda it: it.saturated_us, default=None)
+        limit = "a limit in the network's settings held transactions back"
+        if use and use.saturated_us:
+            limit = f"the {RESOURCES[use.resource]} of {self._names.of([use.node])} was overloaded"
+        yield f"more was asked than the network could handle{self._during(longest)}: {limit}"
+
+    def _absent(self) -> Iterator[str]:
+        """Names the users who waited outside outages, and whose own machines were unusable."""
+        table, late_us = self._observed.requests, self._observed.late_us
+        late = {it.client for it in table.rows if table.wait_us(it) - table.outage_us(it) > late_us}
+        if absent := [it for it in self._summary.service.clients if it.id in late]:
+            how = " or ".join(sorted({"down" if it.down_us else "cut off" for it in absent}))
+            yield f"the machines of {self._names.of(it.id for it in absent)} were {how} for a time"
+
+    def _during(self, period: Period) -> str:
+        faults = first_few(map(self._names.fault, self._active(period.from_us, period.until_us)))
+        return f" while {listed(faults)}" if faults else ""
+
+    def _active(self, from_us: int, until_us: int) -> list[FaultLine]:
+        begun = (it for it in self._faults if it.from_us < until_us)
+        return [it for it in begun if it.until_us is None or from_us < it.until_us]
+
+    def _members(self, at_us: int) -> list[NodeLine]:
+        """The validator set at a time."""
+        reached = (it for points in self._observed.timeline.heights.values() for it in points)
+        height = 1 + max((height for us, height in reached if us <= at_us), default=0)
+        return [
+            node
+            for node in self._summary.nodes
+            if not node.terms
+            or any(it.from_height <= height <= (it.until_height or height) for it in node.terms)
+        ]
+
+    def _unable(self, at_us: int) -> dict[str, str]:
+        """The validators that can't take part at a time, each with a word such as ``down``."""
+        members, found = self._members(at_us), dict[str, str]()
+        for fault in self._active(at_us, at_us + 1):
+            cut_off = fault.nodes if fault.kind == "isolate" else self._split_off(fault, members)
+            found |= dict.fromkeys(cut_off, "cut off")
+            if why := self._observed.scenario.faults[fault.index].inability():
+                found |= dict.fromkeys(fault.nodes, why)
+        for node, stops in self._history.stops.items():
+            found.update((node, it.state) for it in stops if it.from_us <= at_us < it.until_us)
+        return {node.id: found[node.id] for node in members if node.id in found}
+
+    def _split_off(self, fault: FaultLine, members: list[NodeLine]) -> set[str]:
+        """The validators that a partition separates from its largest side; of two sides that are
+        both too small, a whole city counts as the one that is cut off."""
+        named = {it for group in fault.groups for it in group}
+        if not named or set(fault.targets) - named or any("random:" in it for it in named):
+            return set()  # it has a bridge, or its sides are not recorded
+        leader = {self._history.leader_before(fault.from_us + 1): "primary"}
+        selectors = {
+            n.id: {n.id, f"city:{n.city}", f"role:{n.role}", leader.get(n.id)} for n in members
+        }
+        sides = [{id_ for id_, own in selectors.items() if own & {*it}} for it in fault.groups]
+        sides = [*filter(None, (*sides, set(selectors).difference(*sides)))]
+        needed = quorum_size(len(members), self._observed.protocol.fault_model)
+        kept = max(sides, key=lambda it: (len(it) >= needed, not _city_of(it, members), len(it)))
+        return set(selectors) - kept
+
+
+def _city_of(ids: set[str], members: list[NodeLine]) -> str:
+    """The city that has exactly these validators; empty if there is none, or only one city."""
+    cities = {node.city for node in members if node.id in ids}
+    is_whole = ids == {node.id for node in members if node.city in cities}
+    return cities.pop() if len(cities) == 1 and is_whole and len(ids) < len(members) else ""

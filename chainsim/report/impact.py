@@ -1,0 +1,149 @@
+"""Adds up, for each party, the money that did not arrive or arrived late, and its waits."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from enum import Enum
+from sqlite3 import Connection
+from typing import Final, NamedTuple
+
+from chainsim.export.chain import Unreadable, opened
+from chainsim.report.ledger import readable, units_of
+from chainsim.report.names import party_of
+from chainsim.report.observed import Observed
+from chainsim.results.obligations.value_date import PAYMENTS
+from chainsim.results.run_folder import CHAIN
+from chainsim.text.quantities import long_duration, plural
+from scenarios.genesis import decimals_of, merged, unlisted
+
+OWED: Final = "SELECT creditor, kind, currency, amount, {} FROM obligations WHERE {}"
+BODIES: Final = (
+    "SELECT digest, type, json_extract(body, '$.body.amount.asset'),"
+    " json_extract(body, '$.body.amount.amount') FROM transactions"
+)
+OPENED: Final = (
+    "SELECT json_extract(body, '$.body.id'), json_extract(body, '$.body.owner') FROM transactions"
+    " JOIN receipts USING (height, position) WHERE receipts.type = 'ACCOUNT_OPEN' AND code = 'OK'"
+)
+
+
+class Effect(Enum):
+    """The ways in which a party is affected, most serious first, with their column headings."""
+
+    UNPAID = "Owed to it, not paid"
+    LATE = "Paid to it after the deadline"
+    MISSED = "Sent by it, missed the close"
+    UNANSWERED = "Sent by it, no answer"
+    DELAYED = "Paid to it later than planned"
+    WAITED = "Sent by it, had to wait"
+
+
+class Harm(NamedTuple):
+    """Obligations or requests of one party that went badly, with the amounts that are known."""
+
+    party: str
+    effect: Effect
+    noun: str
+    amounts: Mapping[str, int]
+    delay_us: int = 0
+    number: int = 1
+
+
+Cell = tuple[list[str], str]
+"""The sum in each asset, and a note such as ``2 coupons, up to 60 min``."""
+
+
+class Impact:
+    """A table with a row for each affected party, the worst hit first, and a column per effect."""
+
+    def __init__(self, observed: Observed) -> None:
+        self._observed: Final = observed
+        self._units: dict[str, str] = {}
+        self._decimals: Final = decimals_of(observed.scenario)
+        self._harms: Final[dict[str, list[Harm]]] = defaultdict(list)
+        harms = [*_missed_close(observed)]
+        with suppress(Unreadable), opened(observed.folder / CHAIN) as chain:
+            self._units = units_of(observed.scenario, chain)
+            harms += (*_obligations(observed, chain), *_requests(observed, chain))
+        for harm in harms:
+            self._harms[harm.party].append(harm)
+        found = {harm.effect for harm in harms}
+        self.effects: Final = [effect for effect in Effect if effect in found]
+        self.parties: Final = sorted(self._harms, key=self._gravity, reverse=True)
+
+    def rows(self, limit: int) -> Iterator[tuple[str, list[Cell | None]]]:
+        """Yields each party's name and cells. Those beyond ``limit`` share the last row."""
+        named = self.parties[:limit] if self.parties[limit + 1 :] else self.parties
+        groups = [(self._observed.names.party(party), self._harms[party]) for party in named]
+        if rest := self.parties[len(named) :]:
+            groups.append((f"{len(rest):,} others", [it for p in rest for it in self._harms[p]]))
+        for name, harms in groups:
+            yield name, [self._cell([it for it in harms if it.effect is e]) for e in self.effects]
+
+    def _gravity(self, party: str) -> list[int]:
+        """The size of each effect on a party: its amounts, or else its number of requests."""
+        sizes = Counter[Effect]()
+        for harm in self._harms[party]:
+            sizes[harm.effect] += sum(map(abs, harm.amounts.values())) or harm.number
+        return [sizes[effect] for effect in self.effects]
+
+    def _cell(self, harms: list[Harm]) -> Cell | None:
+        if not harms:
+            return None
+        sums, nouns = Counter[str](), Counter[str]()
+        for harm in harms:
+            sums.update(harm.amounts)
+            nouns[harm.noun] += harm.number
+        amounts = [readable(sums[it], it, self._units, self._decimals) for it in sums]
+        note = [plural(count, noun) for noun, count in nouns.most_common()]
+        if longest_us := max(harm.delay_us for harm in harms):
+            note.append(("up to " if harms[1:] else "") + long_duration(longest_us))
+        return amounts, ", ".join(note)
+
+
+def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
+    """The obligations that were not met as planned, by the owner of the account that is owed."""
+    owed, spec = observed.summary.obligations, merged(observed.scenario)
+    queries = {}
+    if owed.worst:
+        queries[Effect.UNPAID] = OWED.format(0, "outcome IN ('unpaid', 'failed')")
+        queries[Effect.LATE] = OWED.format(
+            "CAST(late_hours * 3600e6 AS INTEGER)", "outcome = 'late'"
+        )
+    if owed.delayed:  # they are those with the longest delays
+        longest = f"outcome = 'on-time' ORDER BY delay_us DESC LIMIT {owed.delayed}"
+        queries[Effect.DELAYED] = OWED.format("delay_us", longest)
+    accounts = (*spec.accounts, *(it for crowd in spec.crowds for it in unlisted(crowd, spec)))
+    owners = {it.id: it.owner for it in accounts} | dict(chain.execute(OPENED))
+    for effect, query in queries.items():
+        for account, kind, currency, minor, delay_us in chain.execute(query):
+            amounts = {} if minor is None else {currency: int(minor)}
+            yield Harm(owners.get(account) or account, effect, kind, amounts, delay_us)
+
+
+def _missed_close(observed: Observed) -> Iterator[Harm]:
+    """The payments that missed the close. The summary names only the senders of the most."""
+    if missed := observed.summary.settlement.value_date.missed_close:
+        count, amounts = missed.count, Counter(missed.amounts)
+        for it in missed.payers:
+            count, amounts = count - it.count, amounts - Counter(it.amounts)
+            yield Harm(it.party, Effect.MISSED, "payment", it.amounts, number=it.count)
+        if count:
+            yield Harm("other senders", Effect.MISSED, "payment", amounts, number=count)
+
+
+def _requests(observed: Observed, chain: Connection) -> Iterator[Harm]:
+    """The requests that waited during an outage, or for longer than a healthy network takes. The
+    chain has the amounts of those that were executed."""
+    requests = observed.requests
+    bodies = {digest: rest for digest, *rest in chain.execute(BODIES)}
+    for row in requests.rows:
+        if not requests.outage_us(row) and requests.wait_us(row) <= observed.late_us:
+            continue
+        type_, asset, minor = bodies.get(row.digest.hex(), ("", "", 0))
+        is_payment = type_ in PAYMENTS and asset and row.code in ("OK", "")
+        effect = Effect.UNANSWERED if row.final_us is None else Effect.WAITED
+        noun, amounts = ("payment", {asset: int(minor)}) if is_payment else ("request", {})
+        yield Harm(party_of(row.client), effect, noun, amounts, requests.wait_us(row))

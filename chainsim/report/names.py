@@ -1,0 +1,68 @@
+"""Names the institutions, cities and faults of a run for readers who don't know their ids."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.report.plain_words import ROLES, listed
+from chainsim.results.summary import FaultLine, RunSummary
+from scenarios.faults import traits_of
+
+MAX_NAMED: Final = 3
+"""Number of institutions, faults or failures that are named; the rest are counted."""
+
+
+def first_few(words: Iterable[str]) -> list[str]:
+    """The first few distinct phrases, and then the number of the others."""
+    found = list(dict.fromkeys(words))
+    more = len(found) - MAX_NAMED
+    return [*found[:MAX_NAMED], f"{more} more"] if more > 1 else found
+
+
+def party_of(node: str) -> str:
+    """The institution that a validator, or its own client, belongs to."""
+    return node.removesuffix(".desk")
+
+
+def city_name(city: str) -> str:
+    """``Abu Dhabi`` for ``abu-dhabi``. A name with capitals or digits stays as it is written."""
+    is_id = city.islower() and not re.search(r"\d", city)
+    return re.sub("[_-]", " ", city).title() if is_id else city
+
+
+class Names:
+    """Names a run's institutions and faults in the terms of its scenario."""
+
+    def __init__(self, summary: RunSummary, parties: Mapping[str, str] | None = None) -> None:
+        roles = Counter(node.role for node in summary.nodes)
+        self._members: Final = {node.id for node in summary.nodes}
+        self._names: Final = {
+            **{n.id: ROLES[n.role] for n in summary.nodes if n.role in ROLES and roles[n.role] < 2},
+            **(parties or {}),
+            **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
+        }
+
+    def party(self, id_: str) -> str:
+        """An institution by its full name, else by a unique role, else by its id."""
+        return self._names.get(id_, id_)
+
+    def of(self, nodes: Iterable[str]) -> str:
+        """Lists the institutions of these nodes."""
+        return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
+
+    def fault(self, fault: FaultLine) -> str:
+        """Describe a fault and its targets, such as ``Manila and Cebu were down``."""
+        if fault.kind == "partition":
+            side = min(fault.groups, key=len, default=())
+            fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)
+            if not fault.nodes or not (fault.places or self._members & {*map(party_of, side)}):
+                return "connections failed between parts of the network"
+        hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
+        who = listed(first_few(map(city_name, hit))) if fault.places else self.of(hit)
+        template = traits_of(fault.kind).PHRASE
+        return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)

@@ -1,0 +1,199 @@
+"""The first screen of the report gives the cause of an outcome, and each party's share in it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from chainsim.report.cause import cause
+from chainsim.report.impact import Effect, Impact
+from chainsim.report.names import city_name
+from chainsim.report.observed import Observed, observe
+from scenarios.loader import load_text
+from tests.unit.report.conftest import recorded
+from tests.unit.report.test_page import Reader
+
+NETWORK = """
+schema = 2
+name = "kenya"
+title = "Power <b>fails</b>"
+duration = "20s"
+consensus = { signatures = "fast", request_timeout = "500ms", view_change_timeout = "500ms" }
+network.latency = { kind = "uniform", low = "2ms", high = "5ms" }
+validators = [
+  { id = "mof", name = "Treasury", city = "nairobi" },
+  { id = "cb", name = "Central Bank", city = "nairobi" },
+  { id = "east", name = "East <i>Bank</i>", city = "mombasa" },
+  { id = "west", city = "kisumu" },
+]
+"""
+REQUESTS = 'workload = [{ kind = "requests", rate = "4/s", start = "500ms", stop = "3s" }]\n'
+MARKET = """
+calendar = { start = 2027-03-30, day = "8s", hours = "09:00-15:00" }
+faults = [{ kind = "crash", nodes = ["mof", "west"], at = "3200ms", until = "6s" }]
+
+[genesis]
+include = "none"
+currencies = ["KES"]
+parties = [
+  { id = "mof", role = "ministry" },
+  { id = "cb", role = "central-bank" },
+  { id = "east", role = "bank" },
+  { id = "west", role = "bank" },
+]
+accounts = [
+  { id = "issuer", owner = "mof", balance = ["9000.00 KES"] },
+  { id = "a", owner = "east", balance = ["100.00 KES", "1000.00 KES B"] },
+  { id = "b", owner = "east", balance = ["3000.00 KES B"] },
+  { id = "c", owner = "west", balance = ["500.00 KES B"] },
+]
+
+[[genesis.series]]
+id = "B"
+instrument = "bond"
+issue_date = 2026-03-30
+maturity_date = 2031-03-30
+denomination = "100.00 KES"
+issuer_account = "issuer"
+coupon = 10
+terms = { frequency = 1 }
+
+[[workload]]
+kind = "days"
+start = "0s"
+
+[[workload]]
+kind = "coupons"
+start = "0s"
+declare_after = "1s"
+pay_after = "3500ms"
+redeem_after = "4s"
+
+[[workload]]
+kind = "script"
+steps = [
+  { at = "2s", from = "east", tx = "TRANSFER", body = { source = "a", target = "c", amount = "1.00 KES" } },
+  { at = "4s", from = "east", tx = "TRANSFER", body = { source = "a", target = "c", amount = "7.00 KES" } },
+]
+"""  # noqa: E501
+IN_NAIROBI = (
+    "Two of four validators are in Nairobi, and three are needed. "
+    "Those in Nairobi were {} (Treasury and Central Bank)."
+)
+BRIEFLY = 'at = "1s", for = "3s"'
+
+
+def run(place: Path, text: str, *settings: str) -> Observed:
+    scenario = load_text(NETWORK + text, overrides=settings)
+    return observe(scenario, recorded(place, scenario))
+
+
+@pytest.mark.parametrize(
+    ("fault", "words"),
+    [
+        ('kind = "crash", node = "city:nairobi"', IN_NAIROBI.format("down")),
+        ('kind = "isolate", node = "city:nairobi"', IN_NAIROBI.format("cut off")),
+        ('kind = "partition", groups = [["east", "west"]]', IN_NAIROBI.format("cut off")),
+        (
+            'kind = "pause", nodes = ["cb", "west"]',
+            "Two of four validators were paused (Central Bank and west), and three are needed.",
+        ),
+        ('kind = "partition", groups = [["random:2"]]', "Too few validators could work together"),
+        ('kind = "crash", node = "primary"', "The leading validator (Treasury) was down"),
+        (
+            'kind = "crash", node = "west"',
+            "kept serving despite the faults: one of four validators was down (west), and three",
+        ),
+        (
+            'kind = "byzantine", node = "cb", behaviour = "conflicting-votes"',
+            "One of four validators cheated (Central Bank), and such a network tolerates one.",
+        ),
+    ],
+)
+def test_the_cause_compares_the_failed_validators_with_those_needed(
+    tmp_path: Path, fault: str, words: str
+) -> None:
+    assert words in cause(run(tmp_path, f"{REQUESTS}faults = [{{ {fault}, {BRIEFLY} }}]"))
+
+
+def test_the_cause_uses_the_quorum_and_the_tolerance_of_the_protocol(tmp_path: Path) -> None:
+    fault = f'faults = [{{ kind = "crash", nodes = ["v0", "v1", "v2"], {BRIEFLY} }}]'
+    observed = run(tmp_path, REQUESTS + fault, "validators=5", "consensus.protocol=raft")
+    assert "Three of five validators were down (v0, v1 and v2), and three are" in cause(observed)
+
+
+def test_the_cause_of_a_fork_is_the_number_of_cheats_and_not_the_halt(tmp_path: Path) -> None:
+    faults = """
+    [[faults]]
+    kind = "byzantine"
+    node = "mof"
+    behaviour = "equivocate"
+    groups = [["cb", "east"], ["cb", "west"]]
+    [[faults]]
+    kind = "byzantine"
+    node = "cb"
+    behaviour = "accomplice"
+    """
+    assert cause(run(tmp_path, REQUESTS + faults, "duration=4s", "expect.safety=violated")) == (
+        "Two of four validators cheated (Treasury and Central Bank), and such a network tolerates "
+        "one."
+    )
+
+
+def test_the_cause_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -> None:
+    slow = ("workload[0].rate=30/s", "validators[0].cpu.execute=80ms", "cpu.execute=60ms")
+    assert "could handle: the CPU of Treasury was" in cause(run(tmp_path, REQUESTS, *slow))
+
+
+def test_a_run_without_faults_says_that_nothing_went_wrong(tmp_path: Path) -> None:
+    observed = run(tmp_path, REQUESTS)
+    assert cause(observed) == "Nothing went wrong."
+    assert not Impact(observed).parties
+
+
+@pytest.fixture(scope="module")
+def market(tmp_path_factory: pytest.TempPathFactory) -> Observed:
+    return run(tmp_path_factory.mktemp("runs"), MARKET, "duration=8s")
+
+
+def test_each_party_gets_the_sum_over_its_accounts_and_its_own_late_payments(
+    market: Observed,
+) -> None:
+    impact = Impact(market)
+    assert impact.effects == [Effect.LATE, Effect.MISSED, Effect.WAITED]
+    amounts = {name: [cell and cell[0] for cell in cells] for name, cells in impact.rows(3)}
+    assert list(amounts.items()) == [
+        ("East <i>Bank</i>", [["400.00 KES"], ["7.00 KES"], ["7.00 KES"]]),
+        ("west", [["50.00 KES"], None, None]),
+        ("Central Bank", [None, None, []]),
+    ]
+
+
+def test_the_parties_beyond_the_limit_share_a_row(market: Observed) -> None:
+    _, (name, (late, _, waited)) = Impact(market).rows(1)
+    assert late
+    assert waited
+    assert (name, late[0], waited[1][:9]) == ("2 others", ["50.00 KES"], "1 request")
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_the_first_screen_has_the_title_five_figures_and_names_as_text(market: Observed) -> None:
+    from chainsim.report.page import page
+
+    html = page(market)
+    opening = Reader(html).ids["answer"]
+    assert opening.strip().startswith("Power <b>fails</b>")
+    assert "East <i>Bank</i>" in opening
+    assert "4 validators in Nairobi, Mombasa and Kisumu" in opening
+    assert "1 of 2 payments (7.00 KES) missed the close" in opening
+    assert "of the opening hours, the network was in service" in opening
+    assert html[html.index("<header") : html.index("</header>")].count("<data") == 5
+
+
+@pytest.mark.parametrize(
+    ("written", "shown"),
+    [("abu-dhabi", "Abu Dhabi"), ("eu-west-1", "eu-west-1"), ("Dar es Salaam", "Dar es Salaam")],
+)
+def test_only_a_city_that_is_written_as_an_id_is_capitalised(written: str, shown: str) -> None:
+    assert city_name(written) == shown
