@@ -123,7 +123,10 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def primary(self) -> NodeId:
-        return self.model.history.leader(self.committee, self.view)
+        """The leader of ``view``; empty while its election has no winner."""
+        history = self.model.history
+        is_electing = history.leads[-1].view < self.view and self.view in history.terms
+        return "" if is_electing else history.leader(self.committee, self.view)
 
     @property
     def voting(self) -> tuple[NodeProbe, ...]:

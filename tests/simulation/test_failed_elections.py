@@ -41,6 +41,7 @@ def test_elections_are_counted_and_no_leader_is_shown_while_they_fail() -> None:
     assert (now.state, now.cause) == ("changing-leader", f"{term - 2} {BECAUSE}")
     shown = screen(app, 80, 24)
     assert f"electing a leader for term {term}; {term - 2} elections failed" in shown
+    assert "★" not in shown
 
 
 def test_a_crashed_leader_is_not_blamed_on_one_slow_disk() -> None:

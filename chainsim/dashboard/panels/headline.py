@@ -129,8 +129,8 @@ def _answer(label: str, style: str, *spans: str | tuple[str, str]) -> Row:
 def _leading(scene: Scene) -> Row:
     if scene.view_change:
         return _view_change(scene)
-    history = scene.model.history
-    if history.leads[-1].view < scene.view and scene.view in history.terms:
+    if not scene.primary:
+        history = scene.model.history
         failed = history.failed_elections(history.leads[-1].at_us, scene.now_us)
         state = span(f"⟳ electing a leader for term {scene.view}", "warn")
         count = f"; {plural(failed, 'election')} failed" if failed else ""
