@@ -49,6 +49,7 @@ from scenarios.syntax.toml_writer import to_toml
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.genesis import cheap_keys
+from scenarios.validation.issue_rates import rate_warnings
 from scenarios.validation.rules import problems
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log
@@ -155,7 +156,8 @@ def load_text(
         _add_remarks(scenario, read)
         found = earlier.warning(), _loss_warning(document, scenario), _idle_warning(scenario)
         read += filter(None, found)
-        read += (*notation.warnings(scenario), *code_warnings(document), *lock_warnings(scenario))
+        read += (*notation.warnings(scenario), *code_warnings(document))
+        read += (*lock_warnings(scenario), *rate_warnings(scenario))
         for item in read:
             report(item)
     first = first_business_day(scenario, merged(scenario))

@@ -112,6 +112,13 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             # Refused orders leave surplus pages, which get E_DUP.
             yield Submission.of(at_us, sbp, paying, task=f"OFFER_SETTLE {opening.id}")
 
+    def outline(self, context: Context) -> Iterator[Submission]:
+        """Yield only the offer's opening and its first OFFER_SETTLE."""
+        yield next(self.submissions(context))
+        if settlement := self._settlement(context):
+            paying = tx.OfferSettle(offer=f"offer-{context.index}", limit=self.page)
+            yield Submission.of(settlement[0] + self.settle_after, context.sender("sbp"), paying)
+
     def buyers(self, context: Context, series: str) -> Iterator[str]:
         if self.series == series and not self.buyback and whole(self.accounts):
             yield from (account.id for account in self._accounts(context))
