@@ -65,6 +65,7 @@ include = "cash"                          # built-in set of initial parties and 
 [[workload]]
 kind = "transfers"
 rate = "10/s"
+arrivals = "random"                       # or "even": at equal intervals
 start = "1s"
 stop = "30s"
 
@@ -80,6 +81,7 @@ liveness = "recovers"                     # all requests must become final …
 within = "20s"                            # … within this time after the last fault ends
 sometimes = ["view-change"]               # events that must occur at least once
 obligations = "on-time"                   # no coupon, redemption or trade is late or unpaid
+beside = "undisturbed"                    # also run without the faults, and show the differences
 """
 
 

@@ -45,6 +45,8 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
             nonlocal shown_ns, messages
             checkpoint()
             passed_ns = wall_clock.now_ns() - shown_ns
+            if progress.messages < messages:  # the run without faults has begun
+                messages = 0
             if passed_ns >= interval_ns:
                 rate = (progress.messages - messages) * 10**9 // passed_ns
                 shown_ns, messages = shown_ns + passed_ns, progress.messages

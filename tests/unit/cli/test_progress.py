@@ -41,6 +41,16 @@ def test_progress_without_a_terminal_prints_one_line_per_interval(
     )
 
 
+def test_the_message_rate_starts_again_with_the_run_without_faults(
+    clock: list[int], capsys: pytest.CaptureFixture[str]
+) -> None:
+    with watching(loader.load("quick")) as show:
+        for progress in (HERE, Progress(1_000_000, 3, 0, 500)):
+            clock[0] += LINE_NS
+            show(progress)
+    assert capsys.readouterr().err.endswith(" 500 messages, 250/s\n")
+
+
 def test_progress_uses_qbft_terms_for_a_qbft_run(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
