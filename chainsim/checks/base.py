@@ -33,6 +33,27 @@ _FIGURES: Final = re.compile(r"\b[0-9a-f]{8}\b|[0-9][0-9,.]*")
 NOBODY_HONEST: Final = "no validator is honest throughout the run"
 
 
+class Stall(msgspec.Struct, frozen=True, kw_only=True):
+    """Explains missing progress in three sentences, from the state in which the check failed."""
+
+    stuck: str
+    """Says who is stuck, and since when."""
+    activity: str
+    """Says what the validators were doing at ``seen_us``."""
+    explanation: str
+    """Gives the likely cause, and the settings that bear on it."""
+    since_us: int
+    seen_us: int
+    cause: str
+    """A fixed name for the likely cause, such as "slow-disk", or "unknown"."""
+    setting: str
+    """The path of the setting or fault that bears most on the cause; empty if that is unknown."""
+
+    @property
+    def sentences(self) -> tuple[str, str, str]:
+        return self.stuck, self.activity, self.explanation
+
+
 class Finding(msgspec.Struct, frozen=True):
     """One breach of a property: when, where, at which height, and what it means."""
 
@@ -44,6 +65,8 @@ class Finding(msgspec.Struct, frozen=True):
     """A fixed name for the class of failure, such as "livelock"; empty if the check has one."""
     when: str = ""
     """``at_us`` on the run's clock; empty for plain seconds."""
+    stall: Stall | None = None
+    """The parts of ``what``, if the finding is about missing progress."""
 
     def __str__(self) -> str:
         place = f"at {self.when or seconds(self.at_us)}"
@@ -167,13 +190,18 @@ class Check:
         return "" if self._breaches else self.empty()
 
     def fail(
-        self, at_us: int, node: NodeId, height: Sequence, what: str, category: str = ""
+        self, at_us: int, node: NodeId, height: Sequence, what: str | Stall, category: str = ""
     ) -> None:
         """Add a violation of the checked property to ``findings``."""
         self._breaches += 1
         if len(self.findings) < FINDINGS_KEPT:
-            words, when = self.context.protocol.say(what), moment(self.context.clock, at_us)
-            self.findings.append(Finding(at_us, node, height, words, str(category), when))
+            stall, when = None if isinstance(what, str) else what, moment(self.context.clock, at_us)
+            words = (
+                self.context.protocol.say(what)
+                if isinstance(what, str)
+                else " ".join(what.sentences)
+            )
+            self.findings.append(Finding(at_us, node, height, words, str(category), when, stall))
 
     def fail_at(self, record: AtHeight, what: str, category: str = "") -> None:
         """Records a breach at the time, node and height of ``record``."""

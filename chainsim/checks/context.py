@@ -18,6 +18,7 @@ from consensus.types import Committee, NodeId, Sequence, View
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
 from nodes.mempool import limit_reached
+from scenarios.faults import Fault
 
 BalanceKey = tuple[str, str, str]
 """(account, asset, partition), as in ``nodes.ledger.receipts.Posting``."""
@@ -87,6 +88,12 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Formats the points in time that messages name."""
     node_of: Callable[[NodeId], object] = lambda _id: None
     """Returns a running node, to be read only; None if it is down or in another process."""
+    statuses: Callable[[], Mapping[NodeId, NodeStatus]] = dict
+    """Returns the current status of each validator; nothing if they are in other processes."""
+    round_trip_us: int = 0
+    """The median round trip from the worst-placed validator to a quorum, without any fault."""
+    faults: tuple[Fault, ...] = ()
+    """The scenario's faults, which findings quote."""
 
     @lazy
     def conduct(self) -> Conduct:
@@ -104,7 +111,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 
 class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
-    """The state of one validator at the end of a run."""
+    """The state of one validator, at the end of a run or when a check fails."""
 
     up: bool
     view: int

@@ -10,11 +10,12 @@ from typing import Any, Final, Literal, get_args
 
 import msgspec
 
+from chainsim.checks.base import Stall
 from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.obligations.values import Obligations
 from chainsim.results.outcome_values import Outcome
 from chainsim.results.run_folder import FORMAT
-from chainsim.results.service.periods import Service
+from chainsim.results.service.periods import OUTAGE_STATES, Service
 from chainsim.results.settlement_values import Settlement
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import WorldKind
@@ -122,6 +123,8 @@ class FindingLine(msgspec.Struct, frozen=True, kw_only=True):
     height: int
     category: str
     text: str
+    stall: Stall | None = None
+    """The parts of a finding about missing progress."""
 
 
 class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -223,6 +226,7 @@ class FirstViolation(msgspec.Struct, frozen=True, kw_only=True):
     node: str
     height: int
     meaning: str
+    stall: Stall | None = None
 
 
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -438,14 +442,19 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         """The faults that had an effect; charts show only these."""
         return [fault for fault in self.faults if not fault.nothing]
 
+    @property
+    def ends_stalled(self) -> bool:
+        """Whether liveness is violated, and the measured run ends in an outage."""
+        fails = any(check.kind == "liveness" and not check.ok for check in self.checks)
+        return fails and any(it.state in OUTAGE_STATES for it in self.service.periods[-1:])
+
     def waits(self) -> dict[str, str]:
         """The awaited step of each lagging or view-changing node; in a stall, of every node."""
         top = max((node.height for node in self.nodes), default=0)
-        stalls = any(check.kind == "liveness" and not check.ok for check in self.checks)
         return {
             node.id: node.waits_for
             for node in self.nodes
-            if node.waits_for and (stalls or node.height < top or not node.active)
+            if node.waits_for and (self.ends_stalled or node.height < top or not node.active)
         }
 
     def finality(self, name: str) -> str:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Final
 
 from chainsim.checks import CheckContext
 from chainsim.checks.context import Watching
+from chainsim.results.final_state import standings
 from chainsim.results.spans import NEVER_US
 from chainsim.runs.setup import Setup
+from chainsim.runs.vote_times import quorum_round_trip_us
 from chainsim.text.moments import Clock, clock_of
 from consensus.messages import CoSignature, Request
 from consensus.protocol import declaration_of
@@ -81,4 +84,7 @@ def check_context(
         watching={it.id: Watching(it.watch, it.max_age) for it in light_observers(scenario)},
         clock=clock_of(scenario) if has_clock_times else Clock(),
         node_of=setup.world.node if is_simulated else lambda _id: None,
+        statuses=partial(standings, setup.world) if is_simulated else dict,
+        round_trip_us=quorum_round_trip_us(scenario),
+        faults=scenario.faults,
     )

@@ -271,7 +271,14 @@ def summarise(
 
 def _check_line(check: CheckResult) -> CheckLine:
     listed = tuple(
-        FindingLine(at_us=f.at_us, node=f.node, height=f.height, category=f.category, text=str(f))
+        FindingLine(
+            at_us=f.at_us,
+            node=f.node,
+            height=f.height,
+            category=f.category,
+            text=str(f),
+            stall=f.stall,
+        )
         for f in check.selection()
     )
     return CheckLine(
@@ -295,6 +302,7 @@ def _first_violation(result: RunResult) -> FirstViolation | None:
             node=finding.node,
             height=finding.height,
             meaning=finding.what,
+            stall=finding.stall,
         )
         for check in result.checks
         if not check.ok

@@ -172,6 +172,8 @@ def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide
             state = Text(f"{marks.bad} down", style="red")
         elif node.height < top:
             state = Text(f"{marks.bad} {top - node.height} behind", style="yellow")
+        elif summary.ends_stalled:
+            state = Text(f"{marks.bad} stalled", style="yellow")
         else:
             state = Text(f"{marks.good} caught up", style="green")
         if node.up and not node.active and node in summary.nodes:
@@ -356,5 +358,6 @@ def _verdict(summary: RunSummary, marks: Marks, words: str) -> RenderableType:
         where += f", node {shown_node(violation.node)}" if violation.node else ""
         where += f", height {violation.height}" if violation.height else ""
         lines.append(Text(f"  first violation: {violation.check} {where}", style=COLOURS[tone]))
-        lines.append(Padding(Text(violation.meaning), (0, 0, 0, 4)))
+        meaning = "\n".join(violation.stall.sentences) if violation.stall else violation.meaning
+        lines.append(Padding(Text(meaning), (0, 0, 0, 4)))
     return Group(*lines)

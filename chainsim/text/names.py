@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
 MIN_RANGE: Final = 3
+NODES_NAMED: Final = 7
+"""Maximum number of nodes that a message lists by name."""
 _NUMBERED: Final = re.compile(r"(.*?)([0-9]+)")
 
 
@@ -16,6 +18,13 @@ def shown_node(node: str) -> str:
     also a validator. Any other id is a name from the scenario, and stays as it is."""
     party = node.removesuffix(".desk")
     return node if party == node else f"{party}'s client"
+
+
+def names(nodes: Iterable[str]) -> str:
+    """List nodes as in ``v0, v1 and 5 more``."""
+    known = list(map(shown_node, nodes))
+    more = len(known) - NODES_NAMED
+    return ", ".join(known[:NODES_NAMED]) + (f" and {more} more" if more > 0 else "")
 
 
 def fit_names(names: Sequence[str], width: int) -> str:

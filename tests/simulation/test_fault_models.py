@@ -113,7 +113,7 @@ def test_five_validators_serve_with_two_down_and_have_no_quorum_with_three() -> 
     assert check(two, "liveness").judged
     assert not [it for it in two.service.periods if it.state == "no-quorum"]
     three = build(scenario(crash('"v0", "v1", "v2"'), n=5)).run()
-    assert "2 of 5 validators are up and connected, 3 are needed" in check(three, "liveness").detail
+    assert "left 2 of the 3 validators that a quorum needs" in check(three, "liveness").detail
     assert [it.from_us for it in three.service.periods if it.state == "no-quorum"] == [2_000_000]
 
 

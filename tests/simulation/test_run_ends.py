@@ -100,7 +100,7 @@ def test_a_reconfiguration_is_awaited_although_a_validator_stays_cut_off() -> No
     _, detail = run_with(
         "besu", f'{ISOLATED}, {{ kind = "crash", node = "o", at = "3s" }}, {added}'
     )
-    assert "the run ends without a quorum (3 of 5" in detail
+    assert "which left 3 of the 4 validators that a quorum needs" in detail
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])

@@ -7,7 +7,7 @@
   Opaque protocols have a model of their own (``stability``) and bound (``opaque_progress``).
 - Conformance: timers follow the rules (``timer_rules``, ``round_rules``), and every view change has
   a valid cause (``view_changes``).
-- Diagnosis (``diagnosis``) explains a stall or an outage, and never decides a verdict.
+- Diagnosis (``diagnosis``, ``causes``) explains a stall or an outage, and never decides a verdict.
 """
 
 from consensus.module_aliases import forward_attributes

@@ -72,6 +72,16 @@ class Bounds:
     def impairments_changed(self, record: Hindered) -> None:
         self._link_faults.append((record.at_us, record.latency_us, record.loss_ppm))
 
+    @property
+    def fault_latency_us(self) -> int:
+        """The latency that faults now impose on the worst usable link; 0 without such a fault."""
+        return self._link_faults[-1][1]
+
+    def loss_ppm(self, since_us: int) -> int:
+        """The share of all messages that links lose, if they have lost any since ``since_us``."""
+        is_recent = self._lost.at_us >= max(0, since_us)
+        return self._lost.share_ppm if is_recent else self._context.loss_ppm
+
     def queue_us(self, node: NodeId, queue: Queue, since_us: int, by_us: int = FOREVER_US) -> int:
         """The longest delay of work that was queued by ``by_us`` and unfinished at ``since_us``."""
         known = self._delays.get((node, queue))
@@ -97,11 +107,7 @@ class Bounds:
     ) -> Conditions:
         """The worst message delay and delivery rate of ``nodes`` since ``since_us``. Queueing
         counts only for work queued by ``by_us``."""
-        context = self._context
         latency_us, fault_ppm = self._worst_link(since_us)
-        loss_ppm = (
-            self._lost.share_ppm if self._lost.at_us >= max(0, since_us) else context.loss_ppm
-        )
         local_us = max(
             (
                 self.processing_us(node, since_us, by_us)
@@ -112,7 +118,7 @@ class Bounds:
             default=self.processing_us("", since_us),  # an unknown node has the configured costs
         )
         local_us += self.queue_us("", "link", since_us, by_us)  # blocked streams of ordered links
-        return Conditions(latency_us + local_us, _delivery_ppm(loss_ppm, fault_ppm))
+        return Conditions(latency_us + local_us, _delivery_ppm(self.loss_ppm(since_us), fault_ppm))
 
     def imposed(self, since_us: int) -> Conditions:
         """The worst delay and delivery rate that settings and faults caused since ``since_us``,

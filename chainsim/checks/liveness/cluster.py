@@ -20,6 +20,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Refused
 from consensus.common.pacing import MIN_IN_FLIGHT
 from consensus.common.timeouts import CROWD
+from consensus.messages import Batch
 from consensus.types import NodeId, Sequence, View
 from scenarios.faults.clock import CLOCK_FAULTS
 from scenarios.rng import PPM
@@ -77,6 +78,7 @@ class ClusterState:
         """The highest block that an honest validator has executed."""
         self.block_us: dict[Sequence, int] = {0: 0}
         """When each height was first executed."""
+        self.last_batch: Batch | None = None
         self.empty_blocks = self.filled_us = 0
         """The number of empty blocks at the end of the chain, and the time of the block before."""
         self.executed_us = self.active_us = 0
@@ -85,6 +87,8 @@ class ClusterState:
         """Nodes that ever had a clock fault: the length of their timers is unknown."""
         self.active_faults: Final[dict[int, int]] = {}
         """Index of the fault -> when it began."""
+        self.faults: Final[dict[int, records.FaultChanged]] = {}
+        """The last change of each fault that has begun, in order of time."""
         self.flapping: tuple[records.FlappingLinks, ...] = ()
         self._fault_changes: dict[tuple[int, int], int] = {}
         self.before_change: Final[list[Callable[[int], None]]] = []
@@ -312,6 +316,7 @@ class ClusterState:
         else:
             self.empty_blocks += 1
         if record.block is not None:
+            self.last_batch = record.block.batch
             self.requests.ordered(record.at_us, record.block.batch)
             self.epochs.learn(record.block)
             committee = self.epochs.at(record.sequence + 1)
@@ -373,6 +378,8 @@ class ClusterState:
     def _on_fault(self, record: records.FaultChanged) -> None:
         if record.kind in CLOCK_FAULTS:
             self.wrong_clocks.update(record.nodes)
+        self.faults.pop(record.index, None)
+        self.faults[record.index] = record
         began_us = record.at_us
         if record.active:
             self.active_faults[record.index] = began_us
@@ -384,7 +391,7 @@ class ClusterState:
         if not record.touched and record.since_us is not None:
             self._fault_changes.pop((record.index, record.since_us), None)
             if self.active_faults.get(record.index) == record.since_us:
-                del self.active_faults[record.index]
+                del self.active_faults[record.index], self.faults[record.index]
 
 
 class ClusterCheck(Check):

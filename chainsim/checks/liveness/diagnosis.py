@@ -1,22 +1,30 @@
-"""Explains a stall or an outage: its kind, and what each node waits for."""
+"""Explains a stall or an outage: its category, and what the validators were doing."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Mapping
 from enum import StrEnum
-from typing import Final
+from typing import Final, NamedTuple
 
-from chainsim.checks.base import moment
-from chainsim.checks.context import NodeStatus, RunEnd
+from chainsim.checks.base import Stall
+from chainsim.checks.context import NodeStatus
+from chainsim.checks.liveness.bounds import FOREVER_US
+from chainsim.checks.liveness.causes import Cause, Causes, Wait, was
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.text.names import shown_node
+from chainsim.text.names import names
 from chainsim.text.quantities import long_duration, plural
-from chainsim.trace.records import Executed
-from consensus.types import NodeId, View
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Installed, Reached
+from consensus.declaration import LEADER_ELECTED
+from consensus.types import NodeId, Sequence, View
 
-NODES_NAMED: Final = 7
+__all__ = ["Diagnosis", "Failure", "Observation", "names"]
+
 GROUPS_NAMED: Final = 4
-"""A message names at most so many nodes in a list, and so many different waits."""
+"""Maximum number of different waits that a finding names."""
+TRANSFER: Final = "state-transfer-started"
+
+Statuses = Mapping[NodeId, NodeStatus]
 
 
 class Failure(StrEnum):
@@ -42,6 +50,16 @@ class Failure(StrEnum):
     LAPSE = "broken-invariant"
 
 
+class Observation(NamedTuple):
+    """The diagnosis of a wait at one moment."""
+
+    at_us: int
+    height: Sequence
+    category: Failure
+    activity: str
+    cause: Cause
+
+
 class Diagnosis:
     """Classifies and describes a lack of progress from the state of the cluster."""
 
@@ -49,13 +67,35 @@ class Diagnosis:
         self._cluster: Final = cluster
         self._context: Final = cluster.context
         self._connectivity: Final = cluster.connectivity
-        self._views: Final[set[View]] = set()
-        """The views tried since the last block."""
+        self._causes: Final = Causes(cluster)
+        self.statuses: Callable[[], Statuses] = self._context.statuses
+        """Reads the current state of the validators."""
+        self._seen: Final[dict[NodeId, Observation]] = {}
+        self._views: Final[dict[View, int]] = {}
+        """The views tried since the last block, each with the time of its first attempt."""
+        self._block_view: View = 0
+        self._transfers: Final[dict[NodeId, list[int]]] = {}
+        """The starts of each validator's state transfers since it was last caught up."""
         self._outage_us = cluster.bounds.shortest_us
         self.outage = ""
         """Describes the longest wait for grown timers, if it exceeded the shortest bound."""
-        cluster.before_view_change.append(lambda record: self._views.add(record.view))
+        cluster.before_view_change.append(self._on_milestone)
         cluster.before_block.append(self._on_block)
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Reached, self._on_milestone, (LEADER_ELECTED, TRANSFER))
+        recorder.subscribe(Executed, self._on_height)
+        recorder.subscribe(Installed, self._on_height)
+
+    def _on_milestone(self, record: Reached) -> None:
+        if record.event == TRANSFER:
+            self._transfers.setdefault(record.node, []).append(record.at_us)
+        else:
+            self._views.setdefault(record.view, record.at_us)
+
+    def _on_height(self, record: Executed | Installed) -> None:
+        if record.sequence == self._cluster.top:
+            self._transfers.pop(record.node, None)
 
     def _on_block(self, record: Executed) -> None:
         cluster, quorums = self._cluster, self._connectivity.quorums()
@@ -73,67 +113,92 @@ class Diagnosis:
                 else:
                     self.outage = f"service stopped for {length} while view timers doubled"
         self._views.clear()
+        self._block_view = record.block.certificate.view if record.block else 0
 
-    def quorum_size(self) -> str:
-        """Describe how many validators can work together, and how many must."""
-        committee, group = self._connectivity.committee, self._connectivity.largest_group()
-        state = "up"
-        if len(group) >= committee.quorum:
-            group, state = group & self._context.honest, "honest, up"
-        return (
-            f"{len(group)} of {committee.n} validators are {state} and connected, "
-            f"{committee.quorum} are needed"
+    def stall(self, stuck: str, since_us: int, seen: Observation) -> Stall:
+        """The explanation of a finding, given its first sentence."""
+        say, cause = self._context.protocol.say, seen.cause
+        return Stall(
+            stuck=say(f"{stuck}."),
+            activity=say(f"At {self._context.clock.at(seen.at_us)}, {seen.activity}."),
+            explanation=self._causes.sentence(cause),
+            since_us=since_us,
+            seen_us=seen.at_us,
+            cause=cause.name,
+            setting=cause.setting or next((f"faults[{it}]" for it in cause.faults), ""),
         )
 
-    def overdue(
-        self, client: NodeId, number: int, since_us: int, until_us: int
-    ) -> tuple[Failure, str]:
-        """The failure category and explanation for a running client's overdue request."""
-        cluster, committee = self._cluster, self._connectivity.committee
-        byzantine = sum(id_ not in self._context.honest for id_ in committee.ids)
-        if byzantine > committee.max_byzantine:
-            counts = f"{byzantine} Byzantine, at most {committee.max_byzantine} allowed"
-            return Failure.LOST_STATE, f"lost state beyond the model ({counts})"
+    def observe(self, wait: Wait, after_us: int = FOREVER_US) -> Observation:
+        """Diagnose a wait now, unless its node's last diagnosis was made after ``after_us``."""
+        seen = self._seen.get(wait.node)
+        if seen is None or seen.at_us <= after_us:
+            describe = self._of_validator if wait.node in self._context.honest else self._of_client
+            seen = self._seen[wait.node] = describe(wait._replace(statuses=self.statuses()))
+        return seen
+
+    def _of_client(self, wait: Wait) -> Observation:
+        attempts = sum(at_us >= wait.since_us for at_us in self._views.values())
+        if not self._context.protocol.shows_timers:  # a term without a winner leaves no record
+            terms = (it.view for node, it in wait.statuses.items() if node in self._context.honest)
+            attempts = max(attempts, max(terms, default=0) - self._block_view)
+        wait = wait._replace(attempts=attempts)
+        category, progress = self.classify(wait)
+        activity = "; ".join(
+            filter(None, (progress, self._holders(wait), self.waits(wait.statuses)))
+        )
+        return Observation(
+            wait.now_us, self._cluster.top, category, activity, self._causes.likely(wait)
+        )
+
+    def _of_validator(self, wait: Wait) -> Observation:
+        height, status = self._cluster.validators[wait.node].height, wait.statuses.get(wait.node)
+        activity = f"the chain was at height {self._cluster.top}, and {wait.node} at {height}"
+        transfer = status.transfer if status else None
+        if status and not (transfer and transfer.pieces):
+            activity += f"; it was {self._state(wait.node, status)[1]}"
+        starts = self._transfers.get(
+            wait.node, [wait.now_us - transfer.running_us] if transfer else []
+        )
+        if starts and (starts[1:] or not status or status.fetching):
+            restarts = len(starts) - 1 + (transfer.restarts if transfer else 0)
+            wait = wait._replace(restarts=restarts)
+            activity += f"; its state transfer began at {self._context.clock.at(starts[0])}"
+            activity += f" and had restarted {plural(restarts, 'time')}" if restarts else ""
+        cause = self._causes.likely(wait)
+        return Observation(wait.now_us, height, Failure.LAGGARD, activity, cause)
+
+    def classify(self, wait: Wait) -> tuple[Failure, str]:
+        """The category of a client's wait, and a clause on the progress of the chain."""
+        cluster, committee, bounds = (
+            self._cluster,
+            self._connectivity.committee,
+            self._cluster.bounds,
+        )
+        last_block = self._context.clock.at(cluster.block_us[cluster.top])
+        no_block = f"no block had been decided since {last_block}"
+        if sum(id_ not in self._context.honest for id_ in committee.ids) > committee.max_byzantine:
+            return Failure.LOST_STATE, no_block
         group = self._connectivity.largest_group() & self._context.honest
         if len(group) < committee.quorum:
-            return Failure.NO_QUORUM, f"no quorum possible ({self.quorum_size()})"
-        if number and cluster.requests.is_ordered(client, number):
-            return Failure.STARVATION, "it was executed, but too few validators have replied"
+            return Failure.NO_QUORUM, no_block
+        if wait.number and cluster.requests.is_ordered(wait.node, wait.number):
+            return Failure.STARVATION, f"request {wait.number} was executed, but lacked replies"
         # Blocks that were under way when the wait began don't show that the chain still runs.
-        conditions = cluster.bounds.conditions(group, since_us, since_us)
-        drained_us = max(cluster.bounds.timeout_us, cluster.bounds.needed_timeout_us(conditions))
-        if cluster.requests.ordered_us > since_us + drained_us:
-            return Failure.STARVATION, "others are served meanwhile"
-        since = f"no block since {moment(self._context.clock, cluster.block_us[cluster.top])}"
-        if len(self._views) >= 2:
-            if self._context.conduct.max_timeout_us is not None:
-                since += "; under max_round_timeout, views can stay too short or never meet"
-            return Failure.LIVELOCK, f"livelock ({len(self._views)} views tried, {since})"
-        if cluster.is_growing(since_us + drained_us, max(until_us, since_us + drained_us)):
-            if cluster.filled_us > since_us + drained_us:
-                return Failure.STARVATION, "blocks are decided, but none has a waiting request"
+        conditions = bounds.conditions(group, wait.since_us, wait.since_us)
+        drained_us = wait.since_us + max(bounds.timeout_us, bounds.needed_timeout_us(conditions))
+        if cluster.requests.ordered_us > drained_us:
+            return Failure.STARVATION, "other requests were being decided"
+        if wait.attempts >= 2:
+            return (
+                Failure.LIVELOCK,
+                f"{no_block}, although {wait.attempts:,} views had begun (a livelock)",
+            )
+        if cluster.is_growing(drained_us, max(wait.now_us, drained_us)):
+            if cluster.filled_us > drained_us:
+                return Failure.STARVATION, "blocks were being decided without the waiting requests"
             if cluster.empty_blocks > 1:
-                count = f"the last {cluster.empty_blocks:,} have no request"
-                if not self._context.conduct.block_txs(1, self._context.cpu_us):
-                    count += "; under max_build_percent, a transaction may be too slow for a block"
-                return Failure.EMPTY_BLOCKS, f"only empty blocks are decided ({count})"
-        return Failure.DEADLOCK, f"deadlock ({since})"
-
-    def unserved(self, client: NodeId, number: int, now_us: int) -> tuple[Failure, str]:
-        """The failure category and explanation for a request that is open at the end."""
-        connectivity, requests = self._connectivity, self._cluster.requests
-        name = shown_node(client)
-        since_us = next((at_us for it, _, at_us in requests.oldest() if it == client), 0)
-        category, why = self.overdue(client, number, since_us, now_us)
-        if category not in (Failure.DEADLOCK, Failure.EMPTY_BLOCKS, Failure.STARVATION):
-            return category, why
-        if not connectivity.is_reachable(client):
-            return Failure.CLIENT_CUT_OFF, f"{name} reaches no quorum"
-        if not connectivity.quorums():
-            return category, f"{why}, while faults impair machines or links of every quorum"
-        if all(connectivity.connected_since(client, it) is None for it in connectivity.quorums()):
-            return Failure.CLIENT_CUT_OFF, f"faults impair {name} or its links to the validators"
-        return category, why
+                return Failure.EMPTY_BLOCKS, f"the last {cluster.empty_blocks:,} blocks were empty"
+        return Failure.DEADLOCK, no_block
 
     def lost_clients(self) -> str:
         """Name the lost clients and count their open requests; empty if there are none."""
@@ -145,57 +210,38 @@ class Diagnosis:
         count = cluster.requests.count - len(cluster.servable())
         return f"{who} lost with {plural(count, 'open request')}"
 
-    def request(self, end: RunEnd, client: NodeId, number: int) -> str:
-        """Describe which validators have an unserved request, and what they wait for."""
-        party = self._context.clients[client]
-        holds = {
-            node: status.requests.get(party) == number
-            for node, status in end.nodes.items()
-            if status.requests is not None
-            and node in self._context.honest
-            and node in self._connectivity.committee
-        }
-        waits = self.waits(end)
-        having = [node for node, has_it in holds.items() if has_it]
-        if not number or len(having) == len(holds):
-            return waits
-        if having:
-            know = "knows" if len(having) == 1 else "know"
-            return f"only {names(having)} {know} of request {number}; {waits}"
-        wanted = end.clients.get(client, "")
-        of_client = f", and {shown_node(client)} waits for {wanted}" if wanted else ""
-        return f"no validator has request {number} waiting{of_client}; {waits}"
+    def _holders(self, wait: Wait) -> str:
+        """A clause on the validators that have an unordered request; empty if all have it."""
+        if not wait.number or self._cluster.requests.is_ordered(wait.node, wait.number):
+            return ""
+        members = self._context.honest.intersection(self._connectivity.committee.ids)
+        pools = {node: it.requests for node, it in wait.statuses.items() if node in members}
+        party = self._context.clients[wait.node]
+        # A status shows only a party's oldest request, behind which this one may wait.
+        oldest = {node: it.get(party) for node, it in pools.items() if it is not None}
+        holds = {node: it is not None and it <= wait.number for node, it in oldest.items()}
+        if all(holds.values()):
+            return ""
+        having = names(node for node in holds if holds[node])
+        return f"{f'only {having}' if having else 'no working validator'} had request {wait.number}"
 
-    def waits(self, end: RunEnd) -> str:
-        """Describe what the validators wait for, grouping equal waits, the most relevant first."""
-        groups: dict[tuple[int, str, str, str], list[NodeId]] = {}
-        for node, status in end.nodes.items():
+    def waits(self, statuses: Statuses) -> str:
+        """Describe the validators in groups of equal state, the most relevant first."""
+        groups: dict[tuple[int, str], list[NodeId]] = {}
+        for node, status in statuses.items():
             groups.setdefault(self._state(node, status), []).append(node)
         ranked = sorted(groups.items(), key=lambda group: (group[0][0], -len(group[1])))
-        words = [
-            f"{names(nodes)} {many if len(nodes) > 1 else one}{rest}"
-            for (_, one, many, rest), nodes in ranked[:GROUPS_NAMED]
-        ]
+        words = [f"{names(it)} {was(it)} {state}" for (_, state), it in ranked[:GROUPS_NAMED]]
         more = sum(len(nodes) for _, nodes in ranked[GROUPS_NAMED:])
         return "; ".join(words) + (f"; and {more} more" if more else "")
 
-    def _state(self, node: NodeId, status: NodeStatus) -> tuple[int, str, str, str]:
-        """A validator's state as (relevance with 0 highest, singular verb, plural verb, rest)."""
-        if not status.up:
-            return 2, "is", "are", " down"
+    def _state(self, node: NodeId, status: NodeStatus) -> tuple[int, str]:
+        """A validator's state, after its relevance, of which 0 is the highest."""
+        if not status.up or node not in self._connectivity.running:
+            return 2, "paused" if status.up else "down"
         if node not in self._context.honest:
-            return 3, "is", "are", " Byzantine"
-        view = f"view {status.view}" if status.active else f"changing to {status.view}"
-        place = f"at height {status.executed}, {view}"
-        if not status.waits_for:
-            return 1, "is", "are", f" {place}"
-        if status.idle:
-            return 1, f"{place}, waits", f"{place}, wait", f" for {status.waits_for}"
-        return 0, "waits", "wait", f" for {status.waits_for}"
-
-
-def names(nodes: Iterable[NodeId]) -> str:
-    """List nodes as in ``v0, v1 and 5 more``."""
-    known = list(map(shown_node, nodes))
-    more = len(known) - NODES_NAMED
-    return ", ".join(known[:NODES_NAMED]) + (f" and {more} more" if more > 0 else "")
+            return 3, "Byzantine"
+        if status.waits_for and not status.idle:
+            return 0, f"waiting for {status.waits_for}"
+        view = f"in view {status.view}" if status.active else f"changing to view {status.view}"
+        return 1, f"{'idle ' * status.idle}at height {status.executed} {view}"

@@ -16,9 +16,9 @@ from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
-from chainsim.checks.liveness.diagnosis import names
 from chainsim.checks.liveness.progress import Deadline, Liveness
 from chainsim.checks.liveness.stability import Stability
+from chainsim.text.names import names
 from chainsim.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged, Signed, Submitted
@@ -108,7 +108,7 @@ class OpaqueLiveness(Liveness):
         if due_us >= now_us:
             self._next_due_us = min(self._next_due_us, due_us)
             return None
-        return Deadline(start_us, due_us, quorum)
+        return Deadline(start_us, due_us)
 
     def on_message_cap(self, until_us: int) -> bool:
         self._floods_since = self.cluster.requests.finals

@@ -13,17 +13,18 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from chainsim.checks.base import moment, seconds
+from chainsim.checks.base import moment
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
+from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
-from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.text.moments import Clock
+from chainsim.checks.liveness.diagnosis import TRANSFER, Diagnosis, Failure, Observation
+from chainsim.text.quantities import seconds
+from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record, Signed
 from consensus.messages import NewView
 from consensus.types import NodeId, Sequence, View
 
-TRANSFER: Final = "state-transfer-started"
 NEW_VIEW: Final = NewView.TYPE
 MISSED_BLOCKS: Final = 4
 """Consecutive blocks without its vote that make a member absent. One vote may simply be late."""
@@ -32,12 +33,6 @@ MISSED_BLOCKS: Final = 4
 class _Absence(NamedTuple):
     since_us: int
     due_us: int
-
-    def describe(self, clock: Clock) -> str:
-        return (
-            f"no fault has affected it since {moment(clock, self.since_us)}, longer than the "
-            f"bound of {seconds(self.due_us - self.since_us)}"
-        )
 
 
 class Participation(ClusterCheck):
@@ -68,10 +63,16 @@ class Participation(ClusterCheck):
         self._opened: dict[tuple[int, View, NodeId], set[bytes]] = {}
         """The NEW-VIEWs that each Byzantine validator sent, by epoch and view."""
         self._transfer_us: dict[NodeId, int] = {}
-        self._absent: dict[NodeId, _Absence] = {}
+        self._diagnosis: Final = Diagnosis(self.cluster)
+        self._absent: dict[NodeId, tuple[_Absence, Sequence, Observation]] = {}
+        """Each member's first absence, with the first block that it missed and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}
         """The first block of each member's last silence beyond the bound, however few followed."""
         self.cluster.before_block.append(self._on_block)
+
+    def listen(self, recorder: Recorder) -> None:
+        super().listen(recorder)
+        self._diagnosis.listen(recorder)
 
     def on_record(self, record: Record) -> None:
         node = record.node
@@ -94,7 +95,9 @@ class Participation(ClusterCheck):
             self._halted[node] = record.cause
             if not self._exceeds_fault_model():
                 what = f"halted for good, and at most f are Byzantine: {record.cause}"
-                self._fail(node, record.at_us, what)
+                self.fail(
+                    record.at_us, node, self.cluster.validators[node].height, what, Failure.MUTE
+                )
         elif self._view_of(node) > self._newest:
             self._newest, self._newest_us = self._view_of(node), record.at_us
 
@@ -123,7 +126,8 @@ class Participation(ClusterCheck):
                 if absence is not None and absence.due_us < now_us:
                     self._first_missed[node] = first
                     if absence.since_us <= self._chances[0]:
-                        self._absent[node] = absence
+                        seen = self._diagnosis.observe(Wait(node, 0, absence.since_us, now_us))
+                        self._absent[node] = absence, first, seen
 
     def _was_offered_to_all(self, record: Executed) -> bool:
         """Whether all validators were offered the block; a Byzantine proposer may skip some."""
@@ -187,27 +191,30 @@ class Participation(ClusterCheck):
         return any(absence.due_us >= now_us for _, absence in self._behind(nodes))
 
     def at_end(self, end: RunEnd) -> None:
-        clock = self.context.clock
-        for node, absence in self._absent.items():
-            first, top, why = self._first_missed[node], self.cluster.top, absence.describe(clock)
-            if node in self._missed:
-                what = f"votes for nothing since block {first}, and others decide up to {top}"
-                what = _explained(node, f"{what}: {why}", end.nodes)
-            else:
-                what = f"voted for nothing from block {first} on: {why}; it is back by now"
-            self._fail(node, absence.due_us, what)
+        self._diagnosis.statuses = lambda: end.nodes
+        for node, (absence, first, seen) in self._absent.items():
+            what = f"voted for no block after block {first - 1}"
+            if node not in self._missed:
+                what += "; it voted again later"
+            elif seen.height < self.cluster.validators[node].height == self.cluster.top:
+                what += "; it caught up later"
+            self._report(node, what, absence, seen, Failure.MUTE)
         for node, absence in self._behind(end.nodes):
             if absence.due_us < end.at_us and node not in self._absent:
-                fetching = end.nodes[node].fetching
-                what = "still fetches a state" if fetching else "isn't in the view of the others"
-                what = _explained(node, f"{what}: {absence.describe(clock)}", end.nodes)
-                self._fail(
-                    node, absence.due_us, what, Failure.MUTE if fetching else Failure.OLD_VIEW
-                )
+                seen = self._diagnosis.observe(Wait(node, 0, absence.since_us, end.at_us))
+                what, category = "did not finish its state transfer", Failure.MUTE
+                if not end.nodes[node].fetching:
+                    what, category = f"did not enter view {self._newest[1]}", Failure.OLD_VIEW
+                self._report(node, what, absence, seen, category)
         self.findings.sort(key=lambda finding: finding.at_us)
 
-    def _fail(self, node: NodeId, at_us: int, what: str, category: str = Failure.MUTE) -> None:
-        self.fail(at_us, node, self.cluster.validators[node].height, what, category)
+    def _report(
+        self, node: NodeId, what: str, absence: _Absence, seen: Observation, category: str
+    ) -> None:
+        since_us, due_us = absence
+        since, bound = self.context.clock.at(since_us), seconds(due_us - since_us)
+        stuck = f"From {since} on, {node} could reach a quorum, but within {bound} it {what}"
+        self.fail(due_us, node, seen.height, self._diagnosis.stall(stuck, since_us, seen), category)
 
     def _exemptions(self) -> Iterator[str]:
         for node, cause in self._halted.items():
@@ -242,20 +249,3 @@ class Participation(ClusterCheck):
     def held(self) -> str:
         count = len(self._expected_voters())
         return "; ".join([f"{count} validators took part to the end", *self._exemptions()])
-
-
-def _explained(node: NodeId, what: str, nodes: Mapping[NodeId, NodeStatus]) -> str:
-    """Add the validator's final position to a finding, and the rules that should restore it."""
-    status = nodes.get(node)
-    if status is None or not status.up:
-        return f"{what}; it is down by now"
-    others = [other for name, other in nodes.items() if name != node and other.up]
-    newest = max(((o.epoch, o.view) for o in others if o.active), default=(0, 0))
-    where = f"view {status.view}" if status.active else f"on its way to view {status.view}"
-    text = f"waits for {status.waits_for}. So it " if status.waits_for else ""
-    text += f"{what}; it is at height {status.executed}, {where}"
-    if (status.epoch, status.view, status.active) < (*newest, True):
-        return f"{text}, others in view {newest[1]} (PBFT rules 15 to 17 bring it the NEW-VIEW)"
-    if status.executed < max((other.executed for other in others), default=0):
-        return f"{text}, behind the others (PBFT rules 17 and 22 bring it blocks or the state)"
-    return f"{text}, caught up with the others (PBFT rules 3 to 5, 22 and 24 say when it votes)"

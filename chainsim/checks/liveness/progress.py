@@ -12,23 +12,35 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult, Finding, moment, seconds
+from chainsim.checks.base import CheckResult, Finding
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
+from chainsim.checks.liveness.causes import UNKNOWN, Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
-from chainsim.checks.liveness.connectivity import Quorum
-from chainsim.checks.liveness.diagnosis import Diagnosis, Failure, names
+from chainsim.checks.liveness.diagnosis import Diagnosis, Failure, Observation
 from chainsim.checks.liveness.invariants import Invariants
 from chainsim.checks.liveness.observers import ObserverProgress
 from chainsim.checks.liveness.round_rules import RoundRules
 from chainsim.checks.liveness.timer_rules import TimerRules
-from chainsim.text.moments import Clock
-from chainsim.text.quantities import plural
-from chainsim.text.quantities import seconds as rounded
+from chainsim.text.names import names, shown_node
+from chainsim.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Final, Installed, Record, Refused, Signed, Skipped
+from chainsim.trace.records import (
+    Executed,
+    Final,
+    Installed,
+    Record,
+    Refused,
+    Signed,
+    Skipped,
+    TimerExpired,
+)
 from consensus.messages import Request
 from consensus.types import NodeId, Sequence
+
+TO_THE_END = "until the end of the run"
+LOOKS_PER_INTERVAL = 4
+"""Maximum number of searches for overdue waits in one status interval."""
 
 
 class Deadline(NamedTuple):
@@ -36,15 +48,6 @@ class Deadline(NamedTuple):
 
     since_us: int
     due_us: int
-    quorum: Quorum
-
-    def describe(self, clock: Clock) -> str:
-        since = moment(clock, self.since_us)
-        return (
-            f"it has waited since {since}, longer than the bound of "
-            f"{seconds(self.due_us - self.since_us)}, and no fault touched "
-            f"{names(sorted(self.quorum.members))} since {since}"
-        )
 
 
 class Liveness(ClusterCheck):
@@ -67,8 +70,11 @@ class Liveness(ClusterCheck):
         """No deadline can pass before this time."""
         self._overdue: dict[tuple[NodeId, int], tuple[int, Deadline]] = {}
         """(client, request) or (validator, height) -> index of its finding, and its deadline."""
-        self._slow: dict[tuple[NodeId, int], tuple[int, int, str]] = {}
-        """Waits longer than ``within``: (start, end, description). Validators have the number 0."""
+        self._slow: dict[tuple[NodeId, int], tuple[int, int, Observation]] = {}
+        """Waits longer than ``within``: (start, end, diagnosis). Validators have the number 0."""
+        self._next_look_us = 0
+        self._likely = ""
+        """The likely cause of the requests that are open at the end without a verdict."""
         self._timeout_us = self._flap_us = 0
         self.cluster.before_change.append(self._check_deadlines)
         self.cluster.before_result.append(self._on_result)
@@ -76,6 +82,9 @@ class Liveness(ClusterCheck):
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
         recorder.subscribe(Skipped, self._timers.time_skipped)
+        if self.context.lossless:
+            recorder.subscribe(TimerExpired, self._on_timer)
+        self._diagnosis.listen(recorder)
         self._rounds.listen(recorder)
         self._invariants.listen(recorder)
         self._observers.listen(recorder)
@@ -85,56 +94,75 @@ class Liveness(ClusterCheck):
             self._timers.request_sent(record)
         elif isinstance(record, Executed | Installed) and record.node in self.context.honest:
             since_us = self.cluster.block_us.get(record.sequence, record.at_us)
-            if self._exceeds_within(record.at_us - since_us):
-                what = f"reached height {record.sequence}"
-                self._slow[record.node, 0] = since_us, record.at_us, what
+            self._wait_ended(record.node, 0, since_us, record.at_us)
 
     def forget(self, last: Sequence) -> None:
         self.cluster.forget(last)
 
     def _on_result(self, record: Final | Refused) -> None:
         since_us = self.cluster.requests.sent.get(record.node, {}).get(record.number, record.at_us)
-        if self._exceeds_within(record.at_us - since_us):
-            what = f"had the result of request {record.number}"
-            self._slow[record.node, record.number] = since_us, record.at_us, what
+        self._wait_ended(record.node, record.number, since_us, record.at_us)
+
+    def _wait_ended(self, node: NodeId, number: int, since_us: int, now_us: int) -> None:
+        if self._exceeds_within(now_us - since_us):
+            start_us = max(since_us, self.cluster.last_fault_us)
+            seen = self._diagnosis.observe(Wait(node, number, start_us, now_us), start_us)
+            self._slow[node, number] = (
+                since_us,
+                now_us,
+                seen._replace(category=Failure.LATE, height=0),
+            )
 
     def _exceeds_within(self, took_us: int) -> bool:
         return self.context.within_us is not None and took_us > self.context.within_us
 
+    def _on_timer(self, record: TimerExpired) -> None:
+        """Diagnose a wait when it misses its deadline, since the verdict may come much later. A
+        wait beyond ``within`` fails when it ends, so it is diagnosed again whenever it doubles."""
+        now_us, interval_us = record.at_us, self.context.parameters.status_interval_us
+        if now_us < self._next_look_us or (
+            self.context.within_us is None and now_us <= self._next_due_us
+        ):
+            return
+        self._next_look_us = now_us + interval_us // LOOKS_PER_INTERVAL
+        for node, number, since_us in self._waits():
+            start_us = max(since_us, self.cluster.last_fault_us)
+            if missed := self._deadline_before(now_us, node, number, since_us):
+                self._observe(node, number, missed, now_us)
+            elif self._exceeds_within(now_us - start_us):
+                wait = Wait(node, number, start_us, now_us)
+                self._diagnosis.observe(wait, (start_us + now_us) // 2)
+
+    def _observe(self, node: NodeId, number: int, missed: Deadline, now_us: int) -> Observation:
+        wait = Wait(node, number, missed.since_us, now_us, is_overdue=True)
+        return self._diagnosis.observe(wait, missed.due_us)
+
+    def _report(self, wait: Wait, how_long: str, seen: Observation) -> None:
+        """Report a wait as a violation at ``wait.now_us``."""
+        what = f"the result of request {wait.number}" if wait.number else "its turn to send"
+        what = what if wait.node in self.context.clients else "a block that others had"
+        since = self.context.clock.at(wait.since_us)
+        stuck = f"From {since} on, {shown_node(wait.node)} waited {how_long} for {what}"
+        stall = self._diagnosis.stall(stuck, wait.since_us, seen)
+        self.fail(wait.now_us, wait.node, seen.height, stall, seen.category)
+
     # Deadlines under a live quorum
+
+    def _waits(self) -> list[tuple[NodeId, int, int]]:
+        """(node, request number or height, since when) of each wait that is not overdue yet."""
+        waits = *self.cluster.requests.oldest(), *self.cluster.laggards()
+        return [wait for wait in waits if wait[:2] not in self._overdue]
 
     def _check_deadlines(self, now_us: int) -> None:
         if now_us <= self._next_due_us:
             return
-        cluster = self.cluster
         self._next_due_us = now_us + self._shortest_us
-        for client, number, since_us in cluster.requests.oldest():
-            if missed := self._missed_deadline(now_us, client, number, since_us):
-                self.fail(
-                    missed.due_us, client, cluster.top, *self._describe(client, number, missed)
-                )
-        for node, height, since_us in cluster.laggards():
-            if missed := self._missed_deadline(now_us, node, height, since_us):
-                what = f"lags behind height {cluster.top} and makes no step: "
-                what += missed.describe(self.context.clock)
-                self.fail(missed.due_us, node, height, what, Failure.LAGGARD)
-
-    def _describe(self, client: NodeId, number: int, missed: Deadline) -> tuple[str, Failure]:
-        category, why = self._diagnosis.overdue(client, number, missed.since_us, missed.due_us)
-        return (
-            f"request {number} is overdue: {why}; {missed.describe(self.context.clock)}",
-            category,
-        )
-
-    def _missed_deadline(
-        self, now_us: int, node: NodeId, number: int, since_us: int
-    ) -> Deadline | None:
-        """The progress deadline that a waiting node has missed, or None. Each is returned once."""
-        if (node, number) in self._overdue:
-            return None
-        if missed := self._deadline_before(now_us, node, number, since_us):
-            self._overdue[node, number] = len(self.findings), missed
-        return missed
+        for node, number, since_us in self._waits():
+            if missed := self._deadline_before(now_us, node, number, since_us):
+                self._overdue[node, number] = len(self.findings), missed
+                how_long = f"longer than the bound of {seconds(missed.due_us - missed.since_us)}"
+                seen = self._observe(node, number, missed, now_us)
+                self._report(Wait(node, number, *missed), how_long, seen)
 
     def _deadline_before(
         self, now_us: int, node: NodeId, number: int, since_us: int
@@ -152,7 +180,7 @@ class Liveness(ClusterCheck):
             if due_us < now_us:
                 due_us = start_us + cluster.progress_bound_us(quorum, start_us, node)
             if due_us < now_us:
-                return Deadline(start_us, due_us, quorum)
+                return Deadline(start_us, due_us)
             self._next_due_us = min(self._next_due_us, due_us)
         return None
 
@@ -205,15 +233,15 @@ class Liveness(ClusterCheck):
 
     def at_end(self, end: RunEnd) -> None:
         cluster = self.cluster
+        self._diagnosis.statuses = lambda: end.nodes
         self._check_deadlines(end.at_us)
         self._timeout_us = self._leader_change_us(end)
         self._flap_us = max((it.last_change_us(end.at_us) for it in cluster.flapping), default=0)
-        self._explain_overdue(end)
+        self._find_starvation(end.at_us)
         is_stuck = self._is_stuck(end.at_us)
         is_dead = end.concluded and not cluster.connectivity.may_have_quorum()
         if is_dead:
-            what = f"the run ends without a quorum ({self._diagnosis.quorum_size()})"
-            self.fail(cluster.last_fault_us, "", cluster.top, what, Failure.NO_QUORUM)
+            self._report_no_quorum(end)
         elif is_stuck:
             self._report_stuck_validators(end)
         if is_stuck or is_dead or self._overdue:
@@ -222,6 +250,9 @@ class Liveness(ClusterCheck):
             self.fail(it.at_us, it.node, it.height, it.what, it.category)
         self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
+        if end.concluded and not self.findings and (rest := cluster.servable()):
+            cause = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause
+            self._likely = "" if cause is UNKNOWN else f"; the likely cause is that {cause.clause}"
 
     def _leader_change_us(self, end: RunEnd) -> int:
         """The longest time-out that must expire to replace a leader: that of the last of f+1 other
@@ -238,74 +269,79 @@ class Liveness(ClusterCheck):
         lapses = self._invariants.findings.values()
         return (*self._timers.at_end(end), *self._rounds.at_end(end), *lapses)
 
-    def _explain_overdue(self, end: RunEnd) -> None:
-        """Add what the validators are waiting for to each finding about a still overdue wait."""
+    def _find_starvation(self, now_us: int) -> None:
+        """Correct the category of open requests that others overtook only after the deadline."""
         for (node, number), (index, missed) in self._overdue.items():
-            if index >= len(self.findings):
-                return  # more than are kept
-            status, finding = end.nodes.get(node), self.findings[index]
-            if number in self.cluster.requests.sent.get(node, ()):
-                cause = f"{self._diagnosis.request(end, node, number)}. So"
-                what, category = self._describe(node, number, missed)
-                if category is Failure.STARVATION:  # sparse traffic shows that only later
-                    finding = replace(finding, what=what, category=str(category))
-            elif status and status.waits_for and self.cluster.validators[node].height == number:
-                cause = f"waits for {status.waits_for}. So it"
-            else:
-                continue
-            self.findings[index] = replace(
-                finding, what=f"{self.context.protocol.say(cause)} {finding.what}"
-            )
+            if index < len(self.findings) and number in self.cluster.requests.sent.get(node, ()):
+                category, _ = self._diagnosis.classify(Wait(node, number, missed.since_us, now_us))
+                if category is Failure.STARVATION:
+                    self.findings[index] = replace(self.findings[index], category=str(category))
 
     def _check_within(self, end: RunEnd) -> None:
         """Report waits longer than ``expect.within``, not counting time before the last fault."""
-        waits = [(node, *wait) for (node, _), wait in self._slow.items()]
+        cluster = self.cluster
         if end.concluded and not self.findings:
-            for client, number, _ in self.cluster.requests.oldest():
-                if self.cluster.connectivity.is_lost(client):
-                    continue
-                since_us = self.cluster.requests.sent[client][number]
-                waits.append((client, since_us, end.at_us, f"had no result of request {number}"))
-        last_fault_us = self.cluster.last_fault_us
-        for node, start_us, done_us, what in waits:
-            since_us = max(start_us, last_fault_us)
+            for client, number, _ in cluster.requests.oldest():
+                if not cluster.connectivity.is_lost(client):
+                    since_us = cluster.requests.sent[client][number]
+                    self._wait_ended(client, number, since_us, end.at_us)
+        allowed = seconds(self.context.within_us or 0)
+        for (node, number), (start_us, done_us, seen) in self._slow.items():
+            since_us = max(start_us, cluster.last_fault_us)
             if self._exceeds_within(done_us - since_us):
-                text = f"{what} after {seconds(done_us - since_us)}"
-                text += f", counted from {moment(self.context.clock, since_us)}"
-                text += f"; expect.within allows {seconds(self.context.within_us or 0)}"
-                self.fail(done_us, node, 0, text, Failure.LATE)
+                how_long = f"{seconds(done_us - since_us)} (expect.within allows {allowed})"
+                self._report(Wait(node, number, since_us, done_us), how_long, seen)
+
+    def _report_no_quorum(self, end: RunEnd) -> None:
+        since_us = self.cluster.last_fault_us
+        since = self.context.clock.at(since_us)
+        stuck = f"The run ends without a quorum, which has been missing since {since} or earlier"
+        seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
+        stall = self._diagnosis.stall(stuck, since_us, seen)
+        self.fail(since_us, "", seen.height, stall, Failure.NO_QUORUM)
 
     def _report_stuck_validators(self, end: RunEnd) -> None:
         cluster, connectivity = self.cluster, self.cluster.connectivity
-        for node, height, _ in cluster.laggards():
+        for node, height, since_us in cluster.laggards():
             has_source = cluster.available_us(height + 1, connectivity.largest_group()) is not None
             if (
-                (node, height) not in self._overdue
+                has_source
+                and (node, height) not in self._overdue
                 and connectivity.is_reachable(node)
-                and has_source
             ):
-                what = f"lags behind height {cluster.top} at the end, under a permanent fault"
-                self.fail(end.at_us, node, height, what, Failure.LAGGARD)
+                wait = Wait(node, height, since_us, end.at_us)
+                self._report(wait, TO_THE_END, self._diagnosis.observe(wait))
         # Rule 19: if f+1 validators leave a view, all follow, and the view change completes.
         for quorum in connectivity.quorums()[-1:]:
             nodes = sorted(node for node in quorum.members if not end.nodes[node].active)
             if len(nodes) > connectivity.committee.f:
-                what = f"{self._diagnosis.waits(end)}. So {names(nodes)} stay between views"
-                self.fail(end.at_us, nodes[0], end.nodes[nodes[0]].executed, what, Failure.DEADLOCK)
+                since_us = max(cluster.validators[node].view_us for node in nodes)
+                since = self.context.clock.at(since_us)
+                stuck = f"From {since} on, {names(nodes)} stayed between views {TO_THE_END}"
+                seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
+                stall = self._diagnosis.stall(stuck, since_us, seen)
+                self.fail(
+                    end.at_us, nodes[0], end.nodes[nodes[0]].executed, stall, Failure.DEADLOCK
+                )
 
     def _report_open_requests(self, end: RunEnd) -> None:
         rest = [each for each in self.cluster.servable() if each not in self._overdue]
         if rest:
-            client, number = rest[0]
-            category, why = self._diagnosis.unserved(client, number, end.at_us)
-            what = f"request {number}" if number else "a request that it couldn't send"
-            what += " isn't final at the end"
-            what += f", like {plural(len(rest) - 1, 'other')}" if rest[1:] else ""
-            what += f": {why}; {self._diagnosis.request(end, client, number)}"
-            self.fail(end.at_us, client, self.cluster.top, what, category)
+            wait = self._open_wait(*rest[0], end)
+            seen = self._diagnosis.observe(wait)
+            if seen.cause.name == Failure.CLIENT_CUT_OFF and seen.category is not Failure.LIVELOCK:
+                seen = seen._replace(category=Failure.CLIENT_CUT_OFF)
+            others = f" (with {len(rest):,} requests open)" if rest[1:] else ""
+            self._report(wait, TO_THE_END + others, seen)
+
+    def _open_wait(self, client: NodeId, number: int, end: RunEnd) -> Wait:
+        since_us = next((at for it, _, at in self.cluster.requests.oldest() if it == client), 0)
+        is_overdue = any(node == client for node, _ in self._overdue)
+        return Wait(client, number, since_us, end.at_us, is_overdue)
 
     def result(self) -> CheckResult:
         result = super().result()
+        result = replace(result, detail=result.detail + self.context.protocol.say(self._likely))
         notes = []
         if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
             notes.append("the run ends without a quorum")
@@ -334,7 +370,7 @@ class Liveness(ClusterCheck):
 
     def held(self) -> str:
         detail = f"{self.cluster.requests.finals} requests final"
-        at = self.context.clock.at if self.context.clock.is_real else rounded
+        at = self.context.clock.at if self.context.clock.is_real else seconds
         if self._flap_us:
             detail += f"; links flap to the end, last at {at(self._flap_us)}"
         elif self.cluster.last_fault_us:
@@ -343,6 +379,6 @@ class Liveness(ClusterCheck):
         if factor > 1:
             detail += (
                 f"; time-outs are still up to {factor} times as long: the next leader that fails "
-                f"costs up to {rounded(self._timeout_us)}"
+                f"costs up to {seconds(self._timeout_us)}"
             )
         return detail

@@ -38,7 +38,7 @@ LATE: Final = "late"
 PROPERTY_KINDS: Final = ("safety", "money", "liveness")
 SEVERITY: Final = {"error": 3, "safety": 2, "money": 2, "liveness": 1}
 """Ranks the kinds of violations as their exit codes are ranked."""
-DETAIL: Final = 400
+DETAIL: Final = 1000
 """Maximum length of a violation's message, in characters."""
 OTHERS: Final = 3
 """Maximum number of further findings that a violation carries."""

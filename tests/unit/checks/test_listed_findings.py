@@ -40,7 +40,7 @@ def test_the_second_finding_is_in_the_json_and_the_verbose_summary() -> None:
     (check,) = json.loads(to_json(summary))["checks"]
     text = "at 2 s, node v0, height 2: lost [bold] 2 coins"
     assert check["findings"][1:] == [
-        {"at_us": 2_000_000, "node": "v0", "height": 2, "category": "", "text": text}
+        {"at_us": 2_000_000, "node": "v0", "height": 2, "category": "", "text": text, "stall": None}
     ]
     assert text in verbose(summary)
     assert "not listed" not in verbose(summary)

@@ -215,12 +215,11 @@ def test_two_crashes_or_an_even_partition_are_diagnosed_as_no_quorum() -> None:
     down = {name: status(0, up=False) for name in ("v0", "v1")}
     assert not verdict(story, 10 * SECOND, **down).judged
     result = verdict(story, 100 * SECOND, **down)
-    assert "no quorum possible (2 of 4 validators" in result.detail
-    assert "v0, v1 are down" in result.detail
+    assert "v0, v1 were not running, which left 2 of the 3 validators that" in result.detail
     assert result.findings[0].category == "no-quorum"
     story = told(None)
     story.add(impaired(1, ("v0", "v2"), ("v0", "v3"), ("v1", "v2"), ("v1", "v3")))
-    assert "no quorum possible (2 of 4 validators" in verdict(story, 100 * SECOND).detail
+    assert "v0, v1 were cut off, which left 2 of the 3" in verdict(story, 100 * SECOND).detail
 
 
 def test_a_quorum_that_needs_a_byzantine_member_is_diagnosed_as_no_quorum() -> None:
@@ -228,7 +227,7 @@ def test_a_quorum_that_needs_a_byzantine_member_is_diagnosed_as_no_quorum() -> N
     story.add(NodeChanged(SECOND, "v0", "down"))
     result = verdict(story, 100 * SECOND, v0=status(0, up=False), honest=frozenset(NAMES[:3]))
     assert result.findings[0].category == "no-quorum"
-    assert "(2 of 4 validators are honest, up and connected, 3 are needed)" in result.detail
+    assert "v0 was not running and v3 was Byzantine, which left 2 of the 3" in result.detail
 
 
 def test_impaired_but_uncut_links_are_not_diagnosed_as_no_quorum() -> None:
@@ -275,16 +274,16 @@ def test_client_of_a_validator_is_named_by_its_party_but_keeps_its_id_in_the_nod
     story.add(impaired(2, *((name, "v1.desk") for name in NAMES), cut=()))
     result = verdict(story, 60 * SECOND)
     assert result.findings[0].node == "v1.desk"
-    assert result.detail.startswith("at 60 s, v1's client: request 1 isn't final at the end: ")
-    assert "faults impair v1's client" in result.detail
+    assert result.detail.startswith("at 60 s, v1's client: From 1 s on, v1's client waited until")
+    assert "a fault impaired v1's client" in result.detail
     assert ".desk" not in result.detail
 
 
 @pytest.mark.parametrize(
     ("day_s", "fault", "sent", "due"),
     [
-        (86_400, "2027-03-29 00:01:10", "2027-03-29 00:00:01.25", "2027-03-29 00:00:21.25"),
-        (20, "70 s", "1.25 s", "21.25 s"),
+        (86_400, "2027-03-29 00:01:10", "2027-03-29 00:00:01", "2027-03-29 00:00:21.25"),
+        (20, "70 s", "1.25 s (2027-03-29)", "21.25 s"),
     ],
 )
 def test_points_in_time_are_clock_times_only_if_days_are_real_and_durations_never(
@@ -295,12 +294,13 @@ def test_points_in_time_are_clock_times_only_if_days_are_real_and_durations_neve
     assert verdict(served, 71 * SECOND, clock=clock).detail.endswith(f"began or ended at {fault}")
     detail = verdict(told(30 * SECOND, 1_250_000), 60 * SECOND, clock=clock).detail
     assert detail.startswith(f"at {due}, node alice")
-    assert f"it has waited since {sent}, longer than the bound of 20 s" in detail
+    assert f"From {sent} on, alice waited longer than the bound of 20 s" in detail
 
 
 def test_a_stall_with_more_than_f_byzantine_validators_is_beyond_the_model() -> None:
     result = verdict(told(None), 100 * SECOND, honest=frozenset(NAMES[:2]))
-    assert "lost state beyond the model (2 Byzantine, at most 1 allowed)" in result.detail
+    assert result.findings[0].category == "lost-state"
+    assert "v2, v3 were Byzantine" in result.detail
 
 
 def test_a_stall_is_a_livelock_if_views_change_and_otherwise_a_deadlock() -> None:
@@ -309,42 +309,46 @@ def test_a_stall_is_a_livelock_if_views_change_and_otherwise_a_deadlock() -> Non
     assert verdict(story, 100 * SECOND, **waiting).findings[0].category == "deadlock"
     story.submit(2 * SECOND, LATER)  # not overdue: it never was the oldest
     rest = verdict(story, 100 * SECOND, **waiting).findings[-1]
-    assert "v2 waits for a NEW-VIEW from v3" in rest.what
+    assert "v2 was waiting for a NEW-VIEW from v3" in rest.what
     for view in (1, 2):
         story.add(TimerExpired((1 + view) * SECOND, "v2", "new-view"))
         story.add(Reached((1 + view) * SECOND, "v2", "view-change-started", view, 0, b""))
-    assert "livelock (2 views" in verdict(story, 100 * SECOND, **waiting).detail
+    assert "2 views had begun (a livelock)" in verdict(story, 100 * SECOND, **waiting).detail
 
 
-def test_a_finding_starts_with_the_missing_messages_grouped_by_validator() -> None:
-    """The validators that lack the same thing are named together, before the symptom."""
-    vote = "nothing but slot 1 in view 3: 1 more COMMIT, has none of v2 (rule 5)"
+def test_a_finding_without_a_fault_groups_the_missing_messages_and_calls_the_cause_unknown() -> (
+    None
+):
+    vote = "slot 1 in view 3: 1 more COMMIT, has none of v2 (rule 5)"
     nodes = {name: status(0, waits=vote) for name in ("v0", "v1", "v3")}
     nodes["v2"] = replace(status(0, waits="nothing: no open request is known here"), idle=True)
     what = verdict(told(None), 60 * SECOND, **nodes).findings[0].what
-    assert what.startswith(
-        f"v0, v1, v3 wait for {vote}; "
-        "v2 at height 0, view 3, waits for nothing: no open request is known here. "
-        "So request 1 is overdue: deadlock (no block since 0 s)"
+    assert what == (
+        "From 1 s on, alice waited longer than the bound of 20 s for the result of request 1. "
+        f"At 60 s, no block had been decided since 0 s; v0, v1, v3 were waiting for {vote}; "
+        "v2 was idle at height 0 in view 3. "
+        "The cause is unknown: no fault or setting accounts for it, so suspect the protocol."
     )
 
 
 def test_the_diagnosis_of_a_large_committee_abbreviates_node_lists() -> None:
     nodes = {f"w{i:02}": status(0, waits="the same") for i in range(20)}
     nodes |= {f"x{i}": status(0, waits=f"vote {i}") for i in range(8)}
-    end = replace(told(None).end(60 * SECOND), nodes=nodes)
-    context = told(None).context(honest=frozenset(nodes))
-    waits = Diagnosis(ClusterState(context)).waits(end)
-    assert waits.startswith("w00, w01, w02, w03, w04, w05, w06 and 13 more wait for the same;")
+    cluster = ClusterState(told(None).context(honest=frozenset(nodes)))
+    cluster.connectivity.running.update(nodes)
+    waits = Diagnosis(cluster).waits(nodes)
+    assert waits.startswith(
+        "w00, w01, w02, w03, w04, w05, w06 and 13 more were waiting for the same;"
+    )
     assert waits.endswith("; and 5 more")
 
 
 @pytest.mark.parametrize(
     ("having", "words"),
     [
-        ((), "no validator has request 1 waiting, and alice waits for 2 equal replies; v0"),
-        (("v1", "v2"), "only v1, v2 know of request 1; v0"),
-        (NAMES, "v0, v1, v2, v3 are at height 0"),
+        ((), "0 s; no working validator had request 1; v0"),
+        (("v1", "v2"), "0 s; only v1, v2 had request 1; v0"),
+        (NAMES, "0 s; v0, v1, v2, v3 were at height 0"),
     ],
 )
 def test_the_diagnosis_names_the_validators_that_hold_the_request(
@@ -354,18 +358,16 @@ def test_the_diagnosis_names_the_validators_that_hold_the_request(
     nodes = {
         name: replace(status(0), requests={"alice": 1} if name in having else {}) for name in NAMES
     }
-    end = replace(story.end(60 * SECOND, **nodes), clients={"alice": "2 equal replies"})
+    end = story.end(60 * SECOND, **nodes)
     up = [NodeChanged(0, name, "up") for name in (*NAMES, "alice")]
     result = judge("liveness", story.context(), [*up, *story.records], end)
-    assert result.findings[0].what.startswith(words)
+    assert words in result.findings[0].what
 
 
 def test_a_laggard_finding_names_the_missing_batch() -> None:
     behind = {"v3": status(1, waits="the certified batch 2, which v0 executed (rule 17)")}
     result = verdict(lagging(), (4 + BOUND_S) * SECOND, **behind)
-    assert result.findings[0].what.startswith(
-        "waits for the certified batch 2, which v0 executed (rule 17). So it lags behind height 2"
-    )
+    assert "at height 2, and v3 at 1; it was waiting for the certified batch 2" in result.detail
 
 
 # -- what the scenario promises ----------------------------------------------------------
@@ -468,7 +470,7 @@ def test_more_than_f_validators_stuck_between_views_is_a_deadlock() -> None:
     assert verdict_at(late_s - 1, "v1", "v2").ok
     finding = verdict_at(late_s, "v1", "v2").findings[0]
     assert (finding.at_us, finding.node, finding.height) == (late_s * SECOND, "v1", 1)
-    assert "So v1, v2 stay between views" in finding.what
+    assert "From 3 s on, v1, v2 stayed between views" in finding.what
     assert verdict_at(late_s, "v1", "v3", honest=frozenset(NAMES[:3])).ok
 
 

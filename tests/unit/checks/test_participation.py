@@ -11,6 +11,7 @@ from chainsim.checks import CheckResult, CheckSuite, NodeStatus
 from chainsim.trace.records import Hindered, NodeChanged, Reached, Record
 from consensus.declaration import Declaration
 from consensus.messages import Prepare
+from consensus.protocol import TransferStatus
 from tests.unit.checks.story import NAMES, SECOND, Act, Story, hear, judge
 
 BOUND_S = 12
@@ -69,12 +70,14 @@ def test_a_validator_that_stops_voting_while_others_decide_is_reported() -> None
     missing = range(5, 100)
     assert Blocks(5 + BOUND_S, missing).verdict().ok
     waits = status(0, executed=4, waits_for="a state piece from v1")
-    result = Blocks(6 + BOUND_S, missing).verdict(v3=waits)
+    result = Blocks(6 + BOUND_S, missing).verdict(statuses=lambda: {"v3": waits})
     (finding,) = result.findings
     assert (finding.node, finding.at_us, finding.category) == ("v3", at(5 + BOUND_S), "mute")
-    assert "So it votes for nothing since block 5, and others decide up to 18" in finding.what
-    assert "at height 4, view 0, behind the others (PBFT rules 17 and 22" in finding.what
-    assert finding.what.startswith("waits for a state piece from v1. So it votes")
+    assert finding.what.startswith(
+        "From 5 s on, v3 could reach a quorum, but within 12 s it voted for no block after block 4."
+        " At 18 s, the chain was at height 17, and v3 at 4; it was "
+        "waiting for a state piece from v1."
+    )
 
 
 def test_participation_is_judged_by_the_number_of_missed_blocks_not_by_elapsed_time() -> None:
@@ -83,7 +86,7 @@ def test_participation_is_judged_by_the_number_of_missed_blocks_not_by_elapsed_t
     assert not unknown.judged
     assert unknown.detail.startswith("v3 hasn't voted since block 2, but too few")
     blocks = Blocks(101, range(21, 62), every_s=20)
-    assert "voted for nothing from block 2 on" in blocks.verdict().detail
+    assert "no block after block 1; it voted again later" in blocks.verdict().detail
     assert blocks.verdict(NodeChanged(at(20), "v3", "down"), NodeChanged(at(22), "v3", "up")).ok
 
 
@@ -155,8 +158,8 @@ def test_a_validator_alone_in_a_view_change_is_exempt_until_others_follow() -> N
 @pytest.mark.parametrize(
     ("place", "words"),
     [
-        (status(0), "at height 5, view 0, others in view 1 (PBFT rules 15 to 17"),
-        (status(1, active=False), "on its way to view 1, others in view 1 (PBFT rules 15 to 17"),
+        (status(0), "it was at height 5 in view 0"),
+        (status(1, active=False), "it was at height 5 changing to view 1"),
     ],
 )
 def test_a_validator_stuck_in_an_old_view_is_reported_without_traffic(
@@ -181,7 +184,22 @@ def test_an_endless_state_transfer_is_reported_without_traffic() -> None:
     assert Blocks(5).verdict(began, end_s=3 + BOUND_S, v3=status(0)).ok
     (finding,) = Blocks(5).verdict(began, end_s=3 + BOUND_S, v3=fetches).findings
     assert (finding.node, finding.at_us, finding.category) == ("v3", at(2 + BOUND_S), "mute")
-    assert finding.what.startswith("waits for a state piece from v1. So it still fetches a state")
+    assert "it did not finish its state transfer" in finding.what
+    assert "it was waiting for a state piece from v1" in finding.what
+
+
+def test_a_finding_names_a_restarting_transfer_as_it_was_at_the_violation_not_at_the_end() -> None:
+    blocks = Blocks(30, range(5, 25))
+    starts = [Reached(at(second), "v3", "state-transfer-started", 0, 8, b"") for second in (6, 9)]
+    fetches = status(0, fetching=True, transfer=TransferStatus(16, SECOND, 39, 500))
+    [finding] = blocks.verdict(*starts, statuses=lambda: {"v3": fetches}).findings
+    assert finding.stall is not None
+    assert (finding.at_us, finding.height, finding.stall.cause) == (at(17), 4, "transfer-restarts")
+    assert finding.stall.stuck.endswith("after block 4; it voted again later.")
+    assert finding.stall.activity == (
+        "At 18 s, the chain was at height 17, and v3 at 4; "
+        "its state transfer began at 6 s and had restarted 40 times."
+    )
 
 
 def test_the_run_continues_while_a_validator_may_still_rejoin() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 import shlex
 from collections.abc import Iterator
 from pathlib import Path
@@ -45,18 +44,19 @@ def test_deciding_only_no_ops_is_neither_a_deadlock_nor_a_leader_change() -> Non
     result = build(scenario("no-ops"), Recorder()).run()
     finding = next(it for it in result.checks if it.name == "liveness").findings[0]
     assert finding.category == "empty-blocks"
-    assert "only empty blocks are decided" in finding.what
+    assert " blocks were empty" in finding.what
     last = result.service.periods[-1]
     assert (last.state, last.cause) == ("stalled", "only empty blocks are decided")
     assert last.from_us <= 300_000
 
 
-def test_overdue_request_states_since_when_no_fault_acted() -> None:
+def test_overdue_request_states_since_when_it_waited_and_that_the_protocol_should_recover() -> None:
     crash = 'faults = [{ kind = "crash", node = "a", at = "1s" }]'
     result = build(scenario(more=crash), Recorder()).run()
     finding = next(it for it in result.checks if it.name == "liveness").findings[0]
     assert finding.category == "deadlock"
-    assert re.search(r"since (1[.\d]* s), .* no fault touched b, c, d since \1", finding.what)
+    assert finding.what.startswith("From 1 s on, ")
+    assert "not replaced it, although a correct protocol would have recovered" in finding.what
 
 
 def test_reply_waits_for_two_fsyncs_of_one_to_two_times_the_setting() -> None:

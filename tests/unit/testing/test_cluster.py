@@ -185,7 +185,7 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c.crash("r2", "r3")
     c.submit("a")
     c.run_for("60s")
-    with pytest.raises(CheckFailed, match=r"liveness: .*request 1 .*no quorum possible"):
+    with pytest.raises(CheckFailed, match=r"liveness: .*request 1.*that a quorum needs"):
         c.check()
     c.check("agreement", "durability")
 

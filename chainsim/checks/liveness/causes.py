@@ -1,0 +1,279 @@
+"""Finds the likely cause of a stall, and the setting that bears on it.
+
+Each rule looks for one cause in the state of the cluster, and the first that applies wins. A rule
+that proves a stall comes before one that only makes it plausible.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final, NamedTuple
+
+from chainsim.checks.context import NodeStatus
+from chainsim.checks.liveness.bounds import STEPS
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.text.names import names, shown_node
+from chainsim.text.quantities import long_duration, percent, seconds
+from chainsim.trace.records import Queue
+from consensus.leader_timeout import LeaderTimeout, leader_timeout
+from consensus.types import NodeId
+from scenarios.faults import traits_of
+from scenarios.rng import PPM
+from scenarios.syntax.toml_writer import inline, to_document
+
+FAULTS_QUOTED: Final = 3
+MIN_LOSS_PPM: Final = 10_000
+"""A smaller loss is not named as a cause."""
+ROUND_CAP: Final = "consensus.qbft.max_round_timeout"
+RESOURCES: Final[dict[Queue, tuple[str, str]]] = {
+    "cpu": ("CPU", "[cpu]"),
+    "requests": ("CPU", "[cpu]"),
+    "link": ("uplink", "network.bandwidth"),
+    "downlink": ("downlink", "network.downlink"),
+    "disk": ("disk", "disk.fsync"),
+}
+"""The resource behind each queue, and its setting."""
+
+
+class Wait(NamedTuple):
+    """A wait of a client or validator, as seen at ``now_us``. Without a node, the network waits."""
+
+    node: NodeId
+    number: int
+    """The client's request, or 0 if it is not sent yet. It means nothing for a validator."""
+    since_us: int
+    now_us: int
+    is_overdue: bool = False
+    """Whether it exceeds the progress bound of a live quorum."""
+    statuses: Mapping[NodeId, NodeStatus] = {}
+    attempts: int = 0
+    """The views or terms that have begun without deciding a block."""
+    restarts: int | None = None
+    """The restarts of the validator's state transfer; None if it has none."""
+
+
+class Cause(NamedTuple):
+    """A fixed name for the cause, a clause that explains it, and where the scenario sets it."""
+
+    name: str
+    clause: str
+    setting: str = ""
+    faults: tuple[int, ...] = ()
+
+
+UNKNOWN: Final = Cause("unknown", "no fault or setting accounts for it, so suspect the protocol")
+
+
+class Causes:
+    """The rules that explain a wait."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self._connectivity: Final = cluster.connectivity
+        self._timeout: Final = leader_timeout(self._context.protocol, self._context.parameters)
+
+    def likely(self, wait: Wait) -> Cause:
+        """The most likely cause of a wait."""
+        if wait.node in self._context.honest:
+            rules = [self._restarts, self._overload, self._loss, self._fault, self._large_state]
+        else:
+            rules = [self._no_quorum, self._cut_off, self._grown_timer, self._short_timeout]
+            rules += [self._leader, self._overload, self._full_blocks, self._fault, self._loss]
+        found = (rule(wait) for rule in (*rules, self._slow_pace, self._recovery))
+        cause = next(filter(None, found), UNKNOWN)
+        if wait.is_overdue and cause.name in ("failed-leader", "fault", "byzantine", "overload"):
+            clause = f"{cause.clause}, although a correct protocol would have recovered by then"
+            return cause._replace(clause=clause)
+        return cause
+
+    def sentence(self, cause: Cause) -> str:
+        """The cause as a sentence that names its setting and quotes its faults."""
+        clause = self._context.protocol.say(cause.clause)
+        if cause is UNKNOWN:
+            return f"The cause is unknown: {clause}."
+        places = filter(None, (cause.setting, *map(self._quote, cause.faults[:FAULTS_QUOTED])))
+        return f"The likely cause is that {clause}; see {' and '.join(places) or 'faults'}."
+
+    def _quote(self, index: int) -> str:
+        if index >= len(self._context.faults):  # injected while the run was watched
+            return f"the {self._cluster.faults[index].kind} fault"
+        return f"faults[{index}] = {inline(to_document(self._context.faults[index], brief=True))}"
+
+    def _faults(self, nodes: Iterable[NodeId], since_us: int) -> tuple[int, ...]:
+        """The faults of these nodes that were active since then, the latest first."""
+        affected, faults = set(nodes), reversed(self._cluster.faults.values())
+        recent = (it for it in faults if it.active or it.at_us >= since_us)
+        return tuple(it.index for it in recent if not it.nodes or affected.intersection(it.nodes))
+
+    def _impairments(self) -> tuple[int, ...]:
+        """The active faults, the latest first, except outages, which a quorum does without."""
+        faults = ((it, traits_of(it.kind)) for it in reversed(self._cluster.faults.values()))
+        return tuple(
+            it.index for it, kind in faults if it.active and not (kind.OUTAGE or kind.SUDDEN)
+        )
+
+    def _absent(self) -> dict[NodeId, str]:
+        """The members on which the others cannot rely, each with the reason."""
+        connectivity, group = self._connectivity, self._connectivity.largest_group()
+        absent = {}
+        for node in connectivity.committee.ids:
+            if node not in connectivity.running:
+                absent[node] = "not running"
+            elif node not in group:
+                absent[node] = "cut off"
+            elif node not in self._context.honest:
+                absent[node] = "Byzantine"
+        return absent
+
+    def _no_quorum(self, wait: Wait) -> Cause | None:
+        committee, absent = self._connectivity.committee, self._absent()
+        left = committee.n - len(absent)
+        if left >= committee.quorum:
+            return None
+        groups = {why: [it for it in absent if absent[it] == why] for why in absent.values()}
+        who = " and ".join(f"{names(it)} {was(it)} {why}" for why, it in groups.items())
+        clause = (
+            f"{who}, which left {left} of the {committee.quorum} validators that a quorum needs"
+        )
+        faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
+        name = "partition" if "cut off" in groups else "validators-down"
+        name = "byzantine" if "Byzantine" in groups else name
+        return Cause(name, clause, "" if faults else "validators", faults)
+
+    def _cut_off(self, wait: Wait) -> Cause | None:
+        connectivity, quorums = self._connectivity, self._connectivity.quorums()
+        is_served = any(connectivity.connected_since(wait.node, it) is not None for it in quorums)
+        if not wait.node or is_served or (not quorums and connectivity.is_reachable(wait.node)):
+            return None
+        clause = f"a fault impaired {shown_node(wait.node)} or its links to the validators"
+        return Cause(
+            "client-cut-off", clause, "", self._faults([wait.node], 0) or self._impairments()
+        )
+
+    def _grown_timer(self, wait: Wait) -> Cause | None:
+        """A time-out that earlier failures had doubled, and that accounts for much of the wait."""
+        grown_us = self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
+        if not self._context.protocol.rounds:  # the rules allow more doublings than they demand
+            grown_us = min(
+                grown_us, max((it.request_timeout_us for it in wait.statuses.values()), default=0)
+            )
+        if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
+            return None
+        clause = f"the time-out had doubled with each failed view, up to {long_duration(grown_us)}"
+        setting = ROUND_CAP if self._context.protocol.qbft_rules else self._timeout.setting
+        return Cause("grown-timer", f"{clause}, and validators waited for it to expire", setting)
+
+    def _short_timeout(self, wait: Wait) -> Cause | None:
+        cluster, timeout = self._cluster, self._timeout
+        if cap_us := self._context.conduct.max_timeout_us:
+            timeout = LeaderTimeout(cap_us, ROUND_CAP) if wait.attempts > 1 else timeout
+        members = self._connectivity.committee.ids
+        writes_us = sorted(cluster.bounds.queue_us(it, "disk", wait.since_us) for it in members)
+        write_us = writes_us[self._connectivity.committee.quorum - 1]
+        trip_us = max(self._context.round_trip_us, 2 * cluster.bounds.fault_latency_us)
+        slow = timeout.outlasted_by(trip_us, write_us)
+        if not slow or wait.attempts <= bool(
+            self._absent()
+        ):  # one attempt replaces a failed leader
+            return None
+        step = f"a round trip between validators took up to {seconds(trip_us)}"
+        if slow == "disk":
+            step = f"the disks took up to {seconds(write_us)} for a write (disk.fsync)"
+        clause = f"{step}, which is too slow for the time-out of {seconds(timeout.length_us)}"
+        name = "slow-disk" if slow == "disk" else "timeout-below-round-trip"
+        return Cause(name, clause, timeout.setting, self._faults(members, wait.now_us))
+
+    def _leader(self, wait: Wait) -> Cause | None:
+        absent = self._absent()
+        leaders = (it.leader for node, it in wait.statuses.items() if node not in absent)
+        if not (leader := next((it for it in leaders if it in absent), "")):
+            return None
+        clause = f"the leader {leader} was {absent[leader]}, and the others had not replaced it"
+        name = "byzantine" if absent[leader] == "Byzantine" else "failed-leader"
+        return Cause(name, clause, self._timeout.setting, self._faults([leader], wait.now_us))
+
+    def _overload(self, wait: Wait) -> Cause | None:
+        queue_us, nodes = (
+            self._cluster.bounds.queue_us,
+            {wait.node, *self._connectivity.committee.ids},
+        )
+        delay_us, node, queue = max(
+            (queue_us(it, queue, wait.since_us), it, queue) for it in nodes for queue in RESOURCES
+        )
+        if delay_us <= min(self._timeout.length_us, (wait.now_us - wait.since_us) // STEPS):
+            return None
+        resource, setting = RESOURCES[queue]
+        clause = f"the {resource} of {shown_node(node)} was too slow for the load"
+        clause += f", and delayed work by up to {seconds(delay_us)}"
+        faults = self._faults([node], wait.now_us) or self._impairments()
+        return Cause("overload", clause, setting, faults)
+
+    def _full_blocks(self, wait: Wait) -> Cause | None:
+        context, last = self._context, self._cluster.last_batch
+        if not context.conduct.block_txs(1, context.cpu_us):
+            clause = "one transaction takes longer than a proposer may spend on a block"
+            return Cause("block-limit", clause, "consensus.qbft.max_build_percent")
+        if (
+            last
+            and self._cluster.filled_us > wait.since_us
+            and (limit := context.block_limit(last))
+        ):
+            clause = "blocks were full, because requests arrived faster than they were decided"
+            return Cause("block-limit", clause, f"consensus.{limit}")
+        return None
+
+    def _fault(self, wait: Wait) -> Cause | None:
+        if not (faults := self._impairments()):
+            return None
+        kind, nodes = self._cluster.faults[faults[0]].kind, self._cluster.faults[faults[0]].nodes
+        clause = traits_of(kind).PHRASE.format(who=names(nodes), was=was(nodes), kind=kind)
+        return Cause("byzantine" if kind == "byzantine" else "fault", clause, "", faults)
+
+    def _loss(self, wait: Wait) -> Cause | None:
+        if (loss_ppm := self._cluster.bounds.loss_ppm(wait.since_us)) >= MIN_LOSS_PPM:
+            return Cause(
+                "loss", f"links had lost {percent(loss_ppm, PPM)} of the messages", "network.loss"
+            )
+        return None
+
+    def _restarts(self, wait: Wait) -> Cause | None:
+        if not wait.restarts:
+            return None
+        clause = f"the chain moved on faster than {wait.node} could fetch a state"
+        if limit := self._overload(wait) or self._fault(wait) or self._loss(wait):
+            return limit._replace(name="transfer-restarts", clause=f"{clause}, as {limit.clause}")
+        return Cause("transfer-restarts", clause, "consensus.checkpoint_interval")
+
+    def _large_state(self, wait: Wait) -> Cause | None:
+        clause = "the state took too many round trips to fetch"
+        cause = Cause("slow-transfer", clause, "consensus.limits.pieces_per_source")
+        return None if wait.restarts is None else cause
+
+    def _slow_pace(self, wait: Wait) -> Cause | None:
+        waited_us, interval_us = (
+            wait.now_us - wait.since_us,
+            self._context.parameters.block_interval_us,
+        )
+        if 2 * interval_us >= waited_us:
+            clause = f"blocks were at least {seconds(interval_us)} apart"
+            return Cause("block-interval", clause, "consensus.block_interval")
+        if STEPS * self._context.delay_us >= waited_us:
+            clause = f"each message took up to {seconds(self._context.delay_us)} on its link"
+            return Cause("latency", clause, "network.latency")
+        return None
+
+    def _recovery(self, wait: Wait) -> Cause | None:
+        """A fault that began or ended as the wait began, which only ``expect.within`` can blame."""
+        faults = tuple(
+            it.index for it in self._cluster.faults.values() if it.at_us >= wait.since_us
+        )
+        if not faults or wait.now_us - wait.since_us >= self._cluster.bounds.shortest_us:
+            return None
+        clause = "the network was still recovering from a fault, by time-outs and retransmissions"
+        return Cause("recovery", clause, self._timeout.setting, faults)
+
+
+def was(nodes: Iterable[NodeId]) -> str:
+    """The verb for a list of nodes."""
+    return "was" if len(list(nodes)) == 1 else "were"

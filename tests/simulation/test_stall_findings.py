@@ -1,0 +1,128 @@
+"""Findings about stalls name the cause and its setting, and describe the time of the violation."""
+
+from __future__ import annotations
+
+import json
+from io import StringIO
+
+import pytest
+from rich.console import Console
+
+from chainsim.checks.base import Stall
+from chainsim.results.summary import RunSummary, to_json
+from chainsim.runs import build
+from chainsim.runs.recorded import summarise
+from chainsim.terminal.summary import print_summary
+from scenarios.loader import load_text
+
+SCENARIO = """
+name = "stall"
+duration = "6s"
+validators = 4
+consensus.signatures = "fast"
+workload = [{ kind = "requests", rate = "2/s", start = "1s", stop = "4s" }]
+"""
+WITHIN = "expect.within=1s"
+QBFT, RAFT = "consensus.protocol=qbft", "consensus.protocol=raft"
+FAR = 'network.latency={kind="constant", value="200ms"}'
+HALVES = 'kind="partition", groups=[["v0", "v1"], ["v2", "v3"]], at="2s"'
+SHORT_ELECTIONS = (RAFT, "validators=3", "consensus.view_change_timeout=200ms")
+
+
+def fault(*tables: str) -> str:
+    return "faults=[" + ", ".join(f"{{{table}}}" for table in tables) + "]"
+
+
+def run(*overrides: str) -> RunSummary:
+    scenario = load_text(SCENARIO, "stall", overrides)
+    return summarise(scenario, build.build(scenario, memoise=True).run(), 0)
+
+
+def stall_of(summary: RunSummary) -> Stall:
+    assert summary.first_violation is not None
+    assert summary.first_violation.stall is not None
+    return summary.first_violation.stall
+
+
+CAUSES = [
+    ("validators-down", "faults[0]", [fault('kind="crash", nodes=["v1", "v2"], at="2s"')]),
+    ("partition", "faults[0]", [QBFT, fault(HALVES)]),
+    (
+        "timeout-below-round-trip",
+        "consensus.request_timeout",
+        ["consensus.request_timeout=100ms", FAR, WITHIN],
+    ),
+    ("slow-disk", "consensus.request_timeout", [QBFT, "disk.fsync=1s", "expect.within=5s"]),
+    (
+        "grown-timer",
+        "consensus.qbft.max_round_timeout",
+        ["consensus.protocol=besu", fault(f'{HALVES}, for="40s"'), "expect.within=10s"],
+    ),
+    (
+        "failed-leader",
+        "consensus.request_timeout",
+        [fault('kind="crash", node="v0", at="2s"'), WITHIN],
+    ),
+    (
+        "byzantine",
+        "consensus.request_timeout",
+        [fault('kind="byzantine", node="v0", behaviour="censor"'), WITHIN],
+    ),
+    ("overload", "[cpu]", ["cpu.execute=800ms", WITHIN]),
+    (
+        "block-limit",
+        "consensus.block_max_txs",
+        ["consensus.protocol=besu", "consensus.block_max_txs=1", "expect.within=2s"],
+    ),
+    ("fault", "faults[0]", [fault('kind="mangle", type="commit", drop=true, at="2s"')]),
+    ("loss", "network.loss", ['network.loss="30%"', WITHIN]),
+    ("block-interval", "consensus.block_interval", ["consensus.block_interval=1500ms", WITHIN]),
+    ("latency", "network.latency", [FAR, WITHIN]),
+    (
+        "recovery",
+        "consensus.request_timeout",
+        [fault(f'{HALVES}, for="5s"'), "expect.within=300ms"],
+    ),
+]
+
+
+@pytest.mark.parametrize(("cause", "setting", "overrides"), CAUSES, ids=[it[0] for it in CAUSES])
+def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
+    cause: str, setting: str, overrides: list[str]
+) -> None:
+    stall = stall_of(run(*overrides))
+    assert (stall.cause, stall.setting) == (cause, setting)
+    assert f"; see {setting}" in stall.explanation
+
+
+def test_a_finding_describes_the_deadline_even_if_the_verdict_comes_after_the_recovery() -> None:
+    crash = fault('kind="crash", node="v0", at="2s", for="60s"')
+    summary = run(
+        "consensus.protocol=chainsim.examples.one_leader:OneLeader", "duration=70s", crash
+    )
+    assert summary.first_violation is not None
+    stall = stall_of(summary)
+    assert 0 < stall.seen_us - summary.first_violation.at_us <= 4_000_000
+    assert stall.activity.endswith("v0 was down.")
+    assert all(node.up for node in summary.nodes)
+
+
+def test_endless_elections_are_a_livelock_in_every_output_and_no_validator_is_caught_up() -> None:
+    summary = run(*SHORT_ELECTIONS, FAR, "consensus.request_timeout=200ms")
+    stall, output = stall_of(summary), StringIO()
+    print_summary(Console(file=output, width=250), summary)
+    assert "terms had begun (a livelock)" in stall.activity
+    assert set(stall.sentences) <= {line.strip() for line in output.getvalue().splitlines()}
+    assert "caught up" not in output.getvalue()
+    document = json.loads(to_json(summary))
+    [liveness] = [it for it in document["checks"] if it["name"] == "liveness"]
+    assert liveness["categories"] == ["livelock"]
+    assert liveness["findings"][0]["stall"] == document["first_violation"]["stall"]
+    assert document["first_violation"]["stall"]["cause"] == "timeout-below-round-trip"
+
+
+def test_open_requests_without_a_verdict_get_a_likely_cause() -> None:
+    slow = fault('kind="slow-fsync", nodes=["v0", "v1", "v2"], factor=100.0, at="2s"')
+    [note] = run(*SHORT_ELECTIONS, slow, "consensus.request_timeout=200ms").notes
+    assert note.startswith("liveness is not judged: ")
+    assert "; the likely cause is that the disks took up to " in note
