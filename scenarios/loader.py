@@ -141,6 +141,7 @@ def load_text(
     shorthands.spell_cities(document)
     notation = Notation(document)
     errors += notation.rewrite_bodies()
+    notation.add_default_times()
     converter = Converter(FAMILIES, notation.plain)
     scenario = converter.struct(Scenario, document)
     paths = [f"{error.path}." for error in unread]

@@ -20,6 +20,7 @@ from nodes.ledger.calendar import is_business_day
 from nodes.ledger.codes import OK
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES, SeriesDefine
+from scenarios import default_times
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.genesis import (
@@ -95,6 +96,12 @@ class Notation:
             if (cls := BODIES.get(str(step.get("tx")))) and isinstance(step.get("body"), dict):
                 step["body"] = convert_fields(cls, step["body"], convert, f"{path}.body")
         return errors
+
+    def add_default_times(self) -> None:
+        """With opening hours, add the times that workloads leave out, in place."""
+        calendar = self._document.get("calendar")
+        if isinstance(calendar, dict) and "hours" in calendar and self._timetable is not None:
+            default_times.fill_in(self._document, calendar["hours"], self._timetable)
 
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
         """Report the face values that are not in the currency of a known series."""

@@ -15,6 +15,8 @@ from msgspec.structs import replace
 
 from chainsim.results.requests import Requests
 from nodes.client import QUEUE_FULL
+from scenarios.opening_hours import OpeningHours
+from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady
@@ -114,13 +116,15 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     def lasting(self, length_us: int) -> SteadyLoad:
         """The same load for ``length_us``, in a scenario that is longer by as much. Expected
-        receipts, balances and metrics are dropped, because they describe the original."""
+        receipts, balances and metrics are dropped, because they describe the original. So are the
+        opening hours."""
         scenario, stop_us = self.scenario, self.start_us + length_us
         if stop_us == self.stop_us:
             return self
         longer = {i: replace(w, stop=max(w.stop, stop_us)) for i, w in self.workloads.items()}
         scenario = replace(
             scenario,
+            calendar=replace(scenario.calendar, hours=None),
             duration=scenario.duration + stop_us - self.stop_us,
             workload=tuple(longer.get(i, w) for i, w in enumerate(scenario.workload)),
             expect=replace(scenario.expect, receipts=(), balance=(), metric=()),
@@ -154,7 +158,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
     """The constant-rate workloads that overlap the one that setting ``path`` belongs to, or else
     the one that stops last; None if no workload has a rate."""
-    steady = {i: w for i, w in enumerate(scenario.workload) if isinstance(w, Steady)}
+    hours, loads = hours_of(scenario), enumerate(scenario.workload)
+    steady = {i: _first_period(w, hours) for i, w in loads if isinstance(w, Steady)}
     if not steady:
         return None
     named = _WORKLOAD.match(path)
@@ -170,6 +175,12 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
         stop_us=main.stop,
         varied_per_hour=varied,
     )
+
+
+def _first_period(workload: Steady, hours: OpeningHours | None) -> Steady:
+    """A workload until it first pauses."""
+    start_us, stop_us = workload.periods(hours)[0]
+    return replace(workload, start=start_us, stop=stop_us, within_hours=None)
 
 
 def _requests_per_hour(workload: Steady) -> int:

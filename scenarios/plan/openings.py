@@ -16,7 +16,7 @@ from scenarios.workload.script import Script
 def hours_of(scenario: Scenario) -> OpeningHours | None:
     """The opening hours of a scenario's business days; None without ``calendar.hours``."""
     calendar = scenario.calendar
-    if calendar.hours is None:
+    if calendar.hours is None or not calendar.day:  # validation reports the latter
         return None
     return OpeningHours(calendar.hours, calendar.day, tuple(planned_days(scenario)[2]))
 

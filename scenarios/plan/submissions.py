@@ -16,6 +16,7 @@ from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
 from scenarios.plan.membership import membership_changes
+from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.workload.base import Context, Submission, Workload
@@ -46,6 +47,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
     """The context in which the workload at ``index`` is planned or validated."""
     attacks = entries("faults", scenario.faults, ClientFault)
     nodes = (name for _, fault in attacks if whole(fault) for name in fault.selectors())
+    workloads = tuple(each for _, each in entries("workload", scenario.workload, Workload))
     return Context(
         genesis,
         keys,
@@ -53,8 +55,9 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         scenario.duration,
         scenario.calendar.day,
         index,
-        workloads=tuple(each for _, each in entries("workload", scenario.workload, Workload)),
+        workloads=workloads,
         attackers=frozenset(name.removesuffix(".desk") for name in nodes),
+        hours=hours_of(msgspec.structs.replace(scenario, workload=workloads)),
     )
 
 

@@ -17,6 +17,7 @@ from nodes.ledger.transactions import TYPES, AnyBody, Transaction
 from nodes.ledger.versions import LATEST_RULES, RULES_V3
 from scenarios.errors import ScenarioError, unknown
 from scenarios.keys import Keys
+from scenarios.opening_hours import OpeningHours
 from scenarios.rng import Stream
 from scenarios.units import show_duration
 
@@ -45,6 +46,7 @@ class Context(msgspec.Struct, frozen=True):
     """All workloads of the scenario."""
     attackers: frozenset[str] = frozenset()
     """The parties whose clients attack; they may have no workload."""
+    hours: OpeningHours | None = None
 
     def stream(self, purpose: str) -> Stream:
         """The random stream of this workload for one purpose."""
@@ -170,7 +172,7 @@ class Workload(
         """Yield the workload's validation errors, with paths relative to its table."""
         raise NotImplementedError
 
-    def steady_count(self) -> int:
+    def steady_count(self, hours: OpeningHours | None = None) -> int:
         """The approximate number of submissions if a rate sets it, otherwise 0."""
         return 0
 

@@ -27,7 +27,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     """Daily minting and redemption of metal. Day k begins at ``start + k * calendar.day``.
 
     Each day the State Bank fixes the price and, except on ``silent`` days, the vault attests its
-    bars. Metal is minted a quarter into the day and redeemed halfway through it.
+    bars. Metal is minted a quarter into the day or its opening hours, and redeemed at the middle.
     """
 
     start: Time = 500_000
@@ -58,7 +58,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         return (step for step in self._steps(context) if step.at_us < context.duration_us)
 
     def _steps(self, context: Context) -> Iterator[Submission]:
-        genesis = context.genesis
+        genesis, hours = context.genesis, context.hours
         sbp, mof, vault = (context.sender(role) for role in ROLES)
         owner = next((it.owner for it in genesis.accounts if it.id == self.account), "")
         metal = context.definitions()[self.series].series.metal
@@ -68,14 +68,16 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
             yield Submission.of(at_us + _ATTEST_US, sbp, price)
             if number not in self.silent:
                 yield Submission.of(at_us + _ATTEST_US, vault, self._attestation(left))
+            whole_day = at_us, at_us + context.day_us
+            opens_us, closes_us = hours.of_day_at(at_us + _ATTEST_US) if hours else whole_day
             if self.account:
                 mint = tx.CommodityMint(series=self.series, account=self.account, amount=self.mint)
-                yield Submission.of(at_us + context.day_us // 4, mof, mint, sbp)
+                yield Submission.of(opens_us + (closes_us - opens_us) // 4, mof, mint, sbp)
             if self.account and self.redeem:
                 redeeming = tx.CommodityRedeem(
                     series=self.series, account=self.account, amount=self.redeem
                 )
-                yield Submission.of(at_us + context.day_us // 2, owner, redeeming, vault)
+                yield Submission.of((opens_us + closes_us) // 2, owner, redeeming, vault)
                 left -= self.redeem
 
     def _attestation(self, left: int) -> tx.VaultAttest:

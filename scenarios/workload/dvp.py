@@ -52,6 +52,10 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     def each(self) -> int:
         return 2 if self.queue else 3
 
+    @property
+    def lasts_us(self) -> int:
+        return self.each * self.step
+
     def submissions(self, context: Context) -> Iterator[Submission]:
         steps = sorted(self._steps(context), key=lambda item: item.at_us)
         yield from (item for item in steps if item.at_us < context.duration_us)
@@ -100,7 +104,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.series_problems("series", self.series, self.start)
-        yield from self.period_problems(context.duration_us)
+        yield from self.period_problems(context)
         if len(self.between) < 2:
             yield ScenarioError("between", "wanted at least two parties")
         accounts = [account.id for account in context.genesis.accounts]

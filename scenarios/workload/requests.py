@@ -29,7 +29,7 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
             yield Submission.of(at_us, stream.pick(senders), Noop())
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        yield from self.period_problems(context.duration_us)
+        yield from self.period_problems(context)
         yield from context.v3_problems(kind="requests")
         known = [party.id for party in context.genesis.parties]
         for index, name in enumerate(self.senders):

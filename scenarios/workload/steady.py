@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final, Literal
 
+from msgspec.structs import replace
+
 from scenarios.errors import ScenarioError
+from scenarios.opening_hours import OpeningHours
 from scenarios.units import Rate, Time, show_rate
 from scenarios.workload.base import HOUR_US, Context, Workload
 
@@ -19,23 +22,43 @@ class Steady(Workload, frozen=True, kw_only=True):
     rate: Rate
     """The rate at which requests, transfers or trades arrive."""
     start: Time = 1_000_000
-    """When the load begins."""
+    """When the load begins. With ``calendar.hours``, the default is the first opening."""
     stop: Time
-    """The time from which nothing more arrives."""
+    """The time from which nothing more arrives. With ``calendar.hours`` it may be left out, and is
+    then the end of the run."""
     arrivals: Literal["even", "random"] | None = None
     """How arrivals are spread: at equal intervals from ``start``, or the same number at random
     times, as in a Poisson process. Left out: even, with a warning if they can lock onto the block
     timer."""
+    within_hours: bool | None = None
+    """Whether the load pauses outside ``calendar.hours``. Left out: it does, unless both ``start``
+    and ``stop`` are given."""
 
     @property
     def each(self) -> int:
         """The number of submissions for each arrival."""
         return 1
 
-    def even_times(self) -> Iterator[int]:
+    @property
+    def lasts_us(self) -> int:
+        """The time that the steps of one arrival take, which must remain before the close."""
+        return 0
+
+    def periods(self, hours: OpeningHours | None) -> list[tuple[int, int]]:
+        """The start and the end of each period in which the load runs."""
+        if hours is None or not self.within_hours:
+            return [(self.start, self.stop)]
+        found = (
+            (from_us, min(until_us, hours.close_after(from_us) - self.lasts_us))
+            for from_us, until_us in hours.periods(self.start, self.stop)
+        )
+        return [(from_us, until_us) for from_us, until_us in found if from_us < until_us]
+
+    def even_times(self, hours: OpeningHours | None = None) -> Iterator[int]:
         """Yield the times of evenly spaced arrivals."""
-        count = -((self.start - self.stop) * self.rate // HOUR_US)
-        return (self.start + index * HOUR_US // self.rate for index in range(count))
+        periods = self.periods(hours)
+        count = -(-_length_us(periods) * self.rate // HOUR_US)
+        return _placed((index * HOUR_US // self.rate for index in range(count)), periods)
 
     def arrival_times(self, context: Context) -> Iterable[int]:
         """The times of the arrivals, in order.
@@ -43,23 +66,43 @@ class Steady(Workload, frozen=True, kw_only=True):
         Given their number, the arrivals of a Poisson process are independent and uniform over the
         period. They have their own stream, so senders and amounts don't depend on ``arrivals``.
         """
+        even = self.even_times(context.hours)
         if self.arrivals != "random":
-            return self.even_times()
-        stream = context.stream("arrivals")
-        return sorted(stream.between(self.start, self.stop - 1) for _ in self.even_times())
+            return even
+        stream, periods = context.stream("arrivals"), self.periods(context.hours)
+        length_us = _length_us(periods)
+        return _placed(sorted(stream.below(length_us) for _ in even), periods)
 
-    def steady_count(self) -> int:
-        return self.each * self.rate * (self.stop - self.start) // HOUR_US
+    def steady_count(self, hours: OpeningHours | None = None) -> int:
+        return self.each * self.rate * _length_us(self.periods(hours)) // HOUR_US
 
-    def period_problems(self, duration_us: int) -> Iterator[ScenarioError]:
+    def period_problems(self, context: Context) -> Iterator[ScenarioError]:
         """Report a period that is empty, outlasts the run or plans too many submissions."""
-        if self.start >= self.stop:
+        hours, clipped = context.hours, replace(self, stop=min(self.stop, context.duration_us))
+        if hours and self.within_hours and not clipped.periods(hours):
+            room = " for all steps of a trade; lower step, or" if self.lasts_us else ";"
+            message = f"calendar.hours leave no time from start to stop{room} change the times"
+            yield ScenarioError("", message)
+        elif self.start >= self.stop:
             yield ScenarioError("stop", "wanted a time later than start")
-        elif self.stop > duration_us:
+        elif self.stop > context.duration_us:
             yield ScenarioError("stop", "later than the end of the run (duration)")
-        count = self.each * self.rate * (min(self.stop, duration_us) - self.start) // HOUR_US
-        if count > MAX_SUBMISSIONS:
+        if (count := clipped.steady_count(hours)) > MAX_SUBMISSIONS:
             planned = f"{show_rate(self.rate)} until stop comes to {count:,} submissions"
             yield ScenarioError(
                 "rate", f"{planned}, wanted at most {MAX_SUBMISSIONS:,}: lower it, or stop earlier"
             )
+
+
+def _length_us(periods: Iterable[tuple[int, int]]) -> int:
+    return sum(until_us - from_us for from_us, until_us in periods)
+
+
+def _placed(offsets_us: Iterable[int], periods: Iterable[tuple[int, int]]) -> Iterator[int]:
+    """Convert ascending times on a clock that runs only during ``periods`` to times of the run."""
+    remaining, passed_us, until_us = iter(periods), 0, 0
+    for offset_us in offsets_us:
+        while offset_us >= passed_us:
+            from_us, until_us = next(remaining)
+            passed_us += until_us - from_us
+        yield until_us - (passed_us - offset_us)

@@ -83,7 +83,7 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         low, high = self._limits(context.genesis)
-        yield from self.period_problems(context.duration_us)
+        yield from self.period_problems(context)
         if low.asset != high.asset:
             yield ScenarioError("largest", f"wanted {low.asset} as in smallest, got {high.asset}")
         elif low.minor > high.minor:

@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+
 import msgspec
 import pytest
 
+from chainsim.planning.steady_load import steady_load
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.terminal.layout import figure_rows
-from scenarios.loader import load_text
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.plan.openings import hours_of
+from scenarios.plan.submissions import submissions
 
 SECOND = 1_000_000
-HOUR = 3600 * SECOND
 MARKET = """
 schema = 2
 name = "market"
@@ -142,3 +148,53 @@ def test_opening_hours_change_no_digest_and_a_stored_summary_keeps_them():
     assert "payments_missed_close" not in without.figures
     stored = msgspec.json.decode(msgspec.json.encode(with_hours), type=RunSummary)
     assert stored.service.time_us("serving") == 60 * SECOND
+
+
+def planned(*workloads, **options):
+    """The times of a scenario's submissions by type, as clock hours of their day."""
+    scenario = market(*workloads, **options)
+    assert load_text(resolved_toml(scenario)) == scenario
+    keys, found = Keys(1, "fast"), defaultdict(list)
+    for it in submissions(scenario, make_genesis(scenario, keys), keys):
+        found[it.type].append(24 * (it.at_us % scenario.calendar.day) / scenario.calendar.day)
+    return found
+
+
+def test_a_steady_load_without_times_sends_in_the_opening_hours_of_each_day():
+    assert planned('{ kind = "transfers", rate = "3/m" }')["TRANSFER"] == [9, 11, 13] * 3
+
+
+def test_a_slow_load_keeps_its_rate_across_nights():
+    assert planned('{ kind = "requests", rate = "45/h" }')["NOOP"] == [9, 11, 13]
+
+
+def test_random_arrivals_fill_the_opening_hours():
+    times = planned('{ kind = "transfers", rate = "2/s", arrivals = "random" }')["TRANSFER"]
+    assert len(times) == 360
+    assert {int(hour) for hour in times} == set(range(9, 15))
+
+
+@pytest.mark.parametrize(("extra", "count"), [("", 24), (", within_hours = true", 6)])
+def test_a_load_with_stated_times_pauses_only_if_it_says_so(extra, count):
+    assert len(planned(transfers("26T12:00", "30T12:00", extra=extra))["TRANSFER"]) == count
+
+
+@pytest.mark.parametrize("day", ["20s", "240s", "24h"])
+def test_coupons_are_paid_after_the_opening_by_default(day):
+    found = planned(DAYS, '{ kind = "coupons", start = "0s" }', settings=[f'calendar.day="{day}"'])
+    assert 9 < found["COUPON_DECLARE"][0] < found["COUPON_PAY"][0] < 11
+
+
+def test_trades_without_times_settle_before_the_close():
+    trades = 'kind = "dvp", rate = "30/m", series = "B31", between = ["east", "west"], units = 1'
+    summary = run(DAYS, f"{{ {trades} }}", settings=['duration="200s"'])
+    assert summary.obligations.counts == {"on-time": 27}
+    with pytest.raises(ScenarioErrors, match="no time from start to stop for all steps of a trade"):
+        market(f'{{ {trades}, step = "20s" }}')
+
+
+def test_a_search_for_the_limit_lengthens_the_load_of_one_day_without_a_pause():
+    load = steady_load(market('{ kind = "transfers", rate = "1/s" }'))
+    assert (load.start_us, load.stop_us) == (90 * SECOND, 150 * SECOND)
+    [longer] = load.lasting(600 * SECOND).scenario.workload
+    assert longer.steady_count(hours_of(load.scenario)) == 600

@@ -1,0 +1,55 @@
+"""Moves the times that a document's workloads leave out into the market's opening hours.
+
+The loaded scenario states them like any other time, so a stored copy of it plans the same.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+
+from scenarios.business_days import DayGrid
+from scenarios.opening_hours import OpeningHours
+from scenarios.schema import Calendar
+from scenarios.workload import WORKLOADS
+from scenarios.workload.steady import Steady
+
+FROM_MIDNIGHT: Final = {
+    "coupons": ("declare_after", "pay_after", "redeem_after"),
+    "offer": ("settle_after",),
+}
+"""By kind of workload, the durations from the beginning of a day. They move together or not at all,
+which keeps their order."""
+STARTS_LATER: Final = ("offer", "onboarding")
+"""The kinds of workload without a rate whose ``start`` is business, and not that of a day."""
+
+
+def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
+    """Add the default times under the opening hours ``text`` to the workloads, in place.
+
+    A default time counts from the opening. Hours that are shorter than the default day shrink it.
+    """
+    hours = OpeningHours(text, days.day_us, days.openings_us)
+    opens_us, closes_us = hours.of_day(0)
+    usual_us, offset_us = Calendar().day, OpeningHours(text, days.day_us).of_day(0)[0]
+
+    def after(since_us: int, kind: str, name: str) -> str:
+        [default_us] = (
+            it.default for it in msgspec.structs.fields(WORKLOADS[kind]) if it.name == name
+        )
+        return f"{since_us + default_us * min(usual_us, closes_us - opens_us) // usual_us}us"
+
+    tables = document.get("workload")
+    for table in tables if isinstance(tables, list) else ():
+        kind = str(table.get("kind")) if isinstance(table, dict) else ""
+        if kind in WORKLOADS and issubclass(WORKLOADS[kind], Steady):
+            if not {"start", "stop"} <= table.keys():
+                table.setdefault("within_hours", True)
+            if table.get("within_hours"):
+                table.setdefault("start", f"{opens_us}us")
+            table.setdefault("stop", document.get("duration"))
+        if kind in STARTS_LATER:
+            table.setdefault("start", after(opens_us, kind, "start"))
+        if kind in FROM_MIDNIGHT and table.keys().isdisjoint(FROM_MIDNIGHT[kind]):
+            table |= {name: after(offset_us, kind, name) for name in FROM_MIDNIGHT[kind]}
