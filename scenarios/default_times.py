@@ -12,9 +12,11 @@ import msgspec
 from scenarios.business_days import DayGrid
 from scenarios.opening_hours import OpeningHours
 from scenarios.schema import Calendar
+from scenarios.units import UnitError, parse_hours
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
 
+ALL_DAY: Final = "00:00-24:00"
 FROM_MIDNIGHT: Final = {
     "coupons": ("declare_after", "pay_after", "redeem_after"),
     "offer": ("settle_after",),
@@ -30,8 +32,11 @@ def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
 
     A default time counts from the opening. Hours that are shorter than the default day shrink it.
     """
-    hours = OpeningHours(text, days.day_us, days.openings_us)
-    opens_us, closes_us = hours.of_day(0)
+    try:
+        parse_hours(text)
+    except UnitError:  # the conversion reports it
+        text = ALL_DAY
+    opens_us, closes_us = OpeningHours(text, days.day_us, days.openings_us).of_day(0)
     usual_us, offset_us = Calendar().day, OpeningHours(text, days.day_us).of_day(0)[0]
 
     def after(since_us: int, kind: str, name: str) -> str:

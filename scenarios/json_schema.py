@@ -17,6 +17,7 @@ from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.syntax.settings import with_settings
 from scenarios.table import Table
 from scenarios.units import UNITS
+from scenarios.workload.steady import Steady
 
 _REF: Final = "#/$defs/{name}"
 
@@ -37,6 +38,8 @@ def json_schema() -> dict[str, Any]:
     for cls in _structs([Scenario, *members]):
         _write_defaults(cls, definitions[cls.__name__])
         _describe(cls, definitions[cls.__name__])
+        if issubclass(cls, Steady):  # opening hours give it a default
+            definitions[cls.__name__]["required"].remove("stop")
     _allow_shorthands(definitions["Scenario"])
     _allow_extension(definitions["Scenario"])
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])

@@ -163,6 +163,8 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
     """A loaded scenario as a document, with the amounts of tokens in major units again."""
     decimals = decimals_of(scenario)
     document: Raw = to_document(scenario, brief=brief, decimals=decimals)
+    if brief and scenario.calendar.hours and scenario.workload:  # they have other default times
+        document["workload"] = [to_document(it, decimals=decimals) for it in scenario.workload]
     for _, step in _steps(document) if decimals else ():
         if "body" in step:
             step["body"] = convert_amounts(step["tx"], step["body"], as_written, decimals)
@@ -187,7 +189,10 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
     steps = [it for _, it in _steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
     tables = (it for _, it in _tables(document, "workload") if it.get("kind") in ("days", "market"))
     part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
-    part["calendar"] = document.get("calendar", {})
+    given = document.get("calendar", {})  # wrong opening hours don't keep dates from being placed
+    part["calendar"] = (
+        given | {"hours": default_times.ALL_DAY} if isinstance(given, dict) else given
+    )
     part["workload"] = [*tables, {"kind": "script", "steps": steps}]
     converter = Converter({Workload: WORKLOADS}, plain)
     scenario = converter.struct(Scenario, part)

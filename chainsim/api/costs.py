@@ -108,10 +108,11 @@ class Costs(Outcome):
 
     @cached_property
     def work(self) -> Table:
-        """The signatures, verifications and CPU time of each node in a business day."""
+        """The signatures, verifications, CPU time and traffic of each node in a business day."""
         done = self.report.work_in(self.report.horizon.business_day)
         columns = ("node", "signatures_per_day", "verifications_per_day", "busy_per_day_us")
-        return Table.of(columns, ((id_, *astuple(it)) for id_, it in done.items()))
+        traffic = ("sent_bytes_per_day", "received_bytes_per_day")
+        return Table.of((*columns, *traffic), ((id_, *astuple(it)) for id_, it in done.items()))
 
     def _details(self) -> Table:
         return self.table
@@ -138,7 +139,10 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
     else:
         faults = f" and {plural(len(scenario.faults), 'fault')}" if scenario.faults else ""
         yield "load", f"the scenario's workload{faults}; --trades sets a daily volume"
-        yield "time", f"this run repeated for {hours}"
+        part = (
+            f"the part of this run within {it}" if (it := scenario.calendar.hours) else "this run"
+        )
+        yield "time", f"{part} repeated for {hours}"
         if scenario.calendar.day < DAY_US and any(isinstance(w, Days) for w in scenario.workload):
             day = long_duration(scenario.calendar.day)
             yield "calendar", f"a business day lasts {day} here, so these hours hold many of them"

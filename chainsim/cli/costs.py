@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     "--market-hours",
     type=float,
     metavar="H",
-    help="Hours of load in a business day.  [default: 24]",
+    help="Hours of load in a business day.  [default: calendar.hours, or 24]",
 )
 @click.option(
     "--business-days",
@@ -53,8 +53,9 @@ def command(
     """Show a network's operating costs: traffic between cities, disk, signatures and CPU.
 
     Costs are measured in one run with Ed25519 signatures and scaled to 365 days of 24 hours. With
-    --years, --market-hours or --business-days, the load runs only in the market hours of business
-    days, and the network is idle otherwise. Exits with 1 if the network can't carry --trades.
+    calendar.hours, --years, --market-hours or --business-days, the load runs only in the market
+    hours of business days, and the network is idle otherwise. Exits with 1 if the network can't
+    carry --trades.
     """
     argument, source = _resolve(scenario, has_trades=trades is not None)
     loaded = load(argument, overrides, to_run=True)

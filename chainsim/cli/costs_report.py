@@ -36,7 +36,7 @@ def show(result: Priced, overrides: Sequence[str]) -> None:
     if result.overload:
         console.print(f"\n{result.overload}", style="bold yellow")
     years = [] if costs.horizon == ALWAYS_OPEN else [_years(result)]
-    for table in (_traffic(costs), _work(costs), _disk(costs), *years):
+    for table in (_traffic(costs), _own_traffic(costs), _work(costs), _disk(costs), *years):
         console.print()
         console.print(table)
     assumptions = grid("", "", header=False)
@@ -63,6 +63,17 @@ def _traffic(costs: Costs) -> Table:
         each = byte_count(round(measured / costs.final)) if costs.final else "-"
         daily, in_all = (byte_count(sum(it[link] for link in links)) for it in (day, whole))
         table.add_row(label, daily, each, *[in_all] * len(total))
+    return table
+
+
+def _own_traffic(costs: Costs) -> Table:
+    """Each validator's traffic in a business day, and its mean while the market is open."""
+    table = grid("validator", ">sent/day", ">received/day", ">mean sent", ">mean received")
+    for id_, day in costs.work_in(costs.horizon.business_day).items():
+        busy = costs.work[id_].sent_bytes, costs.work[id_].received_bytes
+        means = (byte_count(size * 1_000_000 // max(1, costs.virtual_time_us)) for size in busy)
+        daily = map(byte_count, (day.sent_bytes, day.received_bytes))
+        table.add_row(id_, *daily, *(f"{mean}/s" for mean in means))
     return table
 
 

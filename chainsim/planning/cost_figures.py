@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from fractions import Fraction
+from functools import partial
 
 import msgspec
-from msgspec.structs import astuple, replace
+from msgspec.structs import replace
 
 from chainsim.planning.bottleneck import Bottleneck
 from chainsim.planning.disk_use import DiskUse, State
 from chainsim.planning.horizon import ALWAYS_OPEN, Horizon, Period
 from chainsim.planning.trades import Kind
-from chainsim.planning.usage import Work
+from chainsim.planning.usage import Work, combined
 from consensus.types import NodeId
 
 
@@ -24,6 +25,10 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     lines: dict[str, int] = {}
     work: dict[NodeId, Work] = {}
     archive_bytes: int = 0
+
+    def deduct(self, length_us: int, amount: int, idle: int) -> int:
+        """``amount`` less what an idle network uses in ``length_us``, if it used ``idle`` here."""
+        return max(0, amount - idle * length_us // max(1, self.virtual_time_us))
 
 
 class YearCosts(msgspec.Struct, frozen=True, kw_only=True):
@@ -43,7 +48,8 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     """Resource use in the measured period. Traffic excludes TLS and TCP overhead."""
 
     virtual_time_us: int
-    """The length of the period: the whole run, or a sample of trades after its warm-up."""
+    """The length of the period: the run or its opening hours, or a sample of trades after its
+    warm-up."""
     final: int
     """Transactions that became final."""
     blocks: int
@@ -105,12 +111,21 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
 
     def work_in(self, period: Period) -> dict[NodeId, Work]:
         """The work of each node in ``period``."""
-        found = {}
-        for id_, busy in self.work.items():
-            pairs = zip(astuple(busy), astuple(self.idle.work.get(id_, Work())), strict=True)
-            signed, verified, busy_us = (self.scaled(period, *pair) for pair in pairs)
-            found[id_] = Work(signatures=signed, verifications=verified, busy_us=busy_us)
-        return found
+        return self._with_idle_work(partial(self.scaled, period))
+
+    def without_idle(self, closed_us: int) -> Costs:
+        """The costs of the measured time less ``closed_us``, in which the network was idle."""
+        less = partial(self.idle.deduct, closed_us)
+        return replace(
+            self,
+            virtual_time_us=self.virtual_time_us - closed_us,
+            lines={it: less(size, self.idle.lines.get(it, 0)) for it, size in self.lines.items()},
+            work=self._with_idle_work(less),
+        )
+
+    def _with_idle_work(self, formula: Callable[[int, int], int]) -> dict[NodeId, Work]:
+        idle = self.idle.work
+        return {id_: combined(formula, it, idle.get(id_, Work())) for id_, it in self.work.items()}
 
 
 def is_between_cities(link: str) -> bool:

@@ -2,7 +2,7 @@
 
 Costs are measured in a run and scaled from its duration to the market hours of a horizon. A second
 run, without load, stands for all other hours. Both use Ed25519, because fast signatures are
-shorter.
+shorter. With opening hours, the idle cost of the first run's other hours is deducted from it.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from nodes.block import Block
 from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
+from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario, conduct
 from scenarios.workload.base import HOUR_US
 
@@ -73,7 +74,7 @@ def _until_stop(load: SteadyLoad, since_us: int, horizon: Horizon, idle: Idle) -
 
 def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
     """Measures the network without workload and faults, after its start."""
-    if not horizon.whole.idle_us:
+    if not (horizon.whole.idle_us or scenario.calendar.hours):
         return Idle()
     settings = scenario.consensus
     empty_us = conduct(scenario).empty_block_us or 0
@@ -158,7 +159,12 @@ class _Sample:
         growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
         files = (self._scenario, self._block_file(), self._log_bytes)
         self.simulation.discard()
-        return projected(costs, now, growth, sum(map(stored_size, blocks)), partial(peak, *files))
+        stored, hours = sum(map(stored_size, blocks)), hours_of(self._scenario)
+        if hours and (open_us := hours.within(since_us, requests.end_us)):
+            closed_us = costs.virtual_time_us - open_us
+            stored = idle.deduct(closed_us, stored, idle.archive_bytes)
+            costs = costs.without_idle(closed_us)
+        return projected(costs, now, growth, stored, partial(peak, *files))
 
     def _is_sustained(self, requests: Requests) -> bool:
         if self._load is not None and self._load.backlog(requests).growing:

@@ -13,6 +13,7 @@ import msgspec
 from chainsim.exit_codes import Refused
 from nodes.ledger.calendar import add_months, is_business_day
 from scenarios.genesis import first_business_day, holidays, merged
+from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
 
@@ -63,13 +64,17 @@ ALWAYS_OPEN: Final = Horizon()
 def horizon_of(
     scenario: Scenario, years: int | None, market_hours: object, business_days: int | None
 ) -> Horizon:
-    """The horizon from the scenario's first business day on; without any of the three options, 365
-    days of constant load. Raises ``Refused``."""
-    if years is None and market_hours is None and business_days is None:
+    """The horizon from the scenario's first business day on; without any of the three options and
+    without opening hours, 365 days of constant load. Raises ``Refused``."""
+    hours = hours_of(scenario)
+    if years is None and market_hours is None and business_days is None and hours is None:
         return ALWAYS_OPEN
-    hours = 24 if market_hours is None else market_hours
-    if not isinstance(hours, Real) or not 0.25 <= float(hours) <= 24:
-        raise Refused(f"market hours: wanted a number from 0.25 to 24, got {hours!r}")
+    if market_hours is None:
+        market_us = hours.clock_us if hours else DAY_US
+    elif isinstance(market_hours, Real) and 0.25 <= float(market_hours) <= 24:
+        market_us = round(float(market_hours) * HOUR_US)
+    else:
+        raise Refused(f"market hours: wanted a number from 0.25 to 24, got {market_hours!r}")
     spec = merged(scenario)
     first, closed = first_business_day(scenario, spec), frozenset(holidays(spec.calendar))
     if first.year + (years or 1) > date.max.year:
@@ -84,7 +89,6 @@ def horizon_of(
         "as given" if business_days else _basis(closed, range(first.year, spans[-1][-1].year + 1))
     )
     total = sum(year.business_days for year in counted)
-    market_us = round(float(hours) * HOUR_US)
     return Horizon(market_us, counted, f"{total:,} from {first} to {spans[-1][-1]}: {basis}")
 
 

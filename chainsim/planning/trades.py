@@ -45,9 +45,16 @@ class Trades:
         shortest_us = max(MIN_SAMPLE_US, MIN_BLOCKS * interval_us, 4 * steps_us)
         count = max(MIN_SAMPLE, min(SAMPLE, per_hour), -(-shortest_us * per_hour // HOUR_US))
         stop_us = self.since_us + count * HOUR_US // per_hour
-        workload = replace(model, rate=per_hour, start=start_us, stop=stop_us, arrivals="even")
+        workload = replace(
+            model, rate=per_hour, start=start_us, stop=stop_us, arrivals="even", within_hours=None
+        )
         self.scenario: Final = replace(
-            scenario, workload=(workload,), faults=(), expect=Expect(), duration=stop_us + 1
+            scenario,
+            calendar=replace(scenario.calendar, hours=None),
+            workload=(workload,),
+            faults=(),
+            expect=Expect(),
+            duration=stop_us + 1,
         )
         context = Context(genesis, keys, scenario.seed, stop_us, scenario.calendar.day)
         for problem in workload.problems(context):

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from typing import Final
 
 import msgspec
+from msgspec.structs import asdict
 
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated, Worked
@@ -14,11 +16,19 @@ from scenarios.schema import Scenario, ledger_nodes
 
 
 class Work(msgspec.Struct, kw_only=True):
-    """A node's signature counts and CPU time."""
+    """A node's signature counts, CPU time and traffic."""
 
     signatures: int = 0
     verifications: int = 0
     busy_us: int = 0
+    sent_bytes: int = 0
+    received_bytes: int = 0
+    """What other nodes and clients sent to it, including the messages that were lost."""
+
+
+def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work:
+    """Applies a formula to each pair of equally named counts."""
+    return Work(**{it: formula(n, getattr(other, it)) for it, n in asdict(one).items()})
 
 
 def is_withdrawn(record: MessageMoved) -> bool:
@@ -62,6 +72,10 @@ class Meter:
             count = times if record.what == "sent" else -times
             self.messages[record.node, record.peer] += count
             self.bytes[record.node, record.peer] += count * record.size
+            if sender := self.work.get(record.node):
+                sender.sent_bytes += count * record.size
+            if receiver := self.work.get(record.peer):
+                receiver.received_bytes += count * record.size
 
     def _add_work(self, record: Worked, times: int) -> None:
         work = self.work.get(record.node)

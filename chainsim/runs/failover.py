@@ -7,6 +7,7 @@ workload and faults.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -14,18 +15,20 @@ from msgspec.structs import replace
 
 from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime.leaders import LeaderFailure, leader_failures
-from chainsim.results.downtime.model import units_of
-from chainsim.results.downtime.yearly import Downtime, Failover, downtime, no_quorum
+from chainsim.results.downtime.model import YEAR_HOURS, units_of
+from chainsim.results.downtime.yearly import Downtime, Failover, downtime, no_quorum, within_hours
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.protocol import declaration_of
+from nodes.ledger.calendar import is_business_day
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
 from scenarios.faults.process import Crash
 from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
+from scenarios.plan.openings import hours_of, planned_days
 from scenarios.reliability_spec import Reliability
 from scenarios.schema import Scenario, Validator, conduct
 from scenarios.workload.base import HOUR_US
@@ -80,7 +83,12 @@ def yearly_downtime(
         problem = problem or "with max_round_timeout, rounds may never meet after a quorum loss"
     if not climbs and not rules.resends:
         problem = problem or "without resend, the wait for a round after a quorum loss is left out"
-    return downtime(units, quorum, failovers, problem, rotating=rotating, climbs=climbs)
+    whole = downtime(units, quorum, failovers, problem, rotating=rotating, climbs=climbs)
+    if (hours := hours_of(scenario)) is None:
+        return whole
+    first, closed, _ = planned_days(scenario)
+    days = sum(is_business_day(first + timedelta(n), closed) for n in range(YEAR_HOURS // 24))
+    return within_hours(whole, hours.text, hours.clock_us / HOUR_US, days)
 
 
 def _is_elected(scenario: Scenario) -> bool:

@@ -28,7 +28,9 @@ def downtime_view(downtime: Downtime) -> RenderableType:
     table = grid("what", ">time", "detail", header=False)
     table.columns[0].no_wrap = table.columns[1].no_wrap = True
     total = length(downtime.hours_per_year)
-    available = f"{_availability(downtime.hours_per_year / YEAR_HOURS)} available"
+    counted = downtime.counted_hours_per_year
+    available = f"{_availability(downtime.hours_per_year / (counted or 1))} available"
+    available += " in opening hours" if counted < YEAR_HOURS else ""
     if downtime.failover_problem:
         total, available = f"over {total}", f"at most {available}"
     table.add_row("downtime per year", total, available)

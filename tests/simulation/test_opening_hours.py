@@ -6,16 +6,21 @@ from collections import defaultdict
 
 import msgspec
 import pytest
+from msgspec.structs import replace
 
+from chainsim.planning.cost_figures import Idle
+from chainsim.planning.costs import Costs, Work, measure
+from chainsim.planning.horizon import horizon_of
 from chainsim.planning.steady_load import steady_load
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
+from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.recorded import summarise
 from chainsim.terminal.layout import figure_rows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
-from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.plan.openings import hours_of
 from scenarios.plan.submissions import submissions
 
@@ -139,10 +144,9 @@ def test_the_close_is_the_cut_off_for_coupons_and_queued_payments(hours, late):
 
 def test_opening_hours_change_no_digest_and_a_stored_summary_keeps_them():
     scenario = market(transfers("26T09:00", "26T11:00"))
-    always = msgspec.structs.replace(scenario.calendar, hours=None)
+    always = replace(scenario.calendar, hours=None)
     with_hours, without = (
-        summarise(it, build(it).run(), 0)
-        for it in (scenario, msgspec.structs.replace(scenario, calendar=always))
+        summarise(it, build(it).run(), 0) for it in (scenario, replace(scenario, calendar=always))
     )
     assert with_hours.digest == without.digest
     assert "payments_missed_close" not in without.figures
@@ -185,6 +189,17 @@ def test_coupons_are_paid_after_the_opening_by_default(day):
     assert 9 < found["COUPON_DECLARE"][0] < found["COUPON_PAY"][0] < 11
 
 
+def test_wrong_hours_are_the_only_error():
+    with pytest.raises(ScenarioErrors) as caught:
+        market('{ kind = "transfers", rate = "1/s" }', settings=['calendar.hours="15:00-09:00"'])
+    assert [error.path for error in caught.value.errors] == ["calendar.hours"]
+
+
+def test_a_brief_copy_keeps_a_stated_time_that_equals_the_usual_default():
+    scenario = market('{ kind = "transfers", rate = "1/s", start = "1s", stop = "9s" }')
+    assert load_text(brief_toml(scenario)).workload == scenario.workload
+
+
 def test_trades_without_times_settle_before_the_close():
     trades = 'kind = "dvp", rate = "30/m", series = "B31", between = ["east", "west"], units = 1'
     summary = run(DAYS, f"{{ {trades} }}", settings=['duration="200s"'])
@@ -198,3 +213,32 @@ def test_a_search_for_the_limit_lengthens_the_load_of_one_day_without_a_pause():
     assert (load.start_us, load.stop_us) == (90 * SECOND, 150 * SECOND)
     [longer] = load.lasting(600 * SECOND).scenario.workload
     assert longer.steady_count(hours_of(load.scenario)) == 600
+
+
+def test_yearly_downtime_counts_the_opening_hours_of_business_days():
+    scenario = market(settings=['reliability.validator = { mtbf = "90d", mttr = "4h" }'])
+    always = replace(scenario, calendar=replace(scenario.calendar, hours=None))
+    part, whole = (yearly_downtime(it, it.validators, it.reliability) for it in (scenario, always))
+    share = 260 * 6 / 8760  # 52 weeks and a Friday, less one holiday
+    assert part.hours_per_year == pytest.approx(share * whole.hours_per_year)
+    assert part.hours_per_year == pytest.approx(
+        part.no_quorum.contributors[0].hours_per_year
+        + sum(it.per_year * it.gap_us for it in part.failovers) / 3.6e9
+    )
+    assert part.availability == pytest.approx(1 - part.hours_per_year / (260 * 6))
+
+
+def test_costs_scale_the_open_part_of_a_run_to_the_opening_hours():
+    scenario = market('{ kind = "transfers", rate = "20/m" }', settings=['duration="400s"'])
+    costs = measure(scenario, horizon_of(scenario, None, None, None))
+    assert costs.per_day(costs.final) == pytest.approx(6 * 60 * 20, rel=0.03)
+
+
+def test_the_idle_cost_of_closed_hours_is_deducted_from_a_run():
+    idle = Idle(virtual_time_us=10, lines={"a > b": 20}, work={"v0": Work(sent_bytes=5)})
+    sizes = dict.fromkeys(("final", "blocks", "chain_bytes", "state_bytes", "grown_bytes"), 0)
+    work = {"v0": Work(signatures=7, sent_bytes=100)}
+    whole = Costs(virtual_time_us=80, lines={"a > b": 500}, work=work, idle=idle, **sizes)
+    part = whole.without_idle(60)
+    assert (part.virtual_time_us, part.lines) == (20, {"a > b": 380})
+    assert part.work == {"v0": Work(signatures=7, sent_bytes=70)}

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from math import log, prod
-from typing import Final, Literal
+from typing import Final, Literal, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime import exact, sampling
@@ -18,6 +19,8 @@ MAX_CONTRIBUTORS: Final = 10
 RECOVERY_PER_OUTAGE: Final = 1 / log(2)
 """A validator that climbs through all rounds meets the others in the first round that is longer
 than the outage. That takes one to two times the outage; this is the mean over spread lengths."""
+
+_Scalable = TypeVar("_Scalable", bound=msgspec.Struct)
 
 
 class Contributor(msgspec.Struct, frozen=True, kw_only=True):
@@ -77,6 +80,8 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     assumptions: tuple[str, ...]
     recovery_hours_per_year: float = 0.0
     """The time after a quorum returns in which validators climb to a common round."""
+    counted_hours_per_year: float = YEAR_HOURS
+    """The hours of a year that the other figures count: all, or the market's opening hours."""
 
 
 def no_quorum(
@@ -143,6 +148,31 @@ def downtime(
         units=tuple(units),
         assumptions=_assumptions(units, rotating=rotating, climbs=climbs),
         recovery_hours_per_year=recovery,
+    )
+
+
+def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) -> Downtime:
+    """The part of a year's downtime that falls into the opening hours ``text`` of its business
+    ``days``. Failures are equally likely at all times, so that part is their share of the year."""
+    counted, quorum = hours_per_day * days, whole.no_quorum
+
+    def scaled(item: _Scalable, *names: str) -> _Scalable:
+        values = {name: getattr(item, name) for name in names}
+        return replace(item, **{k: v and v * counted / YEAR_HOURS for k, v in values.items()})
+
+    parts = ("", "failover_", "degraded_", "recovery_", "counted_")
+    note = (
+        f"Only opening hours count: {text} on {days} business days, {counted:,.0f} h a year. "
+        "Failures and repairs are equally likely at all times."
+    )
+    return replace(
+        scaled(whole, *(f"{part}hours_per_year" for part in parts)),
+        no_quorum=replace(
+            scaled(quorum, "hours_per_year", "error_hours", "outages_per_year"),
+            contributors=tuple(scaled(it, "hours_per_year") for it in quorum.contributors),
+        ),
+        failovers=tuple(scaled(it, "per_year") for it in whole.failovers),
+        assumptions=(note, *whole.assumptions),
     )
 
 

@@ -159,3 +159,14 @@ def test_costs_rejects_an_invalid_trade_rate(chainsim: Chainsim, trades: str) ->
     done = chainsim("costs", "quick", "--trades", trades)
     assert done.returncode == 2
     assert "--trades requires" in done.stderr
+
+
+def test_each_validator_has_its_own_traffic_and_the_primary_sends_the_most() -> None:
+    settings = ['workload=[{kind="transfers", rate="20/s", stop="2s"}]', "validators=4"]
+    costs = measure(load("quick", [*settings, 'cities=["karachi"]', "expect={}"]))
+    primary, *backups = costs.work.values()
+    assert all(primary.sent_bytes > backup.sent_bytes for backup in backups)
+    arriving = sum(size for link, size in costs.lines.items() if link.endswith("> karachi"))
+    leaving = sum(size for link, size in costs.lines.items() if link.startswith("karachi >"))
+    assert 0.8 * arriving < sum(it.received_bytes for it in costs.work.values()) <= arriving
+    assert 0.8 * leaving < sum(it.sent_bytes for it in costs.work.values()) <= leaving
