@@ -108,9 +108,10 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "transactions_held": Metric(
         "count",
-        "planned transactions that are not due at the end, because they still wait for the result "
-        "of an earlier step",
+        "open transactions that their clients haven't got yet, because they wait for the result of "
+        "an earlier step",
         label="transactions held",
+        field="transactions.held",
         row="users",
         short="held behind an earlier step",
         plain="planned transactions were held up by an earlier step",

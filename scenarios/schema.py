@@ -277,6 +277,16 @@ class Observer(Validator, frozen=True, kw_only=True):
     """The maximum age of a checkpoint from which a light observer continues."""
 
 
+class ClientSettings(Clients, frozen=True, kw_only=True):
+    """The size of requests and replies, the replies that make a result final, and the patience of
+    the participants."""
+
+    patience: Duration | None = None
+    """The time for which the network has to serve without giving a waiting client a result, before
+    the other participants go on without that client. Left out: the longest interval between
+    retransmissions, a block interval and a request time-out, which is 6.1 s by default."""
+
+
 class Scenario(Table, frozen=True, kw_only=True):
     """A complete scenario file."""
 
@@ -308,8 +318,8 @@ class Scenario(Table, frozen=True, kw_only=True):
     """Modelled costs of CPU work."""
     disk: Disk = Disk()
     """The modelled disk."""
-    clients: Clients | None = None
-    """Payload sizes, and the replies that clients wait for."""
+    clients: ClientSettings | None = None
+    """Payload sizes, the replies that clients wait for, and how long others wait for a client."""
     validators: tuple[Validator, ...]
     """The validators in proposer order, or their number."""
     cities: tuple[str, ...] = ()

@@ -40,6 +40,7 @@ from chainsim.checks.money.registers import Registers
 from chainsim.checks.money.restraints import Restraints
 from chainsim.checks.money.securities import Securities
 from chainsim.checks.money.step import MoneyProperty
+from chainsim.checks.money.step_order import StepOrder
 from chainsim.checks.pruning import LeftBehind
 from chainsim.checks.results import Chain, ChainProperty
 from chainsim.checks.safety.accused import Accusations
@@ -114,6 +115,7 @@ RANKS: Final[dict[type[Check], int]] = {
     Registers: 5,
     WrongfulRefusals: 5,
     SettledObligations: 5,
+    StepOrder: 5,
     Replayed: 5,
     LightObservers: 6,
     BoundedMemory: 8,

@@ -19,6 +19,8 @@ from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
 from nodes.mempool import limit_reached
 from scenarios.faults import Fault
+from scenarios.plan.order import Place
+from scenarios.workload.base import Submission
 
 BalanceKey = tuple[str, str, str]
 """(account, asset, partition), as in ``nodes.ledger.receipts.Posting``."""
@@ -86,6 +88,10 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The number of planned requests that are sure to fit a block's bytes; None if unknown."""
     clock: Clock = Clock()
     """Formats the points in time that messages name."""
+    plan: tuple[Submission, ...] = ()
+    """The steps that the scenario plans; empty if the run follows no plan."""
+    places: tuple[Place | None, ...] = ()
+    """The place of each step in the order of the plan; None if it is unordered."""
     node_of: Callable[[NodeId], object] = lambda _id: None
     """Returns a running node, to be read only; None if it is down or in another process."""
     statuses: Callable[[], Mapping[NodeId, NodeStatus]] = dict

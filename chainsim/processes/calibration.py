@@ -132,7 +132,8 @@ class _Bench:
         )
 
     async def _sign(self, index: int) -> None:
-        wanted, number = self._setup.plan[index]
+        wanted = self._setup.plan[index]
+        number = 1 + sum(it.party == wanted.party for it in self._setup.plan[:index])
         signer, chain = self._setup.keys.party(wanted.party), self._setup.genesis.hash
         request = Request(chain, 0, wanted.party, number, wanted.operation, signer.public_key)
         self._requests.append(signed(request, signer))

@@ -18,6 +18,7 @@ from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES
 from chainsim.results.outcome import Outcome, idle_faults, outcome_of
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
+from chainsim.results.verdict import dropped, held
 from chainsim.text.quantities import plural, seconds
 
 SOUND: Final = "no money was misplaced"
@@ -117,6 +118,10 @@ def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     counts = ((summary.obligations.count(it), wording.LABELS[it]) for it in BREACHES)
     yield listed([f"{plural(count, 'obligation')} {label}" for count, label in counts if count])
     yield from wording.missed_days(summary.settlement.value_date, summary.clock)
+    if "dropped" in outcome.concerns:
+        yield dropped(summary.transactions)
+    if "held" in outcome.concerns:
+        yield held(summary.transactions)
     if "liveness-not-judged" in outcome.concerns:
         yield "whether the network serves its users in time could not be judged"
     if "idle-faults" in outcome.concerns:

@@ -199,9 +199,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "transactions_never_sent": lambda t: sum(
         t.requests.outcome(it) == "never-sent" for it in t.requests.open
     ),
-    "transactions_held": lambda t: sum(
-        t.requests.outcome(it) == "held" for it in t.requests.planned if it.open
-    ),
+    "transactions_held": lambda t: sum(t.requests.outcome(it) == "held" for it in t.requests.open),
     "transactions_in_outages": lambda t: t.requests.in_outages(),
     "offered_rate": partial(_rate, attrgetter("due_us")),
     "sent_rate": partial(_rate, attrgetter("sent_us")),

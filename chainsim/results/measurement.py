@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -11,6 +11,8 @@ from chainsim.checks import CheckContext, CheckResult, CheckSuite
 from chainsim.checks.context import RunEnd
 from chainsim.results import final_state
 from chainsim.results.agreed_chain import AgreedChain
+from chainsim.results.changes.outcomes import Outcomes
+from chainsim.results.changes.totals import compare
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.equivocation import Equivocations
 from chainsim.results.expectations import Facts, evaluate, exit_code
@@ -30,14 +32,13 @@ from chainsim.results.service.periods import Service
 from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
-from chainsim.simulation.followers import Ticket
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
 from chainsim.text.amounts import tokens_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
-from scenarios.genesis import decimals_of
+from scenarios.genesis import decimals_of, has_assets
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
@@ -59,11 +60,11 @@ class Measurement:
         scenario: Scenario,
         world: World,
         suite: CheckSuite,
-        plan: Sequence[tuple[Submission, int]] | None,
+        plan: Sequence[Submission] | None,
         client_of: Callable[[str], NodeId],
         downtime: Callable[[], Downtime | None],
     ) -> None:
-        """``plan`` has each submission with its planned ticket; a deployed network has none.
+        """``plan`` has the scenario's submissions; a deployed network has none.
         ``downtime`` computes the expected downtime per year, which takes further simulations."""
         context, audit = suite.cluster.context, suite.audit
         assert audit is not None, "a run has a genesis"
@@ -80,8 +81,10 @@ class Measurement:
         self.log: Final = RequestLog(self.history)
         hours = None if plan is None else hours_of(scenario)
         self.service: Final = ServiceTracker(suite.cluster, self.log, world.faults.fault, hours)
-        days = None if plan is None else planned_openings(item for item, _ in plan)
-        self.obligations: Final = Register(suite, scenario.calendar.day, days, hours)
+        days = None if plan is None else planned_openings(plan)
+        self.obligations: Final = Register(
+            suite, scenario.calendar.day, days, hours, self.log.planned_us
+        )
         self._watchers: Final = Watchers(context.watchers)
         self._chain: Final = AgreedChain()
         self._sealed: Tables | None = None
@@ -110,17 +113,12 @@ class Measurement:
     def requests(self, at_us: int, service: Service | None = None) -> Requests:
         """The table of requests at the present time, ``at_us``."""
         service = service or self.service.read(at_us)
-        return read_requests(self.log, at_us, service, self._issued(), self._window)
+        plan = ((step, self._client_of(step.party)) for step in self._plan or ())
+        return read_requests(self.log, at_us, service, plan, self._window)
 
     def tables(self, at_us: int) -> Tables:
         """The three tables of a run that is still under way, at the present time, ``at_us``."""
         return self._with_value_date(self._tables("interrupted", at_us), "interrupted")
-
-    def _issued(self) -> Iterable[tuple[Submission, Ticket]]:
-        """Each planned submission with its client and the ticket that it got there."""
-        for submission, ticket in self._plan or ():
-            client = self._client_of(submission.party)
-            yield submission, (client, self._world.followers.ticket(client, ticket))
 
     def _tables(self, ended: Ending, at_us: int) -> Tables:
         """A simulation that ends early has no fault left to change it. So its service timeline
@@ -137,7 +135,6 @@ class Measurement:
             service = self.service.read(at_us, scenario.duration, traffic_us)
         requests = self.requests(at_us, service)
         idle_until_us = scenario.duration if self._is_idle(ended) else None
-        self.obligations.requested(requests.planned)
         owed = self.obligations.read(at_us, idle_until_us)
         add_plan(owed, requests.planned, self.obligations.clock(), self.service.late_us)
         return Tables(requests=requests, obligations=owed)
@@ -209,7 +206,7 @@ class Measurement:
             log_lines=lines,
             epochs=self.history.epochs.begun(),
             exit_code=exit_code(scenario, facts, rows, interrupted=ended == "interrupted"),
-            beside=_compared(tables, baseline) if baseline else None,
+            beside=self._compared(tables, baseline) if baseline else None,
             settling_us=last.at_us - at_us,
             world=world.KIND,
             obligations=obligations,
@@ -218,6 +215,16 @@ class Measurement:
             height=len(chain),
             messages=messages,
             checks=checks,
+        )
+
+    def _compared(self, tables: Tables, baseline: RunResult) -> Baseline:
+        other, changes = baseline.measures.tables, None
+        if self._suite.audit is not None and has_assets(self._scenario):
+            runs = Outcomes(other.requests, baseline.chain), Outcomes(tables.requests, self._chain)
+            books, late_us = self._suite.audit.books, self.service.late_us
+            changes = compare(*runs, self._context, books, late_us)
+        return Baseline(
+            disturbed=pace(tables), undisturbed=pace(other), digest=baseline.digest, changes=changes
         )
 
     def _checks(
@@ -237,8 +244,3 @@ def _resumed(requests: Requests) -> Requests:
     results_us = (row.final_us or 0 for row in requests.later.values())
     resumed_us = min((at_us for at_us in results_us if at_us > service.length_us), default=None)
     return replace(requests, service=replace(service, resumed_us=resumed_us))
-
-
-def _compared(tables: Tables, baseline: RunResult) -> Baseline:
-    other = pace(baseline.measures.tables)
-    return Baseline(disturbed=pace(tables), undisturbed=other, digest=baseline.digest)

@@ -24,7 +24,7 @@ from consensus.lazy import lazy
 
 STAGES: Final = ("wait and propose", "prepare", "commit and execute", "reply")
 """The steps of an ordered transaction, from a client's first send to f+1 equal replies."""
-REASONS: Final = ("client-down", "request_window", "client-cpu", "pool")
+REASONS: Final = ("earlier-steps", "client-down", "request_window", "client-cpu", "pool")
 """The names that ``load.waits_us`` gives the first parts of a wait."""
 
 
@@ -90,7 +90,7 @@ class Measures:
             for row, parts in requests.parts(own):
                 if row.sent_us is not None or row.open:
                     for times_us, part_us in zip(
-                        delays, parts[: 3 + bool(row.batch)], strict=False
+                        delays, parts[: 4 + bool(row.batch)], strict=False
                     ):
                         if part_us:
                             times_us.append(part_us)

@@ -41,6 +41,8 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     outage = run.service.longest_outage()
     found = {
         "outage": outage is not None and outage.length_us >= LONG_OUTAGE_US,
+        "dropped": run.transactions.dropped > 0,
+        "held": run.transactions.held > 0,
         "liveness-not-judged": is_unjudged,
         "idle-faults": not violated and bool(idle_faults(run)),
     }

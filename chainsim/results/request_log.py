@@ -10,15 +10,17 @@ import msgspec
 
 from chainsim.checks.results import outcome_of
 from chainsim.results.history import History
-from chainsim.simulation.followers import Ticket
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Offered, Reached, Refused, Signed, Submitted
+from chainsim.trace.records import Deferred, Executed, Offered, Reached, Refused, Signed, Submitted
 from consensus.types import Digest, NodeId
 from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.references import shown_code
 from scenarios.workload import Submission
+
+Ticket = tuple[NodeId, int]
+"""A client and one of its tickets."""
 
 
 class Agreement(msgspec.Struct, gc=False):
@@ -35,6 +37,13 @@ class RequestRow(msgspec.Struct, gc=False):
     client: NodeId
     ticket: int
     due_us: int
+    """Its planned time, from which its wait counts."""
+    offered_us: int | None = None
+    """When its client got it: later than ``due_us`` if it was held for earlier steps."""
+    step: int | None = None
+    """Its position in the plan."""
+    is_superseded: bool = False
+    """Whether it was refused, and the same step was sent again."""
     number: int = 0
     """The request number; 0 until it is sent."""
     digest: Digest = b""
@@ -73,7 +82,11 @@ class RequestLog:
     def __init__(self, history: History) -> None:
         self.history: Final = history
         self.rows: Final[dict[Ticket, RequestRow]] = {}
-        """In order of their due times."""
+        """In the order in which the clients got them."""
+        self.steps: Final[dict[int, Ticket]] = {}
+        """The latest request of each step of the plan, by the step's position."""
+        self.deferred: Final[dict[int, NodeId]] = {}
+        """The steps without which the plan went on, each with the absent client."""
         self.batches: Final[dict[Digest, Agreement]] = {}
         self._heights: Final[set[int]] = set()
         self.tickets: Final[Counter[NodeId]] = Counter()
@@ -88,6 +101,7 @@ class RequestLog:
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Offered, self._on_offered)
+        recorder.subscribe(Deferred, self._on_deferred)
         recorder.subscribe(Submitted, self._on_submitted)
         recorder.subscribe(records.Final, self._on_final)
         recorder.subscribe(Refused, self._on_refused)
@@ -99,14 +113,27 @@ class RequestLog:
         """The request that a client sent under this number."""
         return self._sent.get((client, number))
 
+    def planned_us(self, request: Digest) -> int | None:
+        """The planned time of a step of the plan that is being executed."""
+        row = self._by_digest.get(request)
+        return None if row is None or row.step is None else row.due_us
+
     def _on_offered(self, record: Offered) -> None:
         client, ticket = record.node, record.ticket
-        row = self.rows[client, ticket] = RequestRow(client, ticket, record.at_us)
+        due_us = record.at_us if record.planned_us is msgspec.UNSET else record.planned_us
+        row = self.rows[client, ticket] = RequestRow(client, ticket, due_us, record.at_us)
+        if record.step is not msgspec.UNSET:
+            if earlier := self.steps.get(record.step):
+                self.rows[earlier].is_superseded = True
+            row.step, self.steps[record.step] = record.step, (client, ticket)
         self.tickets[client] = ticket
         self._unsent.setdefault(client, {})[ticket] = row
 
+    def _on_deferred(self, record: Deferred) -> None:
+        self.deferred[record.step] = record.node
+
     def _on_submitted(self, record: Submitted) -> None:
-        """A client sends its requests in the order in which they were due."""
+        """A client sends its requests in the order in which it got them."""
         client = record.node
         self.history.stops.setdefault(client, [])  # it runs, even if no record has said so
         if not self._unsent.get(client):  # a trace without Offered records

@@ -1,7 +1,7 @@
 """The table of requests: a row for each planned transaction, with its waiting time by cause.
 
-A wait runs from the due time, so that a client that sends late can't hide its queue (coordinated
-omission), and to the end of the run if there is no result.
+A wait runs from the planned time, so that a step that is sent late can't hide its delay
+(coordinated omission), and to the end of the run if there is no result.
 """
 
 from __future__ import annotations
@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
+from operator import attrgetter
 from typing import Final, Literal, NamedTuple
 
 import msgspec
 
 from chainsim.results.history import History
-from chainsim.results.request_log import RequestLog, RequestRow
+from chainsim.results.request_log import RequestLog, RequestRow, Ticket
 from chainsim.results.service.periods import OUTAGE_STATES, Service
 from chainsim.results.spans import NEVER_US, Spans
-from chainsim.simulation.followers import Ticket
 from consensus.lazy import lazy
 from consensus.types import NodeId
 from scenarios.workload import Submission
@@ -29,8 +29,10 @@ Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held"
 
 
 class Parts(NamedTuple):
-    """The parts of a request's wait, in their order. The first three precede its sending."""
+    """The parts of a request's wait, in their order. The first four precede its sending."""
 
+    held_us: int
+    """It waited for earlier steps of the plan, or for an absent client."""
     client_down_us: int
     window_us: int
     """The client had as many open requests as ``genesis.policies.request_window`` allows."""
@@ -53,7 +55,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     service: Service = Service()
     planned: Sequence[RequestRow] = ()
     """The planned requests in the order of the plan, including those that were never due."""
-    not_due: frozenset[Ticket] = frozenset()
+    deferred: Mapping[int, NodeId] = {}
+    """The steps without which the plan went on, by position, each with the absent client."""
     later: Mapping[Ticket, RequestRow] = {}
     """The open requests as the log goes on to see them, while the run settles."""
     window: int = 64
@@ -82,7 +85,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def finality_us(self, row: RequestRow) -> int | None:
         """A request's time to finality, so far if it is open; None if it doesn't count."""
-        if row.final_us is None and self.outcome(row) != "open":
+        if row.final_us is None and self.outcome(row) not in ("open", "held"):
             return None
         return self.wait_us(row) - self.uncounted_us(row)
 
@@ -91,14 +94,12 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return "final"
         if not row.open:
             return "executed" if row.code else "no-result"
-        if (row.client, row.ticket) in self.not_due:
-            return "held" if row.due_us < self.end_us else "not-due"
+        if row.offered_us is None and row.due_us >= self.end_us:
+            return "not-due"
         is_unsent = row.sent_us is None and self.client_down_us(row) == self.wait_us(row)
-        return (
-            "never-sent"
-            if is_unsent and row.due_us in self._uncounted.get(row.client, _NONE)
-            else "open"
-        )
+        if is_unsent and row.due_us in self._uncounted.get(row.client, _NONE):
+            return "never-sent"
+        return "open" if row.offered_us is not None else "held"
 
     @lazy
     def open(self) -> list[RequestRow]:
@@ -124,9 +125,12 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return NEVER_US if final_us is None else final_us - self.end_us
 
     def by_client(self) -> dict[NodeId, list[RequestRow]]:
+        """The requests of each client, in the order in which it got them or will get them."""
         found = defaultdict(list)
         for row in self.rows:
             found[row.client].append(row)
+        for own in found.values():
+            own.sort(key=attrgetter("ticket"))
         return found
 
     def parts(self, own: Sequence[RequestRow]) -> Iterator[tuple[RequestRow, Parts]]:
@@ -142,8 +146,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 earlier = queued[first]
                 room_us = max(room_us, earlier.final_us or earlier.refused_us or NEVER_US)
                 first += 1
-            due_us = row.due_us
-            end_us = due_us + self.wait_us(row)
+            end_us = row.due_us + self.wait_us(row)
+            due_us = end_us if row.offered_us is None else row.offered_us
             sent_us = proposed_us = executed_us = end_us
             if row.sent_us is not None:
                 sent_us = row.sent_us
@@ -155,7 +159,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             window_us = full_us - due_us - down.within(due_us, full_us)
             sending = down_us, window_us, sent_us - due_us - down_us - window_us
             ordering = proposed_us - sent_us, executed_us - proposed_us, end_us - executed_us
-            yield row, Parts(*sending, *ordering)
+            yield row, Parts(due_us - row.due_us, *sending, *ordering)
 
     def _during(self, spans: Spans | None, row: RequestRow) -> int:
         return spans.within(row.due_us, row.due_us + self.wait_us(row)) if spans else 0
@@ -171,35 +175,43 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 
 _NONE: Final = Spans()
+_UNISSUED: Final = 1 << 61
+"""Added to the position of a step that has no ticket, to give it a unique one."""
 
 
 def read_requests(
     log: RequestLog,
     end_us: int,
     service: Service,
-    plan: Iterable[tuple[Submission, Ticket]] = (),
+    plan: Iterable[tuple[Submission, NodeId]] = (),
     window: int = 64,
 ) -> Requests:
-    """The table of a log's requests at ``end_us``, joined with the ``plan`` by ticket."""
+    """The table of a log's requests at ``end_us``, joined with the steps of the ``plan``, each of
+    which comes with its client."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
-    planned, not_due = [], set()
-    for submission, ticket in plan:
-        row = rows.get(ticket)
-        if row is None:
-            row = RequestRow(*ticket, submission.at_us)
-            not_due.add(ticket)
+    planned, due = [], list(rows.values())
+    for index, (submission, client) in enumerate(plan):
+        if index in log.steps:
+            row = rows[log.steps[index]]
+        else:
+            row = RequestRow(client, _UNISSUED + index, submission.at_us, step=index)
+            due += [row] * (row.due_us < end_us)
         row.plan, row.type = submission, row.type or submission.type
         planned.append(row)
+    for row in due if planned and log.deferred else ():
+        if row.is_superseded and row.step is not None:
+            row.plan = planned[row.step].plan
+    due.sort(key=attrgetter("due_us"))
     downtime = {client: log.history.downtime(client) for client in log.tickets}
     return Requests(
-        rows=list(rows.values()),
+        rows=due,
         end_us=end_us,
         history=log.history,
         downtime={client: spans for client, spans in downtime.items() if spans},
         service=service,
         planned=planned,
-        not_due=frozenset(not_due),
+        deferred=dict(log.deferred),
         later=later,
         window=window,
     )

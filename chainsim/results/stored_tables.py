@@ -18,11 +18,16 @@ Row = tuple[object, ...]
 
 def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
     """Every request by its due time, then the planned ones that were never due."""
-    parts = {client: requests.parts(own) for client, own in requests.by_client().items()}
+    parts = {
+        (row.client, row.ticket): found
+        for own in requests.by_client().values()
+        for row, found in requests.parts(own)
+    }
     for row in requests.rows:
-        plan = row.plan
+        plan, (held_us, *later_us) = row.plan, parts[row.client, row.ticket]
+        ticket = None if row.offered_us is None else row.ticket
         yield (
-            *(row.client, plan and plan.party, row.ticket, row.number or None, row.type),
+            *(row.client, plan and plan.party, ticket, row.number or None, row.type),
             *(
                 plan and plan.path.rstrip("."),
                 requests.outcome(row),
@@ -30,14 +35,14 @@ def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
                 row.digest.hex(),
             ),
             *(plan and plan.at_us, row.due_us, row.sent_us, row.executed_us, row.final_us),
-            *(requests.wait_us(row), *next(parts[row.client])[1]),
+            *(requests.wait_us(row), *later_us),
             *(requests.outage_us(row), requests.uncounted_us(row), requests.finality_us(row)),
-            *(clock.stamp(row.due_us), clock.stamp(row.final_us)),
+            *(clock.stamp(row.due_us), clock.stamp(row.final_us), held_us),
         )
     for row in requests.planned:
-        if row.plan and (row.client, row.ticket) in requests.not_due:
+        if row.plan and requests.outcome(row) == "not-due":
             head = row.client, row.plan.party, None, None, row.type, row.plan.path.rstrip(".")
-            yield (*head, requests.outcome(row), "", "", row.plan.at_us, *[None] * 16)
+            yield (*head, "not-due", "", "", row.plan.at_us, *[None] * 17)
 
 
 def service_rows(service: Service, clock: Clock) -> Iterator[Row]:

@@ -11,6 +11,7 @@ from typing import Any, Final, Literal, get_args
 import msgspec
 
 from chainsim.checks.base import Stall
+from chainsim.results.changes.values import Changes
 from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.obligations.values import Obligations
 from chainsim.results.outcome_values import Outcome
@@ -80,6 +81,13 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
     """Offered requests that will never get a result, by reason."""
     executed_without_result: int | msgspec.UnsetType = msgspec.UNSET
     """The number of those that are in a block, if any is."""
+    held: int = 0
+    """Open requests that still wait for an earlier step of the plan."""
+
+    @property
+    def dropped(self) -> int:
+        """The requests that their clients gave up, and that are in no block."""
+        return sum(self.without_result.values()) - (self.executed_without_result or 0)
 
     @property
     def repeats(self) -> int:
@@ -337,6 +345,8 @@ class Baseline(msgspec.Struct, frozen=True, kw_only=True):
     undisturbed: Pace
     digest: str
     """The digest of the fault-free run."""
+    changes: Changes | None = None
+    """The balances and receipts that differ; None without assets, and up to release 0.4.0."""
 
 
 class RunSummary(msgspec.Struct, frozen=True, kw_only=True):

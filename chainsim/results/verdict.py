@@ -11,7 +11,7 @@ from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faul
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.saturation import WINDOWS_FULL
-from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary
+from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary, Transactions
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.amounts import amount
 from chainsim.text.quantities import long_duration, plural
@@ -114,11 +114,25 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
             yield from (
                 f"liveness is not judged: {it.detail}" for it in run.checks if it.name == "liveness"
             )
+        elif concern == "dropped":
+            yield dropped(run.transactions)
+        elif concern == "held":
+            yield held(run.transactions)
         elif concern == "idle-faults":
             yield from without_effect(idle_faults(run), MAX_REASONS)
         elif with_obligations:
             count = run.obligations.count(concern)
             yield f"{plural(count, 'obligation')} {MISSED[concern][count != 1]}"
+
+
+def dropped(work: Transactions) -> str:
+    """A phrase for the transactions that their clients gave up."""
+    return f"{plural(work.dropped, 'transaction')} got no result ({', '.join(work.without_result)})"
+
+
+def held(work: Transactions) -> str:
+    """A phrase for the steps that had not been sent by the end of the run."""
+    return f"{plural(work.held, 'later step')} still waited for an earlier one"
 
 
 def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) -> Iterator[str]:
@@ -140,8 +154,6 @@ def losses(summary: RunSummary) -> Iterator[str]:
         yield f"the longest wait was {waited}: finality leaves out users' own downtime"
     if unsent := summary.figures.get("transactions_never_sent"):
         yield f"{plural(unsent, 'transaction')} could never be sent"
-    if held := summary.figures.get("transactions_held"):
-        yield f"{plural(held, 'later step')} still waited for an earlier one"
     if expired := summary.settlement.dvp.get("expired"):
         yield f"{plural(expired, 'trade')} expired"
     for auction in summary.settlement.auctions:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Final
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite, checks_of
@@ -21,12 +22,13 @@ from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.setup import MakeWorld, Setup
-from chainsim.simulation.followers import Ticket
+from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Offered
 from consensus.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
@@ -73,10 +75,6 @@ class Simulation(Setup):
             if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
                 self.session.altering = hostile
         self._schedule_plan()
-        for submission, order in self.plan:
-            if submission.path.startswith("faults["):
-                index = int(submission.path[len("faults[") : -1])
-                self.world.faults.order(index, submission.party, order)
         self.context: Final = check_context(self, hostile, self.honest_clients())
         audited = genesis is not None or has_assets(scenario)  # a deployment may inherit assets
         usual = checks_of(self.context.protocol, has_assets=audited)
@@ -91,6 +89,8 @@ class Simulation(Setup):
             partial(_bounded_downtime, scenario),
         )
         self.measurement.listen(recorder)
+        if self.world.dispatcher.keeps_order:
+            self.measurement.service.on_service = self.world.dispatcher.on_service
         self._progress: Callable[[Progress], None] | None = None
         self._closing: Reading | None = None
         """The snapshot at the end of the measured run; None unless the run continued."""
@@ -100,22 +100,18 @@ class Simulation(Setup):
         """When the count towards that number began; None in overtime."""
 
     def _schedule_plan(self) -> None:
-        """Submit the plan to the world. Real processes send everything at its planned time."""
-        is_simulated = self.world.KIND == "simulated"
-        leaders: dict[str, Ticket] = {}
-        for item, ticket in self.plan:
-            node = self.nodes.client_of(item.party)
-            self.world.submit(
-                item.at_us,
-                node,
-                item.operation,
-                item.cosigners,
-                waits=item.waits and is_simulated,
-                ticket=ticket,
-                leader=leaders.get(item.lane),
-            )
-            if item.lane and is_simulated:
-                leaders[item.lane] = (node, ticket)
+        """Give the plan to the world's dispatcher."""
+        world, client_of = self.world, self.nodes.client_of
+        for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
+            host = world.network.hosts[client_of(item.party)]
+            world.dispatcher.add(Step(host, item, index, place))
+        if any(item.fault is not None for item in self.plan):
+            world.recorder.subscribe(Offered, self._on_offered)
+
+    def _on_offered(self, record: Offered) -> None:
+        """Tell a fault which request carries it out; a ticket normally becomes its number."""
+        if record.step is not UNSET and (item := self.plan[record.step]).fault is not None:
+            self.world.faults.order(item.fault, item.party, record.ticket)
 
     def run(self, progress: Callable[[Progress], None] | None = None) -> RunResult:
         """Runs until no work is left or the duration ends, then settles open requests.

@@ -30,7 +30,7 @@ REAL_FSYNC_US: Final = 100_000
 
 def _largest_request(setup: Setup) -> Request:
     """A request that is at least as large as any of the plan."""
-    planned = [submission for submission, _ in setup.plan]
+    planned = setup.plan
     name = max(setup.clients.values(), key=len, default="")
     key, signature = bytes(32), bytes(64)
     cosigners = max((it.cosigners for it in planned), key=len, default=())
@@ -78,6 +78,8 @@ def check_context(
         client_settings=setup.spec.clients,
         block_room=block_room(setup.parameters, _largest_request(setup)),
         clock_error_us=total_clock_error_us(scenario),
+        plan=setup.plan if setup.FOLLOWS_PLAN else (),
+        places=setup.places if setup.FOLLOWS_PLAN else (),
         sometimes=scenario.expect.sometimes,
         genesis=setup.genesis,
         watchers=frozenset(observer.id for observer in light_observers(scenario)),

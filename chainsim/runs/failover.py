@@ -174,7 +174,7 @@ class _Probe(Setup):
         self._memo: Final = ExecutionMemo()
         super().__init__(scenario, recorder)
         self.world.add_faults(scenario.faults)
-        for submission, _ in self.plan:
+        for submission in self.plan:
             client = self.nodes.client_of(submission.party)
             self.world.submit(submission.at_us, client, submission.operation)
 

@@ -8,6 +8,7 @@ from chainsim.simulation.settings import WorldSettings
 from consensus.crypto import Verifier
 from consensus.protocol import Parameters, declaration_of
 from nodes.chain_spec import ChainSpec, Clients
+from nodes.client import max_retry_us
 from nodes.ledger.genesis import Genesis
 from scenarios import schema
 from scenarios.schema import Scenario
@@ -45,6 +46,8 @@ def own_tuning(scenario: Scenario) -> Any:
 def world_settings(scenario: Scenario) -> WorldSettings:
     """The scenario's settings for the simulated network, CPUs and disks."""
     shared = parameters(scenario)
+    answer_us = shared.block_interval_us + shared.request_timeout_us
+    patience_us = scenario.clients and scenario.clients.patience
     return WorldSettings(
         seed=scenario.seed,
         network=scenario.network,
@@ -55,4 +58,8 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         status_interval_us=shared.status_interval_us,
         empty_blocks=schema.conduct(scenario).empty_block_us is not None,
         skip_idle=scenario.skip_idle is not False,
+        answer_us=answer_us,
+        # After an outage, a client has to retransmit before it can get its result.
+        patience_us=patience_us or max_retry_us(shared) + answer_us,
+        client_queue=shared.limits.client_queue,
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import partial
+from functools import cached_property, partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -32,7 +32,8 @@ from nodes.ledger.memo import Memo
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.attackers import purse_of
-from scenarios.plan.submissions import number, submissions
+from scenarios.plan.order import Place, places
+from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 
 MakeWorld = Callable[[WorldSettings, Recorder, Declaration], World]
@@ -71,18 +72,23 @@ class Setup:
         self.spec: Final = spec
         self.parameters: Final = self.spec.parameters
         require_memory(scenario)
-        self.plan: Final = tuple(number(submissions(scenario, self.genesis, self.keys)))
-        """Every submission with its ticket, which normally becomes its request number."""
+        self.plan: Final = tuple(submissions(scenario, self.genesis, self.keys))
+        """Every submission of the workloads and faults, by planned time."""
         self.world: Final = world(world_settings(scenario), recorder, self.spec.declared)
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         if recorder.has_subscribers(Handled):
             self.nodes.observe = self._observe
             if self.session is not None:
                 self.session.exchanges = []
-        self.clients: Final = self.nodes.add_to(self.world, [s for s, _ in self.plan])
+        self.clients: Final = self.nodes.add_to(self.world, self.plan)
         """Maps each client node to its party."""
         self.world.adversary = self._adversary
         self.world.intruder = self._intruder
+
+    @cached_property
+    def places(self) -> tuple[Place | None, ...]:
+        """The place of each submission in the order of the plan; None if it is unordered."""
+        return tuple(places(self.plan, self.genesis, self.world.settings.answer_us))
 
     def release_child(self) -> None:
         """Frees the process of an external protocol; the run can't continue afterwards."""

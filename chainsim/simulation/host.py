@@ -12,7 +12,7 @@ from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.processor import NEVER_US, Processor, dead_handler, no_fast_path
 from chainsim.simulation.user import Order, User
-from chainsim.trace.records import NodeChanged, Offered, Reached, Rebooted, Recovered, VotesLost
+from chainsim.trace.records import NodeChanged, Reached, Rebooted, Recovered, VotesLost
 from consensus import effects as do
 from consensus.causes import Cause
 from consensus.effects import TimerKey
@@ -215,10 +215,14 @@ class Host(Processor):
 
     # Submissions
 
+    @property
+    def next_ticket(self) -> int:
+        """The ticket that the next submission will get."""
+        return self.user.next_ticket
+
     def submit(self, now_us: int, event_id: int, order: Order) -> None:
         """Submit a client's transaction; it waits while the process is down."""
         ticket = self.user.wants(order)
-        self._world.recorder.note(Offered(now_us, self.id, ticket))
         self._offer(now_us, event_id, (*order, ticket))
 
     def _offer(self, now_us: int, event_id: int, event: tuple[bytes, tuple[str, ...], int]) -> None:

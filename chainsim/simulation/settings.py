@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.simulation.latency import LatencyModel, model_of
 from consensus.lazy import lazy
+from consensus.parameters import DEFAULT_LIMITS
 from consensus.types import NodeId
 from scenarios import schema
 
@@ -40,6 +41,12 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     """Whether the protocol decides blocks while no request waits."""
     skip_idle: bool = False
     """Whether to skip time in which all nodes only repeat themselves."""
+    answer_us: int = 2_100_000
+    """The time within which a healthy network gives a result."""
+    patience_us: int = 6_100_000
+    """The time of service without a result after which a client is absent."""
+    client_queue: int = DEFAULT_LIMITS.client_queue
+    """The number of unsigned submissions that a client can keep."""
 
     def machine(self, node: NodeId) -> Machine:
         """The default hardware, with the values that the node has of its own."""

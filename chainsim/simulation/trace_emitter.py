@@ -71,7 +71,7 @@ class TraceEmitter:
         record = host.user.record(now_us, host.id, effect)
         if record is not None:
             self._world.recorder.take(record)
-        self._world.answered(now_us, host.id, effect)
+            self._world.answered(record)
 
     def _milestone(self, now_us: int, host: Host, effect: Milestone) -> None:
         host.outbox.emit(now_us, effect)

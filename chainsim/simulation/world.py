@@ -8,8 +8,8 @@
     world.run(until_us, stop=world.settled)
 
 One seed gives one run. The parts are ``scheduler`` (event order), ``draws`` (randomness),
-``network``, ``host`` (process life cycle), ``processor`` (CPU), ``devices``, ``faults`` and
-``skipping`` (idle time).
+``network``, ``host`` (process life cycle), ``processor`` (CPU), ``devices``, ``faults``,
+``dispatch`` (when clients get their submissions) and ``skipping`` (idle time).
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ from typing import ClassVar, Final, cast
 
 from chainsim.simulation import status
 from chainsim.simulation.cluster import Adversary, Council, Intruder
+from chainsim.simulation.dispatch.dispatcher import Dispatcher
+from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.draws import Draws
 from chainsim.simulation.faults.scheduler import FaultScheduler
-from chainsim.simulation.followers import Followers, Ticket
 from chainsim.simulation.host import Host
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.network.datagrams import Network
 from chainsim.simulation.network.ordered import OrderedNetwork
 from chainsim.simulation.network.tcp import TcpNetwork
-from chainsim.simulation.pacer import Due, Pacer
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import FAULT, INSTANCES, KERNEL, Scheduler
 from chainsim.simulation.settings import SimulationError, WorldSettings
 from chainsim.simulation.skipping import Skipper
 from chainsim.simulation.status import MessageCounts, Progress, WorldKind
 from chainsim.simulation.trace_emitter import TraceEmitter
-from chainsim.simulation.user import Answer
 from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Record
 from consensus.cycles import break_cycles
 from consensus.declaration import Declaration
 from consensus.misbehaviour import Misbehaviour
@@ -46,6 +46,7 @@ from nodes.node import Node
 from nodes.touched import SLOW_FSYNCS
 from scenarios.faults import Fault
 from scenarios.rng import PPM
+from scenarios.workload.base import Submission
 
 Prosecutor = Callable[[int, Misbehaviour], tuple[int, NodeId, bytes] | None]
 """Called with (now_us, misbehaviour). Returns (when to submit the evidence, which client does, the
@@ -98,8 +99,7 @@ class World:
         """Callbacks that build the transactions with which parties submit evidence of
         misbehaviour."""
         self.submissions_ahead = 0
-        self._pacer: Final = Pacer()
-        self.followers: Final = Followers()
+        self.dispatcher: Final = Dispatcher(self)
         self.skipper: Final = Skipper(self, self.faults)
         self.closed = False
         """Whether new submissions and faults have stopped; see ``close``."""
@@ -155,33 +155,17 @@ class World:
             self.faults.add(fault)
 
     def submit(
-        self,
-        at_us: int,
-        node: NodeId,
-        operation: bytes,
-        cosigners: tuple[str, ...] = (),
-        *,
-        waits: bool = False,
-        ticket: int = 0,
-        leader: Ticket | None = None,
+        self, at_us: int, node: NodeId, operation: bytes, cosigners: tuple[str, ...] = ()
     ) -> None:
-        """Submit an operation to a client at ``at_us``, or later if it ``waits`` (see ``pacer``)
-        or has a ``leader`` (see ``followers``). Raises ``KeyError`` for an unknown node."""
+        """Submit an operation to a client at ``at_us``, outside the order of any plan. Raises
+        ``KeyError`` for an unknown node."""
         host = self.network.hosts[node]
-        if self.closed:
-            return
-        self.submissions_ahead += 1
-        if leader is not None:
-            self.followers.expect(leader)
-        due = Due(at_us, host, (operation, cosigners), waits, ticket, leader)
-        self.scheduler.push_far(at_us, self._submit, due)
+        if not self.closed:
+            self.dispatcher.add(Step(host, Submission(at_us, node, "", operation, cosigners)))
 
-    def answered(self, now_us: int, client: NodeId, answer: Answer) -> None:
-        """Release the submissions that waited for this answer of a client."""
-        if follower := self.followers.answered(client, answer):
-            self.scheduler.push_far(now_us, self._submit, follower)
-        if self._pacer.answered(client, answer):
-            self.scheduler.push_far(now_us, self._submit, None)
+    def answered(self, record: Record) -> None:
+        """Note that a client has signed a submission, has its result, or has given it up."""
+        self.dispatcher.on_answer(record)
 
     def accused(self, now_us: int, found: Misbehaviour) -> None:
         """Submit reported misbehaviour as EVIDENCE from each party that is set up to do so."""
@@ -189,22 +173,6 @@ class World:
             charge = prosecutor(now_us, found)
             if charge is not None:
                 self.submit(*charge)
-
-    def _submit(self, now_us: int, event_id: int, due: Due | None) -> None:
-        """Hand one submission to its client: ``due``, or one that was held back."""
-        self.scheduler.bring_near(event_id)
-        if self.closed:
-            return
-        pacer = self._pacer
-        if due is not None and not self.followers.holds(due):
-            pacer.held.append(due)
-        if (due := pacer.take()) is None:
-            return
-        self.submissions_ahead -= 1
-        self.followers.issue(due)
-        due.host.submit(now_us, event_id, due.order)
-        if pacer.held:
-            self.scheduler.push_far(now_us, self._submit, None)
 
     # Running
 
@@ -379,7 +347,7 @@ class World:
         self.validators.clear()
         self.network.discard()
         self.faults.discard()
-        break_cycles(self.skipper)
+        break_cycles(self.skipper, self.dispatcher)
         self.emitter.effects.clear()
         self.adversary = self.intruder = self.council = self._stop = None
 

@@ -2,12 +2,23 @@
 
 from __future__ import annotations
 
-from rich.table import Table
+from collections.abc import Iterator
+from typing import Final
 
+from rich.console import Group, RenderableType
+from rich.table import Table
+from rich.text import Text
+
+from chainsim.results.changes import wording
+from chainsim.results.changes.values import Changes
 from chainsim.results.summary import Baseline
 from chainsim.terminal.layout import grid
+from chainsim.text.moments import Clock
 from chainsim.text.quantities import per_second, percent
 from consensus.declaration import Declaration
+
+MAX_SHOWN: Final = 20
+"""The rows of each list of changes that a terminal shows."""
 
 
 def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
@@ -24,3 +35,34 @@ def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
     table.add_row("final", *final, "")
     table.add_row(protocol.say("view changes"), str(one.view_changes), str(other.view_changes), "")
     return table
+
+
+def change_lines(changes: Changes, limit: int) -> list[str]:
+    """A count of the differences, and up to ``limit`` lines on the parties most affected."""
+    shown = changes.costs[: limit - (changes.cost_count > limit)]
+    lines = [f"{it.party} {wording.cost(changes, it)}" for it in shown]
+    return [wording.headline(changes), *lines, *_rest(changes.cost_count - len(shown))]
+
+
+def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:
+    """The effects on each party, and the balances and receipts that differ, with their causes."""
+    yield from map(Text, change_lines(changes, MAX_SHOWN))
+    if changes.balances:
+        table = grid("balance", ">this run", ">undisturbed", "cause")
+        for it in changes.balances[:MAX_SHOWN]:
+            name = it.account + ("" if it.partition == "free" else f" ({it.partition})")
+            amounts = (wording.money(changes, n, it.asset) for n in (it.disturbed, it.undisturbed))
+            table.add_row(Text(name), *amounts, Text("; ".join(map(wording.cause, it.causes))))
+        yield Group("", table, *_rest(changes.balance_count - MAX_SHOWN))
+    if changes.receipts:
+        table = grid("planned", "receipt", "this run", "undisturbed", "cause")
+        for receipt in changes.receipts[:MAX_SHOWN]:
+            step, cause = f"{receipt.type} of {receipt.party}", wording.cause(receipt.cause)
+            results = wording.results(receipt)
+            table.add_row(clock.at(receipt.planned_us), Text(step), *results, Text(cause))
+        yield Group("", table, *_rest(changes.receipt_count - MAX_SHOWN))
+
+
+def _rest(count: int) -> Iterator[str]:
+    if count > 0:
+        yield f"and {count:,} more"

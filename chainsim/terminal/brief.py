@@ -16,6 +16,7 @@ from chainsim.results.service.periods import Service
 from chainsim.results.settlement_values import Auction
 from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.verdict import headline, lag, losses, saturation, without_effect
+from chainsim.terminal.baseline import change_lines
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.obligations import STYLES
@@ -54,6 +55,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         "delayed": [
             Text(it, "yellow") for it in wording.delays(summary.obligations, summary.clock)
         ],
+        "changed": _changes(summary),
         "warnings": [Text(it, "yellow") for it in _capped(list(_warnings(summary, room)), 5)],
     }
     table = grid("", "", header=False)
@@ -113,6 +115,13 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
         rate = percent(one.throughput_per_hour, other.throughput_per_hour)
         before = f"finality p99 {other.finality('p99')} without faults"
         yield f"{before}{gap}throughput against that run: {rate}"
+
+
+def _changes(summary: RunSummary) -> list[str]:
+    changes = summary.beside and summary.beside.changes
+    if not changes or not summary.faults:
+        return []
+    return change_lines(changes, MAX_LINES + 1)
 
 
 def _outages(service: Service, clock: Clock) -> Iterator[str]:

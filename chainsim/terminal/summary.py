@@ -25,7 +25,7 @@ from chainsim.results.summary import (
 )
 from chainsim.results.verdict import RESOURCES, counted, outcome, verdict
 from chainsim.terminal.auction import AuctionView
-from chainsim.terminal.baseline import baseline_table
+from chainsim.terminal.baseline import baseline_table, change_lists
 from chainsim.terminal.brief import overview
 from chainsim.terminal.layout import ASCII, COLOURS, UNICODE, Marks, figure_rows, grid, section
 from chainsim.terminal.log_delays import delay_lines
@@ -81,6 +81,8 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
     if summary.beside is not None:
         both = baseline_table(summary.beside, known(summary.protocol))
         yield section("Compared with the same run without faults", both)
+        if changes := summary.beside.changes:
+            yield section("What the faults changed", Group(*change_lists(changes, summary.clock)))
     if summary.watchers:
         yield section("Light observers", _watchers(summary.watchers, marks))
     for auction in summary.settlement.auctions:

@@ -226,5 +226,4 @@ def _scenario(header: _Header, operations: list[_Operation]) -> Scenario:
         recording.steps.extend(Step(**each) for each in fields)
         if operation.faults is not None:
             recording.faults[:] = operation.faults
-    planned = [submission for submission, _ in build(base, Recorder()).plan]
-    return recording.up_to(operations[-1].until_us, planned)
+    return recording.up_to(operations[-1].until_us, build(base, Recorder()).plan)

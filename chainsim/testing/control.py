@@ -10,6 +10,8 @@ from collections.abc import Callable, Set
 from pathlib import Path
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
@@ -80,7 +82,7 @@ class Cluster(Readings):
         self._now_us = -1
         self._watch: Callable[[Record], bool] | None = None
         self._build()
-        self._planned: Final = tuple(submission for submission, _ in self._simulation.plan)
+        self._planned: Final = self._simulation.plan
         self._labels = Labels(self._simulation.genesis)
         black_box.keep(self, self._recording, 0)
 
@@ -94,7 +96,8 @@ class Cluster(Readings):
         for order in self._labels.orders(what, client):
             self._check_not_attackers({order.client})
             at_us = self._now_us + 1
-            self._recording.steps.append(step(at_us, order.client, order.transaction))
+            sent = step(at_us, order.client, order.transaction)
+            self._recording.steps.append(replace(sent, wait=False))
             node = client_id(order.client, self.nodes)
             if node in self._simulation.clients:
                 self._simulation.world.submit(at_us, node, order.transaction.encode())

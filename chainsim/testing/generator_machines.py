@@ -11,9 +11,8 @@ from chainsim.runs.settings import world_settings
 from chainsim.testing.generator_faults import SECOND, spread
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.types import quorum_size, weak_quorum_size
-from nodes.chain_spec import Clients
 from scenarios.rng import Stream
-from scenarios.schema import OwnCpu, OwnDisk, Scenario, Validator, declared
+from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator, declared
 
 T = TypeVar("T")
 
@@ -85,10 +84,10 @@ def _validator(stream: Stream, scenario: Scenario, validator: Validator) -> Vali
     )
 
 
-def _clients(stream: Stream, scenario: Scenario, max_payload: int) -> Clients:
+def _clients(stream: Stream, scenario: Scenario, max_payload: int) -> ClientSettings:
     n, model = len(scenario.validators), declared(scenario).fault_model
     count = stream.between(weak_quorum_size(n, model), quorum_size(n, model))
-    choices = Clients(), Clients(replies="quorum"), Clients(replies=count)
+    choices = ClientSettings(), ClientSettings(replies="quorum"), ClientSettings(replies=count)
     return replace(
         stream.pick(choices),
         payload_bytes=_maybe(stream, lambda: spread(stream, 8, max_payload)) or 0,

@@ -101,10 +101,22 @@ class Final(Record, frozen=True, tag="final"):
 
 
 class Offered(Record, frozen=True, tag="offered"):
-    """A planned request is due at a client (``node``), which sends in order of ``ticket``."""
+    """A request is handed to a client (``node``), which sends in order of ``ticket``."""
 
     ticket: int
     """The request's position among those offered to the client, from 1."""
+    step: int | msgspec.UnsetType = msgspec.UNSET
+    """Its position in the scenario's plan, from 0. A step that is sent again has two requests."""
+    planned_us: int | msgspec.UnsetType = msgspec.UNSET
+    """Its planned time, if it had to wait for earlier steps."""
+
+
+class Deferred(Record, frozen=True, tag="deferred"):
+    """The plan goes on without one of its steps, because a client (``node``) is absent. The step is
+    that client's, or depends on one of its steps."""
+
+    step: int
+    """The step's position in the plan."""
 
 
 class Refused(Record, frozen=True, tag="refused"):
@@ -401,7 +413,7 @@ _Milestone = (
     | NodeChanged
     | Accused
 )
-_Note = Offered | Refused | Violation | Skipped
+_Note = Offered | Deferred | Refused | Violation | Skipped
 AnyRecord = _Milestone | _Note | MessageMoved
 
 MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)

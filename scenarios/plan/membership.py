@@ -27,7 +27,7 @@ def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
     members = list(genesis.committee.ids)
     served = set(members)
     newest: dict[str, int] = {}
-    for path, fault in _in_order(scenario):
+    for index, fault in _in_order(scenario):
         about = fault.about
         public_key = None
         if fault.CHANGE != "remove":
@@ -39,7 +39,7 @@ def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
         proposer = fault.proposer or next((m for m in members if m != about), about)
         body = ValidatorUpdate(change=fault.CHANGE, validator=about, public_key=public_key)
         cosigners = (m for m in members if m not in (proposer, about))
-        yield Submission.of(fault.at or 0, proposer, body, *cosigners, path=path)
+        yield Submission.of(fault.at or 0, proposer, body, *cosigners).for_fault(index)
         if fault.CHANGE == "add" and about not in members:
             members.append(about)
         elif fault.CHANGE == "remove" and about in members:
@@ -57,10 +57,13 @@ def later_terms(scenario: Scenario) -> Counter[NodeId]:
     return terms
 
 
-def _in_order(scenario: Scenario) -> list[tuple[str, MembershipFault]]:
-    """The faults that change the validator set, with their field paths, in time order."""
-    faults = entries("faults", scenario.faults, MembershipFault)
-    changes = [(path, fault) for path, fault in faults if fault.node]  # else reported already
+def _in_order(scenario: Scenario) -> list[tuple[int, MembershipFault]]:
+    """The faults that change the validator set, with their indexes, in time order."""
+    faults = (fault for _, fault in entries("faults", scenario.faults, object))
+    # A change without a node has been reported already.
+    changes = [
+        (n, it) for n, it in enumerate(faults) if isinstance(it, MembershipFault) and it.node
+    ]
     return sorted(changes, key=lambda change: change[1].at or 0)
 
 

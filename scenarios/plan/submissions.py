@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Iterator
+from itertools import groupby
+from operator import attrgetter
 from sys import intern
+from typing import Final
 
 import msgspec
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import LicenceSet
-from nodes.ledger.versions import RULES_V3
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
@@ -21,13 +23,16 @@ from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.workload.base import Context, Submission, Workload
 
+_AT: Final = attrgetter("at_us")
+
 
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
-    """Yield all planned submissions in time order; ties follow the order of the workloads."""
+    """Yield all planned submissions in time order. Of those at one instant, a DAY_OPEN comes first,
+    and the others follow the order of the workloads."""
     plans = [of_workload(scenario, genesis, keys, n) for n in range(len(scenario.workload))]
-    plans.append(membership_changes(scenario, genesis, keys))
-    plans.append(revocations(scenario, genesis))
-    yield from heapq.merge(*plans, key=lambda submission: submission.at_us)
+    plans += membership_changes(scenario, genesis, keys), revocations(scenario, genesis)
+    for _, instant in groupby(heapq.merge(*plans, key=_AT), _AT):
+        yield from sorted(instant, key=lambda submission: submission.type != "DAY_OPEN")
 
 
 def of_workload(
@@ -36,11 +41,11 @@ def of_workload(
     """Yield the submissions of the workload at ``index``, in time order."""
     context = context_of(scenario, genesis, keys, index)
     workload = scenario.workload[index]
-    in_order = workload.IN_ORDER if genesis.rules_version >= RULES_V3 else ()
+    usual = workload.ordering(context)
     for submission in workload.submissions(context):
         path = intern(f"workload[{index}].{submission.path}")
-        lane = submission.party if submission.type in in_order else submission.lane and path
-        yield msgspec.structs.replace(submission, path=path, lane=lane)
+        ordering = usual if submission.ordering == "usual" else submission.ordering
+        yield msgspec.structs.replace(submission, path=path, ordering=ordering)
 
 
 def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0) -> Context:
@@ -61,14 +66,6 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
     )
 
 
-def number(plan: Iterator[Submission]) -> Iterator[tuple[Submission, int]]:
-    """Pair each submission with the request number, from 1, that its party's client will use."""
-    counts: dict[str, int] = {}
-    for submission in plan:
-        counts[submission.party] = counts.get(submission.party, 0) + 1
-        yield submission, counts[submission.party]
-
-
 LICENSOR = "pvara"
 """The ledger role that sets licences (roles.csv)."""
 
@@ -78,13 +75,15 @@ def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
     found: list[Submission] = []
     for index, fault in enumerate(scenario.faults):
         if isinstance(fault, RevokeLicence) and fault.node is not None:  # else reported already
-            at_us, path = fault.at or 0, f"faults[{index}]"
+            at_us = fault.at or 0
             sender = fault.by or _licensors(genesis)[0]
             if fault.notice:
                 suspension = LicenceSet(party=fault.about, state="SUSPENDED")
-                found.append(Submission.of(at_us - fault.notice, sender, suspension, path=path))
+                found.append(
+                    Submission.of(at_us - fault.notice, sender, suspension).for_fault(index)
+                )
             revocation = LicenceSet(party=fault.about, state="REVOKED")
-            found.append(Submission.of(at_us, sender, revocation, path=path))
+            found.append(Submission.of(at_us, sender, revocation).for_fault(index))
     yield from sorted(found, key=lambda submission: submission.at_us)
 
 

@@ -44,7 +44,7 @@ from scenarios.units import (
     takes_file,
     ten_thousandths,
 )
-from scenarios.workload.base import Context, Submission, Workload, size_problems
+from scenarios.workload.base import Context, Ordering, Submission, Workload, size_problems
 from scenarios.workload.days import Days
 
 _MILLION_PAISA = 100_000_000
@@ -149,8 +149,6 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     settlement_days: Annotated[int, msgspec.Meta(ge=0, le=30)] | None = None
     """The business days from the auction to its settlement, n of T+n. Left out: 1."""
 
-    IN_ORDER = ("AUCTION_CLOSE", "AUCTION_ALLOT", "AUCTION_SETTLE")
-
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")
         cut_off_e4, accepted = self.decision()
@@ -215,6 +213,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             if bid.reference in shares
         )
         return tx.AuctionAllot(auction=self.id, allotments=allotments)
+
+    def ordering(self, context: Context) -> Ordering:
+        return "overlapping"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         remedy = "about 1,700 bids can win: merge bids, or hold several auctions"

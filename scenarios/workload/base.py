@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final
+from typing import Final, Literal
 
 import msgspec
 
@@ -122,6 +122,15 @@ class Context(msgspec.Struct, frozen=True):
 
 HOUR_US: Final = 3_600_000_000
 
+Ordering = Literal["usual", "round", "overlapping", "none"]
+"""How the order of the plan (``scenarios.plan.order``) treats a step.
+
+- usual: by its type, as an operator's step or as business.
+- round: its instant is a round, whatever its type.
+- overlapping: as usual, but it doesn't wait for recent steps on its accounts; for bulk load.
+- none: it is sent at its planned time, and no step waits for it.
+"""
+
 
 class Submission(msgspec.Struct, frozen=True):
     """A transaction scheduled for a client to send.
@@ -141,10 +150,9 @@ class Submission(msgspec.Struct, frozen=True):
     path: str = ""
     task: str = ""
     """A label shared by all attempts at one operation; one of them must complete it."""
-    waits: bool = False
-    """Whether it is held back until all earlier submissions that wait have a result."""
-    lane: str = ""
-    """If set, it is held back until the previous submission in this lane has a result."""
+    ordering: Ordering = "usual"
+    fault: int | None = None
+    """The index of the fault that it carries out; None for a step of a workload."""
 
     @classmethod
     def of(
@@ -154,15 +162,15 @@ class Submission(msgspec.Struct, frozen=True):
         operation = Transaction(body).encode()
         return cls(at_us, party, TYPES[type(body)], operation, cosigners, path=path, task=task)
 
+    def for_fault(self, index: int) -> Submission:
+        """The same transaction as the act of a fault, which happens at its time."""
+        return msgspec.structs.replace(self, path=f"faults[{index}]", ordering="none", fault=index)
+
 
 class Workload(
     msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="kind"
 ):
     """Base of the tables ``[[workload]]``; ``kind`` picks the class from ``WORKLOADS``."""
-
-    IN_ORDER: ClassVar[tuple[str, ...]] = ()
-    """The central bank's transactions that depend on its earlier ones, in any workload. Requests
-    that wait out an outage together may execute in any order, so each waits for the last result."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         """Yield the workload's submissions in time order. Deterministic for a given context."""
@@ -171,6 +179,10 @@ class Workload(
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         """Yield the workload's validation errors, with paths relative to its table."""
         raise NotImplementedError
+
+    def ordering(self, context: Context) -> Ordering:
+        """How the order of the plan treats its steps, unless a step says otherwise."""
+        return "usual"
 
     def steady_count(self, hours: OpeningHours | None = None) -> int:
         """The approximate number of submissions if a rate sets it, otherwise 0."""

@@ -52,8 +52,6 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     silent: tuple[int, ...] = ()
     """The days, from 0, on which the vault attests nothing."""
 
-    IN_ORDER = ("PRICE_FIX",)
-
     def submissions(self, context: Context) -> Iterator[Submission]:
         return (step for step in self._steps(context) if step.at_us < context.duration_us)
 

@@ -58,8 +58,6 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     redeem_pages: Annotated[int, msgspec.Meta(ge=1, le=10**5)] | None = None
     """The number of REDEEM transactions, each for ``page`` accounts. Left out: one for all."""
 
-    IN_ORDER = ("COUPON_DECLARE", "COUPON_PAY", "REDEEM")
-
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")
         for at_us, body in sorted(self._steps(context), key=lambda step: step[0]):

@@ -21,7 +21,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     """Opens business days: day k (from 0) at ``start + k * calendar.day``.
 
     Dates begin at ``calendar.start`` and follow the genesis calendar. FX_FIX is sent ``fx_after``
-    later, so that it doesn't overtake DAY_OPEN.
+    later.
     """
 
     start: Time = 500_000
@@ -34,8 +34,6 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     """The time from opening a day to fixing its exchange rate."""
     per_usd: dict[str, Decimal] | None = None
     """The daily rates of any currencies, in units for a US dollar, like ``{ EUR = 0.92 }``."""
-
-    IN_ORDER = ("DAY_OPEN", "FX_FIX")
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")

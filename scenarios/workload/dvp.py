@@ -11,7 +11,7 @@ from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.genesis_spec import PartyId
 from scenarios.rng import Stream
 from scenarios.units import Duration, UnitError, ten_thousandths
-from scenarios.workload.base import Context, Submission
+from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 
 _PER_100_E4 = 1_000_000
@@ -101,6 +101,9 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             ),
             deadline_us=at_us + self.deadline,
         )
+
+    def ordering(self, context: Context) -> Ordering:
+        return "overlapping"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.series_problems("series", self.series, self.start)

@@ -17,7 +17,7 @@ from scenarios.errors import ScenarioError
 from scenarios.syntax.conversion import whole
 from scenarios.table import Table
 from scenarios.units import Duration, Money, show_duration, takes_file
-from scenarios.workload.base import Context, Submission, Workload
+from scenarios.workload.base import Context, Ordering, Submission, Workload
 from scenarios.workload.log_lookup import (
     ADD_PARTIES,
     CLOCK_DAY_US,
@@ -109,6 +109,9 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         planned.sort(key=lambda submission: submission.at_us)
         yield from planned
 
+    def ordering(self, context: Context) -> Ordering:
+        return "overlapping"
+
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         if not whole(self.rows):
             return
@@ -173,13 +176,10 @@ class _Planner:
             return
         at_us, sender, body = planned
         path = f"rows[{index}]"
-        first = Submission.of(at_us, sender, body, path=path)
-        if not isinstance(body, tx.DvpPropose):
-            yield first
-            return
-        match = tx.DvpMatch(id=body.id)
-        second = Submission.of(at_us + self._log.step, body.counterparty, match, path=path)
-        yield from (msgspec.structs.replace(it, lane=path) for it in (first, second))
+        yield Submission.of(at_us, sender, body, path=path)
+        if isinstance(body, tx.DvpPropose):
+            match = tx.DvpMatch(id=body.id)
+            yield Submission.of(at_us + self._log.step, body.counterparty, match, path=path)
 
     def transaction(self, index: int) -> tuple[int, str, tx.AnyBody] | None:
         """A row's time, sender and first transaction; None if it is skipped. Raises ``BadRow``."""

@@ -67,8 +67,6 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     page_interval: Duration = 200_000
     """The time from one OFFER_SETTLE to the next."""
 
-    IN_ORDER = ("OFFER_CLOSE", "OFFER_SETTLE")
-
     def submissions(self, context: Context) -> Iterator[Submission]:
         series, sbp = context.series(self.series), context.sender("sbp")
         settlement, accounts = self._settlement(context), self._accounts(context)

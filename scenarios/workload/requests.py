@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from nodes.ledger.transactions import Noop
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
-from scenarios.workload.base import Context, Submission
+from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 
 
@@ -27,6 +27,9 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
         stream, senders = context.stream("requests"), self._senders(context)
         for at_us in self.arrival_times(context):
             yield Submission.of(at_us, stream.pick(senders), Noop())
+
+    def ordering(self, context: Context) -> Ordering:
+        return "none"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from self.period_problems(context)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Iterator
-from typing import Annotated, Any
+from typing import Annotated, Any, Final
 
 import msgspec
 
@@ -17,7 +17,14 @@ from scenarios.keys import Keys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Time, takes_file
-from scenarios.workload.base import Context, Definition, Submission, Workload, size_problems
+from scenarios.workload.base import (
+    Context,
+    Definition,
+    Ordering,
+    Submission,
+    Workload,
+    size_problems,
+)
 from scenarios.workload.bodies import (
     CODES,
     KEY_OWNERS,
@@ -28,6 +35,9 @@ from scenarios.workload.bodies import (
     write_body,
 )
 from scenarios.workload.envelope import Approving, approved, approving_of
+
+_ORDERINGS: Final[dict[bool | None, Ordering]] = {None: "usual", True: "round", False: "none"}
+"""By the value of ``wait``."""
 
 
 class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
@@ -48,7 +58,9 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     expect_code: str | None = None
     """The expected receipt code. With E_SCHEMA, values in ``body`` may be out of range."""
     wait: bool | None = None
-    """Whether the step is held back until all earlier steps with ``wait`` have a result."""
+    """``false``: the step is sent at its time, whatever has happened, and no step waits for it.
+    ``true``: it waits for all earlier steps, and all later ones wait for it. Left out: it waits for
+    the earlier rounds, and for earlier steps on its trade or accounts."""
     units: Annotated[tuple[str, ...], msgspec.Meta(max_length=8)] | None = None
     """The currency or series of amounts that ``body`` gives as bare minor units."""
     reference: Reference | None = None
@@ -85,7 +97,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 step.cosigners,
                 step.expect_code or "",
                 f"steps[{index}]",
-                waits=bool(step.wait),
+                ordering=_ORDERINGS[step.wait],
             )
 
     def holidays(self, first: datetime.date) -> Iterator[datetime.date]:
@@ -163,9 +175,8 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
         usual = [("new_public_key", keys.successor(found.from_).public_key.hex())]
         usual += [("public_key", keys.party(owner).public_key.hex())] if owner else []
         body = dict(item for item in body.items() if item not in usual)
-    return msgspec.structs.replace(
-        found, body=body, expect_code=code, wait=submission.waits or None
-    )
+    wait = next((key for key, it in _ORDERINGS.items() if it == submission.ordering), None)
+    return msgspec.structs.replace(found, body=body, expect_code=code, wait=wait)
 
 
 def step(at_us: int, party: str, transaction: Transaction, cosigners: tuple[str, ...] = ()) -> Step:

@@ -12,7 +12,7 @@ from nodes.ledger.transactions import PaymentQueue, Transfer
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
 from scenarios.units import Amount, Duration, Money, parse_amount
-from scenarios.workload.base import Context, Submission
+from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 
 _SENDERS = ("dealer", "sbp")
@@ -80,6 +80,11 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
             return Transfer(source=source, target=target, amount=amount)
         deadline_us = None if self.deadline is None else at_us + self.deadline
         return PaymentQueue(source=source, target=target, amount=amount, deadline_us=deadline_us)
+
+    def ordering(self, context: Context) -> Ordering:
+        """Cash load is unordered, so that nothing but the network limits it."""
+        is_cash = self._limits(context.genesis)[0].asset in context.genesis.currencies
+        return "none" if is_cash else "overlapping"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         low, high = self._limits(context.genesis)

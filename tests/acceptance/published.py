@@ -55,7 +55,7 @@ def throughput(name: str, open_requests: int, *settings: str) -> float:
         f'workload[0].stop="{1_000_000 + 6 * open_requests // 10}us"',
     )
     simulation = build(load(str(FOLDER / f"{name}.toml"), (*burst, *settings)), memoise=True)
-    assert len({submission.party for submission, _ in simulation.plan}) == CLIENTS
+    assert len({submission.party for submission in simulation.plan}) == CLIENTS
     finals_us: list[int] = []
     simulation.recorder.subscribe(records.Final, lambda it: finals_us.append(it.at_us))
     simulation.world.run(simulation.scenario.duration, stop=simulation.settled)

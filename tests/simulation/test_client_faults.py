@@ -66,7 +66,7 @@ def test_a_client_with_an_intact_disk_completes_its_payments_in_order_after_a_fa
 ) -> None:
     run = Run(KEPT[name])
     assert_all_done_once(run)
-    planned = [s.operation for s, _ in run.simulation.plan if s.party == CLIENT]
+    planned = [s.operation for s in run.simulation.plan if s.party == CLIENT]
     requests = [q for block in run.result.chain for q in block.batch.requests]
     own = sorted({(q.number, q.operation) for q in requests if q.sender == CLIENT})
     assert own == list(enumerate(planned, 1)), "in the order in which its user wanted them"

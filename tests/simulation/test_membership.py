@@ -58,7 +58,7 @@ def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> Non
 
 def test_rule_29_active_clients_learn_the_current_committee() -> None:
     simulation, _ = run("add-and-remove-validator")
-    planned = Counter(submission.party for submission, _ in simulation.plan)
+    planned = Counter(submission.party for submission in simulation.plan)
     busy = [
         host.node
         for host in simulation.world.hosts[1:]

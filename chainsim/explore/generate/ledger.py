@@ -119,5 +119,5 @@ def as_script(scenario: Scenario) -> Scenario:
     steps wait for the results of the earlier ones."""
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     plan = planned(scenario, make_genesis(scenario, keys), keys)
-    steps = tuple(step_of(replace(each, waits=True), keys) for each in plan)
+    steps = tuple(step_of(replace(each, ordering="round"), keys) for each in plan)
     return replace(scenario, workload=(Script(steps=steps),), explore=None)

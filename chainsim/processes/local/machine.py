@@ -16,7 +16,7 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
 from chainsim.trace import records
-from chainsim.trace.records import NodeChanged, Offered, Record, Refused, Submitted
+from chainsim.trace.records import NodeChanged, Record, Refused, Submitted
 from consensus.effects import Effect
 from consensus.events import Event
 from consensus.types import Committee, NodeId, Sequence, View
@@ -72,7 +72,7 @@ class Machine(Host):
         self.orders: Final[dict[int, Order]] = {}
         """Transactions that the client hasn't signed yet, by ticket."""
         self.planned = 0
-        """Number of tickets in the planned workload."""
+        """The number of tickets that the child gets in advance."""
         self._offered = 0
 
     # The process
@@ -114,11 +114,13 @@ class Machine(Host):
 
     # Client transactions, tracked across restarts
 
+    @property
+    def next_ticket(self) -> int:
+        return self._offered + 1
+
     def submit(self, now_us: int, event_id: int, order: user.Order) -> None:
-        """Records an offered transaction. Only unplanned ones are forwarded: the child has the
-        planned workload in advance, so that it never waits for the parent."""
+        """Forwards a transaction to the child, unless that has got it in advance."""
         ticket = self._offered = self._offered + 1
-        self._recorder.note(Offered(now_us, self.id, ticket))
         if ticket > self.planned:
             self.orders[ticket] = Order(now_us, self.id, ticket, *order)
             child = self._processes.of(self.id)

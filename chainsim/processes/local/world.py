@@ -35,6 +35,7 @@ from scenarios.schema import Scenario
 LEAD_NS: Final = 100_000_000
 """Delay from the start command to time 0."""
 _PARENT_RECORDS: Final = (
+    records.Deferred,
     records.FaultChanged,
     records.FaultTouched,
     records.Hindered,
@@ -77,14 +78,17 @@ class RealWorld(World):
         return machine
 
     def launch(self, setup: Setup) -> None:
-        """Starts the processes, which connect to each other."""
+        """Starts the processes, which connect to each other. A client with only unordered steps
+        gets them in advance, so that its load never waits for the parent."""
         for machine in self.machines.values():
             machine.first = setup.genesis.committee
-        for wanted, ticket in setup.plan:
-            if wanted.at_us <= setup.scenario.duration:
-                machine = self.machines[setup.nodes.client_of(wanted.party)]
-                order = Order(wanted.at_us, machine.id, ticket, wanted.operation, wanted.cosigners)
-                machine.orders[ticket], machine.planned = order, ticket
+        ordered = {it.party for it, place in zip(setup.plan, setup.places, strict=True) if place}
+        for step in setup.plan:
+            if step.at_us <= setup.scenario.duration and step.party not in ordered:
+                machine = self.machines[setup.nodes.client_of(step.party)]
+                ticket = machine.planned = machine.planned + 1
+                order = Order(step.at_us, machine.id, ticket, step.operation, step.cosigners)
+                machine.orders[ticket] = order
         self.processes.launch(self._groups(setup.scenario))
         for child in self.processes.children:
             self._open(child)
@@ -208,6 +212,8 @@ class RealWorld(World):
                 director.orders.executed(block)
                 for event in ("executed", "height"):
                     director.happened(now_us, event, host, block.certificate.view, record.sequence)
+            case records.Submitted() | records.Final() | records.Refused():
+                self.answered(record)
             case records.TimerExpired():
                 director.happened(now_us, "timer-fired", host)
             case records.Persisted() if host.kind == "validator":

@@ -21,7 +21,6 @@ from chainsim.checks.results import body_in
 from chainsim.results.obligations import deals, issuer, offers
 from chainsim.results.obligations.clock import BusinessClock, starts_of
 from chainsim.results.obligations.values import Batch
-from chainsim.results.request_log import RequestRow
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
@@ -39,9 +38,10 @@ class Register:
         day_us: int,
         planned: Sequence[tuple[int, date]] | None,
         hours: OpeningHours | None = None,
+        planned_us: Callable[[Digest], int | None] = lambda _request: None,
     ) -> None:
         """Follow the audit of ``suite``. ``planned`` are the scenario's openings of days; None if
-        the chain follows no plan."""
+        the chain follows no plan. ``planned_us`` gives the planned time of a request."""
         assert suite.audit is not None, "a run has a genesis"
         suite.audit.followers.append(self._on_receipt)
         books = suite.audit.books
@@ -50,6 +50,7 @@ class Register:
         self._day_us: Final = day_us
         self._planned: Final = planned
         self._hours: Final = hours
+        self._planned_us: Final = planned_us
         self._opened: Final[dict[date, int]] = {}
         self._today: date | None = None
         self._now_us = 0
@@ -104,11 +105,10 @@ class Register:
             starts, self._day_us, timed=self._planned is not None, hours=self._hours
         )
 
-    def requested(self, rows: Iterable[RequestRow]) -> None:
-        """Date each queued payment by its request, which an outage may have kept waiting."""
-        for row in rows if self.queued else ():
-            if (batch := self.queued.get(row.digest)) and batch.queued_us is not None:
-                batch.queued_us = min(batch.queued_us, row.due_us)
+    def _requested_us(self) -> int:
+        """When the current request was planned; an outage may have kept it waiting since."""
+        planned_us = self._planned_us(self._request)
+        return self._now_us if planned_us is None else min(planned_us, self._now_us)
 
     def read(self, now_us: int, idle_until_us: int | None = None) -> list[Batch]:
         """All obligations at ``now_us``. If the run has no work left up to ``idle_until_us``, those
@@ -200,7 +200,7 @@ class Register:
 
     def _accept(self, _receipt: Receipt, body: tx.DvpAccept | tx.DvpMatch) -> None:
         if trade := self._books.trades.get(body.id):
-            batch = deals.trade(self._books, trade, self._now_us)
+            batch = deals.trade(self._books, trade, self._requested_us())
             self._trades[body.id], batch.request = (trade, batch), self._request
 
     def _settle_trade(self, receipt: Receipt, body: tx.DvpSettle | None) -> None:
@@ -233,7 +233,7 @@ class Register:
     def _queue(self, receipt: Receipt, body: tx.PaymentQueue) -> None:
         id_ = dict(receipt.data)["payment"]
         due_us = None if body.deadline_us is None else self._books.clock_us(body.deadline_us)
-        batch = deals.payment(id_, body, due_us, self._now_us)
+        batch = deals.payment(id_, body, due_us, self._requested_us())
         batch.request = self._request
         self._payments[id_] = self.queued[self._request] = batch
 

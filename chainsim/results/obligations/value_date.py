@@ -44,7 +44,7 @@ def payments(
     counts without a result: a deployed client may have exited first, or have lost its record."""
     for measured in requests.rows:
         row = requests.later.get((measured.client, measured.ticket), measured)
-        if (row.type or measured.type) not in PAYMENTS or row.code == REPEAT:
+        if (row.type or measured.type) not in PAYMENTS or row.code == REPEAT or row.is_superseded:
             continue
         known_us = row.executed_us if by_execution and row.final_us is None else row.final_us
         if batch := queued.get(row.digest):

@@ -108,6 +108,11 @@ class ServiceTracker:
         """The periods in which a quorum depended on untraced validators."""
         self._unknown_since = (0, "")
         """The start and cause of the current such period; without a cause there is none."""
+        self._impaired: Final[dict[int, tuple[str, ...]]] = {}
+        """By active fault: the nodes that it names."""
+        self.on_service: Callable[[int, bool, bool], None] | None = None
+        """Called with the time, whether the network is ready and has no request waiting, and
+        whether it has just given a result. A client that a fault impairs waits for its own sake."""
 
     def listen(self, recorder: Recorder) -> None:
         subscribe = recorder.subscribe
@@ -154,8 +159,9 @@ class ServiceTracker:
                 yield Period("saturated", period.from_us, period.until_us, cause)
 
     def _waited_us(self, row: RequestRow, now_us: int) -> int:
-        """The time for which a request has waited while its client ran."""
-        return now_us - row.due_us - self._history.downtime(row.client).within(row.due_us, now_us)
+        """The time for which a request has waited at its client, while that ran."""
+        since_us = row.offered_us or row.due_us
+        return now_us - since_us - self._history.downtime(row.client).within(since_us, now_us)
 
     def _clients(self, now_us: int) -> tuple[ClientDowntime, ...]:
         times = self._downtime.copy()
@@ -175,7 +181,17 @@ class ServiceTracker:
         sent = self._cluster.requests.sent
         return len(sent) > len(self._absent) or any(node not in self._absent for node in sent)
 
-    def _update_gap(self, at_us: int) -> None:
+    def _is_ready(self) -> bool:
+        if not self._quorum.working or self._is_changing():
+            return False
+        for node in self._cluster.requests.sent:
+            if node not in self._absent and all(node not in it for it in self._impaired.values()):
+                return False
+        return True
+
+    def _update_gap(self, at_us: int, *, has_result: bool = False) -> None:
+        if self.on_service is not None:
+            self.on_service(at_us, self._is_ready(), has_result)
         if not (self._request_waits() or self._is_changing()):
             self._end_gap(at_us)
         elif self._gap_us is None:
@@ -301,7 +317,7 @@ class ServiceTracker:
         if record.node not in self._context.clients:
             return
         self._end_gap(record.at_us)
-        self._update_gap(record.at_us)
+        self._update_gap(record.at_us, has_result=True)
         row = self._log.sent(record.node, record.number)
         if row is not None and record.at_us - row.due_us > self.late_us:
             waited_us = self._waited_us(row, record.at_us)
@@ -377,7 +393,13 @@ class ServiceTracker:
             self._members_changed(record.at_us)
 
     def _on_fault(self, record: FaultChanged) -> None:
-        if why := self._fault(record.index).inability():
+        fault = self._fault(record.index)
+        if record.active:
+            self._impaired[record.index] = fault.selectors()
+        else:
+            self._impaired.pop(record.index, None)
+        self._update_gap(record.at_us)
+        if why := fault.inability():
             self._unable[record.index] = why, record.nodes if record.active else ()
             self._members_changed(record.at_us)
 

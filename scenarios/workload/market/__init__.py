@@ -31,14 +31,14 @@ MAX_DAYS: Final = 250
 class Market(Workload, frozen=True, kw_only=True, tag="market"):
     """Random life cycles of the transactions that genesis allows, with near misses.
 
-    Business days of ``calendar.day`` each have four rounds of transactions. A round waits for the
-    results of the one before. The workload opens the days itself, unless there is a ``days``.
+    Its transactions are planned for four instants of each business day. The workload opens the days
+    itself, unless there is a ``days``.
     """
 
     start: Time = 500_000
     """When the first business day opens. With a ``days`` workload, its ``start`` applies."""
     stop: Time
-    """The time from which no more rounds are planned. Six business days fit every life cycle."""
+    """The time from which nothing more is planned. Six business days fit every life cycle."""
     cycles: Annotated[int, msgspec.Meta(ge=1, le=10_000)] = 6
     """The number of life cycles."""
     features: tuple[str, ...] = ()

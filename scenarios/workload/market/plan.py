@@ -1,7 +1,7 @@
 """The plan of generated market activity: transactions arranged in rounds.
 
 A business day has ``ROUNDS_PER_DAY`` rounds, and the first one opens it. The transactions of a
-round race with each other. Those of the next round wait for their results.
+round are planned for one instant, and so race with each other.
 """
 
 from __future__ import annotations
@@ -38,17 +38,17 @@ class Draft(msgspec.Struct, frozen=True):
     approving: Approving | None = None
 
     def submission(self, at_us: int, context: Context) -> Submission:
-        """The encoded transaction, held back until earlier rounds have their results."""
+        """The encoded transaction, planned for ``at_us``."""
         reference = self.reference or msgspec.UNSET
         transaction = Transaction(self.body, self.expiry_height, self.units, reference)
         if self.approving:
             transaction = approved(transaction, self.sender, self.approving, context)
         kind, operation = transaction.type, transaction.encode()
-        return Submission(at_us, self.sender, kind, operation, self.cosigners, waits=True)
+        return Submission(at_us, self.sender, kind, operation, self.cosigners)
 
 
 class Plan:
-    """A market workload's generated transactions, in rounds that are sent one after another."""
+    """A market workload's generated transactions, by the instants for which they are planned."""
 
     def __init__(
         self,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from itertools import groupby
 
 from consensus.messages import Batch, CoSignature, Request
@@ -9,9 +10,17 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.receipts import Receipt
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
-from scenarios.plan.submissions import number, submissions
+from scenarios.plan.submissions import submissions
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
+
+
+def number(plan):
+    """Pair each submission with its request number, as if all were sent in their planned order."""
+    counts = Counter()
+    for submission in plan:
+        counts[submission.party] += 1
+        yield submission, counts[submission.party]
 
 
 def receipts_of(scenario: Scenario) -> list[Receipt]:

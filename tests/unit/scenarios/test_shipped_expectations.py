@@ -24,9 +24,10 @@ from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text, shipped
 from scenarios.metrics import DURATION, METRICS
-from scenarios.plan.submissions import number, submissions
+from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
+from tests.unit.scenarios.bare_market import number
 
 KINDS: Final[tuple[Kind, ...]] = ("safety", "liveness", "money", "coverage")
 MANY: Final = 10**9

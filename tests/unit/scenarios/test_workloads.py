@@ -23,11 +23,12 @@ from nodes.ledger.transactions import (
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, shipped
-from scenarios.plan.submissions import number, submissions
+from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.auction import Auction, bid_log
 from scenarios.workload.bodies import read_body
+from tests.unit.scenarios.bare_market import number
 
 DATA = Path(__file__).parents[3] / "scenarios" / "data"
 

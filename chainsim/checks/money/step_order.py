@@ -1,0 +1,125 @@
+"""No step of the plan executes before its prerequisites: all earlier rounds, and the earlier steps
+on its trade or accounts.
+
+A prerequisite doesn't count if the plan went on without it because a party was absent, or if its
+client lost it. Random cash load, and the steps of a script with `wait = false`, have no order.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict, deque
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from msgspec import UNSET
+
+from chainsim.checks.context import CheckContext, RunEnd
+from chainsim.checks.results import ChainProperty
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Deferred, Executed, Offered, Record, Refused, Submitted
+from consensus.types import Digest, NodeId, Sequence
+from nodes.block import Block
+from scenarios.plan.order import Place
+
+NEVER: Final = 1 << 62
+"""The height of a step that was not executed."""
+
+
+class Execution(NamedTuple):
+    """The first execution of a step."""
+
+    height: Sequence
+    step: int
+    record: Executed | None = None
+
+
+class StepOrder(ChainProperty):
+    """Compares the heights of all steps with the order of the plan, at the end of the run."""
+
+    name = "step-order"
+    phrase = "a transaction was executed before one that the scenario plans earlier"
+    kind = "money"
+    formal = True
+    subscribes = (Offered, Submitted, Refused, Deferred)
+
+    def __init__(self, context: CheckContext) -> None:
+        super().__init__(context)
+        self._unsigned: Final[dict[NodeId, deque[Offered]]] = defaultdict(deque)
+        self._steps: Final[dict[Digest | tuple[NodeId, int], int]] = {}
+        """The position of each ordered step, by its request's digest and by client and number."""
+        self._executions: Final[dict[int, Execution]] = {}
+        self._excused: Final[set[int]] = set()
+
+    def listen(self, recorder: Recorder) -> None:
+        if any(self.context.places):
+            super().listen(recorder)
+
+    def on_record(self, record: Record) -> None:
+        unsigned = self._unsigned[record.node]
+        if isinstance(record, Offered):
+            unsigned.append(record)
+        elif isinstance(record, Submitted):
+            step = unsigned.popleft().step if unsigned else UNSET
+            if step is not UNSET and self.context.places[step] is not None:
+                self._steps[record.digest] = self._steps[record.node, record.number] = step
+        elif isinstance(record, Deferred):
+            self._excused.add(record.step)
+        elif isinstance(record, Refused):
+            if (lost := self._steps.get((record.node, record.number))) is not None:
+                self._excused.add(lost)
+            elif not record.number and unsigned:  # its queue was full
+                unsigned.pop()
+
+    def on_block(self, record: Executed, block: Block) -> None:
+        for request in block.batch.requests if self._steps else ():
+            step = self._steps.get(request.digest)
+            if step is not None and step not in self._executions:
+                self._executions[step] = Execution(record.sequence, step, record)
+
+    def at_end(self, end: RunEnd) -> None:
+        ranks: dict[str, list[int]] = defaultdict(list)
+        latest: dict[str, list[Execution]] = defaultdict(list)
+        """For each subject and each of its steps so far: the one that had executed last."""
+        for step, (item, place) in enumerate(
+            zip(self.context.plan, self.context.places, strict=True)
+        ):
+            if place is None:
+                continue
+            own = self._executions.get(step) or Execution(NEVER, step)
+            overtaken = None
+            for subject, rank, limit in _subjects(place, item.at_us):
+                before = latest[subject]
+                count = bisect_left(ranks[subject], limit)
+                if count and before[count - 1].height >= own.height:
+                    overtaken = before[count - 1]
+                if step not in self._excused:
+                    ranks[subject].append(max(rank, ranks[subject][-1]) if before else rank)
+                    before.append(max(own, before[-1]) if before else own)
+            if overtaken is not None and own.record is not None:
+                what = (
+                    f"{self._label(step)} was executed, but not after {self._label(overtaken.step)}"
+                )
+                self.fail_at(own.record, what)
+
+    def _label(self, step: int) -> str:
+        item = self.context.plan[step]
+        return f"{item.type} of {item.party} ({item.path.rstrip('.')})"
+
+    def empty(self) -> str:
+        return "" if self._executions else "no step with an order was executed"
+
+    def held(self) -> str:
+        excused = f"; the plan went on without {len(self._excused)}" if self._excused else ""
+        return f"{len(self._executions)} steps were executed after their prerequisites{excused}"
+
+
+def _subjects(place: Place, at_us: int) -> Iterator[tuple[str, int, int]]:
+    """Yield (subject, the step's rank on it, the rank below which steps are its prerequisites)."""
+    yield "", place.round, place.round
+    if subjects := place.subjects:
+        for account in subjects.accounts:
+            yield account, at_us, at_us - place.overlap_us
+        if subjects.deal:
+            rank = subjects.rank_in_deal(at_us)
+            yield subjects.deal, rank, rank

@@ -1,0 +1,118 @@
+"""Reads from a run's chain what became of each step of the plan, and the balances at the end."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Final, NamedTuple
+
+from chainsim.checks.context import BalanceKey
+from chainsim.checks.results import all_receipts, body_in
+from chainsim.results.request_log import RequestRow
+from chainsim.results.requests import Requests
+from consensus.messages import Request
+from nodes.block import Block
+from nodes.ledger import receipts
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from nodes.ledger.receipts import Posting, Receipt
+
+FATES: Final = {
+    receipts.DVP_SETTLE: "settled",
+    receipts.PAYMENT_SETTLE: "settled",
+    receipts.DVP_EXPIRE: "expired",
+    receipts.PAYMENT_EXPIRE: "expired",
+}
+"""The receipts with which the ledger ends a deal by itself."""
+NEVER: Final = 1 << 62
+
+Deal = tuple[str, str]
+"""("dvp" or "payment", its id on the ledger)."""
+
+
+class Outcome(NamedTuple):
+    """The result of a step, or the end of a deal; the default stands for none."""
+
+    code: str = ""
+    postings: tuple[Posting, ...] = ()
+    position: int = NEVER
+    """The place of its receipt in the chain."""
+    at_us: int = 0
+
+
+class Outcomes:
+    """The outcomes of all steps and deals of one run."""
+
+    def __init__(self, requests: Requests, chain: Iterable[Block]) -> None:
+        self.requests: Final = requests
+        self.moved: Final = Counter[BalanceKey]()
+        """The sum of all postings."""
+        self.foreign: Final[list[tuple[Request, Receipt, int]]] = []
+        """The successful requests that no workload plans, each with its position."""
+        self._steps: Final[dict[bytes, Outcome]] = {}
+        self._deals: Final[dict[bytes, Deal]] = {}
+        """By the digest of the request that opened each."""
+        self._bodies: Final[dict[Deal, tx.Body | None]] = {}
+        self._fates: Final[dict[Deal, Outcome]] = {}
+        self._position = 0
+        rows = {row.digest: row for row in requests.rows if row.plan and row.plan.fault is None}
+        for block in chain:
+            self._read(block, rows)
+
+    def of_step(self, row: RequestRow | None) -> Outcome:
+        return self._steps.get(row.digest, _NONE) if row else _NONE
+
+    def of_deal(self, row: RequestRow | None) -> Outcome:
+        """The end that the ledger gave to the deal which a step opened."""
+        deal = row and self._deals.get(row.digest)
+        return self._fates.get(deal, _NONE) if deal else _NONE
+
+    def _read(self, block: Block, rows: Mapping[bytes, RequestRow]) -> None:
+        requests = block.batch.requests
+        known = (row.executed_us for it in requests if (row := rows.get(it.digest)))
+        at_us = max(filter(None, known), default=block.header.time_us)
+        for receipt in all_receipts(block):
+            self._position += 1
+            for it in receipt.postings:
+                self.moved[it.account, it.asset, it.partition] += it.delta
+            outcome = Outcome(receipt.code, receipt.postings, self._position, at_us)
+            if receipt.index == receipts.SYSTEM_INDEX:
+                self._end_deal(receipt, outcome)
+            elif (request := requests[receipt.index]).digest in rows:
+                self._note_step(request, receipt, outcome)
+            elif receipt.code == OK:
+                self.foreign.append((request, receipt, self._position))
+
+    def _note_step(self, request: Request, receipt: Receipt, outcome: Outcome) -> None:
+        """A request that is ordered twice keeps its first result, unless the second succeeds."""
+        if receipt.code == OK or request.digest not in self._steps:
+            self._steps[request.digest] = outcome
+        if receipt.code == OK and receipt.type in ("DVP_PROPOSE", "PAYMENT_QUEUE"):
+            body = body_in(request)
+            deal = "payment", dict(receipt.data).get("payment", "")
+            if isinstance(body, tx.DvpPropose):
+                deal = "dvp", body.id
+            self._deals[request.digest], self._bodies[deal] = deal, body
+
+    def _end_deal(self, receipt: Receipt, outcome: Outcome) -> None:
+        """The ledger may net several deals, so a settlement gets the postings of its own legs."""
+        for deal in receipt.data if receipt.type in FATES else ():
+            if deal in self._bodies:
+                fate = FATES[receipt.type]
+                postings = _postings(self._bodies[deal]) if fate == "settled" else outcome.postings
+                self._fates[deal] = outcome._replace(code=fate, postings=postings)
+
+
+_NONE: Final = Outcome()
+
+
+def _postings(body: tx.Body | None) -> tuple[Posting, ...]:
+    """The postings of a trade or a queued payment that settles by itself."""
+    legs: tuple[tx.Leg | tx.PaymentQueue, ...] = ()
+    if isinstance(body, tx.DvpPropose | tx.PaymentQueue):
+        legs = (body.delivery, body.payment) if isinstance(body, tx.DvpPropose) else (body,)
+    return tuple(
+        Posting(account, leg.amount.asset, "free", sign * leg.amount.amount)
+        for leg in legs
+        for account, sign in ((leg.source, -1), (leg.target, 1))
+    )

@@ -1,0 +1,65 @@
+"""Formats the differences from the run without faults, for the terminal and the report."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.results.changes.values import Cause, ChangedReceipt, Changes, Cost, Kind
+from chainsim.text.amounts import amount
+from chainsim.text.quantities import long_duration, plural
+
+KINDS: Final[dict[Kind, str]] = {
+    "deadline": "a missed deadline",
+    "absent": "an absent party",
+    "race": "a race for the same funds",
+    "unfinished": "an unfinished step",
+    "fault": "a fault's own transaction",
+    "unknown": "an unknown cause",
+}
+_CAUSES: Final[dict[Kind, str]] = {
+    "deadline": "{type} of {party} missed a deadline",
+    "absent": "{party} was absent",
+    "race": "{type} of {party} raced with other steps",
+    "unfinished": "{type} of {party} is unfinished",
+    "fault": "a fault's own transaction, {type} of {party}",
+    "unknown": "unknown",
+}
+
+
+def cause(found: Cause) -> str:
+    """A cause as a clause: ``DVP_MATCH of bank-a missed a deadline``."""
+    return _CAUSES[found.kind].format(type=found.type, party=found.party)
+
+
+def money(changes: Changes, minor: int, asset: str) -> str:
+    """An amount of cash or of a series that the changes name."""
+    return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
+
+
+def headline(changes: Changes) -> str:
+    """The numbers of balances and receipts that differ, with the kinds of their causes."""
+    if not changes.balance_count and not changes.receipt_count:
+        return "no balance and no receipt differs from the run without faults"
+    balances, receipts = plural(changes.balance_count, "balance"), changes.receipt_count
+    kinds = ", ".join(f"{count:,} from {KINDS[kind]}" for kind, count in changes.by_cause.items())
+    counts = f"{balances} and {plural(receipts, 'receipt')} differ from the run without faults"
+    return f"{counts} ({kinds})" if kinds else counts
+
+
+def results(receipt: ChangedReceipt) -> tuple[str, str]:
+    """The results of a step with and without faults."""
+    if receipt.disturbed == receipt.undisturbed:
+        return f"{receipt.disturbed}, other amounts", receipt.undisturbed
+    return receipt.disturbed or "not executed", receipt.undisturbed or "not executed"
+
+
+def cost(changes: Changes, found: Cost) -> str:
+    """The effect on a party as a predicate: ``ends with 5.00 EUR less``."""
+    parts = []
+    if found.difference:
+        direction = "more" if found.difference > 0 else "less"
+        parts.append(f"ends with {money(changes, abs(found.difference), found.asset)} {direction}")
+    if found.delayed:
+        delay = long_duration(found.longest_delay_us)
+        parts.append(f"received {money(changes, found.delayed, found.asset)} up to {delay} later")
+    return ", and ".join(parts)

@@ -1,0 +1,17 @@
+"""Decides when each step of the plan is handed to its client, in simulated and in real runs.
+
+A step goes out at its planned time, or later, when its prerequisites have results
+(``scenarios.plan.order``). The dispatcher stands for what participants know: they see the ledger,
+and notice when one of them doesn't act.
+
+    planned ──> held ──> sent ──> done
+                 ^         │ refused for lack of an absent party's step
+                 └─ parked ┘
+
+A client that gets no result while the network serves is *absent* (``patience``). Its steps are
+*deferred*: they hold up no others, except that no business is done on a day that is not open, and
+that the later steps of a deal are deferred with them. With its next result the client is back. Its
+steps then count again, and so go out in their order, ahead of all that are still held.
+
+``steps`` has the queues that keep the order, and ``dispatcher`` moves steps through their states.
+"""
