@@ -51,16 +51,15 @@ class Causes:
         yield from found or [self._without_cause(outcome)]
 
     def _without_cause(self, outcome: Outcome) -> str:
-        service = self._summary.service
+        service, starts_us = self._summary.service, (it.from_us for it in self._faults[:MAX_FAULTS])
+        worst_us = max(starts_us, key=lambda us: len(self._unable(us)), default=0)
         if outcome.violated or service.unknown_us or (self._faults and not service.periods):
-            return "the record of this run doesn't show the cause of any failure or wait"
-        if outcome.tone != "good":
-            return "the network had no outage and was not overloaded"
-        if not self._faults:
-            return "nothing went wrong"
-        starts_us = (it.from_us for it in self._faults[:MAX_FAULTS])
-        shortage = self._shortage(max(starts_us, key=lambda us: len(self._unable(us))))
-        return "the network kept serving despite the faults" + (shortage and f": {shortage}")
+            shortage = self._shortage(worst_us, is_halted=True)
+            return shortage or "the record of this run shows no cause of a failure or a wait"
+        if self._faults:
+            shortage = self._shortage(worst_us)
+            return "the network kept serving despite the faults" + (shortage and f": {shortage}")
+        return "nothing went wrong" if outcome.tone == "good" else "the network itself did not fail"
 
     def _untrusted(self, *, is_broken: bool = False) -> Iterator[str]:
         """Compares the validators that cheated, or forgot their votes, with the number that the

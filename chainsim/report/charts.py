@@ -50,7 +50,7 @@ def waits(observed: Observed) -> Any:
         rows = [*requests.rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *rows[-MAX_DOTS // 4 :]]
     unit, unit_us = style.time_unit(longest_us)
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
-    drawn = style.timed(250, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
+    drawn = style.timed(230, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
     impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
     for label, states in IMPAIRMENTS.items():
         if spans := [(it.from_us, it.until_us) for it in impaired if it.state in states]:
@@ -60,12 +60,13 @@ def waits(observed: Observed) -> Any:
         edges = [0, *chain(*hours.periods(0, summary.virtual_time_us)), summary.virtual_time_us]
         left, right = np.array(edges).reshape(-1, 2).T / 1e6
         drawn.quad(left, right, top, 0, color=style.GREY, alpha=0.15, legend_label="market closed")
+        drawn.x_range.start = 0.9 * right[0]
     faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
     if times := [seconds(us) for it in impaired for us in (it.from_us, it.until_us)]:
         times += [time for box in faults for time in box[1:3]]
         _focus(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
     for number, (text, left, right, _, _) in enumerate(faults[:MAX_LABELS]):
-        is_late = 2 * left > drawn.x_range.start + drawn.x_range.end
+        is_late = left + right > drawn.x_range.start + drawn.x_range.end
         side = {"text_align": "right", "x_offset": -4} if is_late else {}
         x, y = right if is_late else left, top * (0.95 - 0.085 * number)
         style.text(drawn, [x], [y], 12, text=[text], **side)

@@ -17,6 +17,7 @@ from chainsim.results.obligations.value_date import PAYMENTS
 from chainsim.results.run_folder import CHAIN
 from chainsim.text.quantities import long_duration, plural
 from scenarios.genesis import decimals_of, merged, unlisted
+from scenarios.timetable import CLOCK_DAY_US
 
 OWED: Final = "SELECT creditor, kind, currency, amount, {} FROM obligations WHERE {}"
 BODIES: Final = (
@@ -109,9 +110,8 @@ def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
     queries = {}
     if owed.worst:
         queries[Effect.UNPAID] = OWED.format(0, "outcome IN ('unpaid', 'failed')")
-        queries[Effect.LATE] = OWED.format(
-            "CAST(late_hours * 3600e6 AS INTEGER)", "outcome = 'late'"
-        )
+        business_us = f"CAST(late_us * {CLOCK_DAY_US / owed.day_us} AS INTEGER)"
+        queries[Effect.LATE] = OWED.format(business_us, "outcome = 'late'")
     if owed.delayed:  # they are those with the longest delays
         longest = f"outcome = 'on-time' ORDER BY delay_us DESC LIMIT {owed.delayed}"
         queries[Effect.DELAYED] = OWED.format("delay_us", longest)

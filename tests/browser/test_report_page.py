@@ -176,7 +176,7 @@ def test_the_page_fits_the_window_and_shows_all_figures(visit: Visit) -> None:
 def test_on_a_phone_the_outcome_precedes_the_list_of_sections(visit: Visit) -> None:
     story, sections = (visit.page.locator(it).bounding_box() for it in ("#answer .story", "nav"))
     assert story["y"] < 300 < sections["y"]
-    assert story["x"] + story["width"] <= 390
+    assert visit.page.evaluate("document.documentElement.scrollWidth - innerWidth") <= 0
 
 
 def test_axes_and_the_message_panel_show_clock_times_past_closed_days(
