@@ -94,7 +94,7 @@ def run(place: Path, text: str, *settings: str) -> Observed:
     [
         ('kind = "crash", node = "city:nairobi"', IN_NAIROBI.format("down")),
         ('kind = "isolate", node = "city:nairobi"', IN_NAIROBI.format("cut off")),
-        ('kind = "partition", groups = [["east", "west"]]', IN_NAIROBI.format("cut off")),
+        ('kind = "partition", groups = [["city:nairobi"]]', IN_NAIROBI.format("cut off")),
         (
             'kind = "pause", nodes = ["cb", "west"]',
             "Two of four validators were paused (Central Bank and west), and three are needed.",
