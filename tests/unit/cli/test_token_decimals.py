@@ -60,6 +60,7 @@ coupon = 6.5
 [[workload]]
 kind = "days"
 count = 3
+per_usd = { USDC = 1 }
 
 [[workload]]
 kind = "coupons"
