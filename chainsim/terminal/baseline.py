@@ -40,7 +40,9 @@ def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
 def change_lines(changes: Changes, limit: int) -> list[str]:
     """A count of the differences, and up to ``limit`` lines on the parties most affected."""
     shown = changes.costs[: limit - (changes.cost_count > limit)]
-    lines = [f"{it.party} {wording.cost(changes, it)}" for it in shown]
+    lines = [
+        f"{it.party} {wording.cost(changes, it)}" for it in sorted(shown, key=lambda it: it.party)
+    ]
     return [wording.headline(changes), *lines, *_rest(changes.cost_count - len(shown))]
 
 

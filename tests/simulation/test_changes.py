@@ -1,0 +1,66 @@
+"""The differences from the run without faults, with amounts that follow from the scenario."""
+
+from chainsim.results.changes.values import Cause
+from tests.simulation.market_day import HOUR, down, outage, pay, run, script, trade
+
+COUPONS = '{ kind = "coupons", start = "0s", declare_after = "9h", pay_after = "10h", redeem_after = "11h" }'
+
+
+def receipts(changes):
+    return [(it.type, it.undisturbed, it.disturbed, it.cause) for it in changes.receipts]
+
+
+def differences(changes):
+    return {(it.party, it.asset): it.difference for it in changes.costs if it.difference}
+
+
+def test_outage_without_a_deadline_only_delays_money():
+    result = run(script(pay("9h", "a", "b"), pay("10h", "b", "c")), outage("8h", "12h"))
+    changes = result.beside.changes
+    assert (changes.receipts, changes.balances) == ((), ())
+    delays = {it.party: (it.delayed, it.longest_delay_us // HOUR) for it in changes.costs}
+    assert delays == {"b": (10_000, 3), "c": (10_000, 2)}
+
+
+def test_coupon_of_an_expired_trade_goes_back_to_its_deadline():
+    workloads = f"{script(*trade('9h', '11h', '12h'))}, {COUPONS}"
+    changes = run(workloads, outage("10h", "13h"), duration="60h").beside.changes
+    late = Cause("deadline", "c", "DVP_MATCH")
+    assert receipts(changes) == [
+        ("DVP_MATCH", "OK", "E_DEADLINE", late),
+        ("DVP_PROPOSE", "settled", "expired", late),
+        ("COUPON_PAY", "OK", "OK", late),
+    ]
+    # The seller keeps the bond and its coupon of 40.00, and lacks the price of 1,000.00.
+    assert differences(changes) == {
+        ("a", "EUR"): -96_000,
+        ("a", "B"): 100_000,
+        ("c", "EUR"): 96_000,
+        ("c", "B"): -100_000,
+    }
+    assert {it.causes for it in changes.balances} == {(late,)}
+
+
+def test_payments_that_depend_on_a_lost_client_name_it():
+    steps = script(pay("9h", "a", "b"), pay("10h", "b", "c"))
+    changes = run(steps, down("a", "8h")).beside.changes
+    absent = Cause("absent", "a", "TRANSFER")
+    assert receipts(changes) == [
+        ("TRANSFER", "OK", "", absent),
+        ("TRANSFER", "OK", "E_FREE_BAL", absent),
+    ]
+    assert differences(changes) == {("a", "EUR"): 10_000, ("c", "EUR"): -10_000}
+
+
+def test_unordered_payment_that_overtakes_its_funding_is_a_race():
+    steps = script(pay("9h", "a", "b", more=", wait = false"), pay("10h", "b", "c"))
+    changes = run(steps, down("a", "8h", "11h")).beside.changes
+    assert receipts(changes) == [("TRANSFER", "OK", "E_FREE_BAL", Cause("race", "b", "TRANSFER"))]
+    assert differences(changes) == {("b", "EUR"): 10_000, ("c", "EUR"): -10_000}
+
+
+def test_step_behind_an_outage_that_never_ends_is_unfinished():
+    changes = run(script(pay("9h", "a", "b")), outage("8h")).beside.changes
+    assert receipts(changes) == [("TRANSFER", "OK", "", Cause("unfinished", "a", "TRANSFER"))]
+    (balance,) = (it for it in changes.balances if it.party == "a")
+    assert (balance.undisturbed, balance.disturbed) == (0, 10_000)

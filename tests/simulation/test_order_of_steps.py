@@ -1,0 +1,136 @@
+"""Participants wait for the steps that they depend on, and go on without an absent party."""
+
+import pytest
+
+from chainsim.results.outcome import outcome_of
+from chainsim.simulation.dispatch.steps import Queue
+from tests.simulation.market_day import (
+    HOUR,
+    broken,
+    down,
+    executed,
+    leg,
+    outage,
+    pay,
+    rows,
+    run,
+    script,
+    step,
+    trade,
+)
+
+CHAIN = script(pay("9h", "a", "b"), pay("10h", "b", "c"))
+GOLD_SALE = """
+{ kind = "commodity", start = "0s", series = "GOLD", price = 4389.32 },
+{ kind = "offer", series = "GOLD", amount = "9000 GOLD", price = 4400, accounts = ["c/main"], \
+min_order = "2500 GOLD", start = "1h", close = "64h", settle_after = "9h" }"""
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+def test_backlog_executes_in_the_order_of_the_plan(protocol):
+    steps = script(
+        step("9h", "cb", "MINTER_AUTHORISE", 'party = "c", limit = "500.00 EUR"'),
+        step("10h", "c", "CASH_MINT", 'account = "b/main", amount = "100.00 EUR"'),
+        pay("11h", "b", "a"),
+    )
+    result = run(steps, outage("8h", "12h"), settings=[f"consensus.protocol={protocol}"])
+    found = executed(result, "MINTER_AUTHORISE", "CASH_MINT", "TRANSFER")
+    assert found == [("cb", "OK"), ("c", "OK"), ("b", "OK")]
+    assert not broken(result)
+
+
+def test_wait_of_a_held_step_counts_from_its_planned_time():
+    result = run(CHAIN, outage("8h", "12h"))
+    requests, held = result.measures.tables.requests, rows(result, "TRANSFER")[1]
+    assert (held.due_us, held.offered_us // HOUR) == (10 * HOUR, 12)
+    assert requests.wait_us(held) // HOUR == 2
+    ((_, parts),) = requests.parts([held])
+    assert (parts.held_us // HOUR, sum(parts)) == (2, requests.wait_us(held))
+
+
+def test_step_that_opts_out_is_sent_at_its_planned_time():
+    steps = script(pay("9h", "a", "b"), pay("10h", "b", "c", more=", wait = false"))
+    assert rows(run(steps, outage("8h", "12h")), "TRANSFER")[1].offered_us == 10 * HOUR
+
+
+def test_check_reports_a_step_that_overtakes_its_prerequisite(monkeypatch):
+    monkeypatch.setattr(Queue, "wait", lambda *_: None)
+    result = run(CHAIN, down("a", "8h", "11h"), settings=["clients.patience=5h"])
+    (check,) = (it for it in result.checks if not it.ok)
+    assert check.name == "step-order"
+    assert "TRANSFER of b (workload[1].steps[1]) was executed, but not after TRANSFER of a" in (
+        check.detail
+    )
+
+
+@pytest.mark.parametrize(("patience", "hour"), [("6s", 10), ("2h", 11)])
+def test_others_go_on_when_their_patience_with_a_client_ends(patience, hour):
+    steps = script(pay("9h", "a", "c"), pay("10h", "c", "b"))
+    result = run(steps, down("a", "8h", "15h"), settings=[f"clients.patience={patience}"])
+    assert executed(result, "TRANSFER") == [("c", "OK"), ("a", "OK")]
+    assert rows(result, "TRANSFER")[1].offered_us == hour * HOUR
+    assert not broken(result)
+
+
+def test_client_that_is_down_only_during_an_outage_is_not_absent():
+    result = run(CHAIN, outage("8h", "12h"), down("a", "8h", "11h"))
+    assert not result.measures.tables.requests.deferred
+    assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "OK")]
+
+
+def test_client_on_a_very_slow_link_does_not_hold_up_the_market():
+    slow = '{ kind = "link", from = "a", latency = "10m", at = "539m", until = "550m" }'
+    result = run(script(pay("9h", "a", "c"), pay("541m", "c", "b")), slow)
+    assert executed(result, "TRANSFER") == [("c", "OK"), ("a", "OK")]
+
+
+def test_payment_that_lacked_an_absent_partys_money_is_sent_again():
+    result = run(CHAIN, down("a", "8h", "15h"))
+    assert executed(result, "TRANSFER") == [("b", "E_FREE_BAL"), ("a", "OK"), ("b", "OK")]
+    assert [row.due_us for row in rows(result, "TRANSFER")] == [9 * HOUR, 10 * HOUR, 10 * HOUR]
+    assert (result.value_date.on_time, result.value_date.refused) == (2, 0)
+
+
+def test_refusal_that_has_nothing_to_do_with_the_absent_party_is_final():
+    steps = script(pay("9h", "a", "a"), pay("10h", "b", "c"))
+    assert [it for it, _ in executed(run(steps, down("a", "8h", "15h")), "TRANSFER")] == ["b", "a"]
+
+
+def test_settlement_is_sent_again_when_the_vault_is_back():
+    result = run(GOLD_SALE, down("vault", "23h", "85h"), duration="95h")
+    assert executed(result, "OFFER_SETTLE") == [("cb", "E_STALE_ATTEST"), ("cb", "OK")]
+    assert not result.beside.changes.balances
+    assert not broken(result)
+
+
+def test_match_waits_for_an_absent_seller_while_others_go_on():
+    steps = script(*trade("9h", "10h", "20h"), pay("11h", "c", "b"))
+    result = run(steps, down("a", "8h", "15h"))
+    found = executed(result, "DVP_PROPOSE", "DVP_MATCH", "TRANSFER")
+    assert found == [("c", "OK"), ("a", "OK"), ("c", "OK")]
+    assert rows(result, "TRANSFER")[0].offered_us == 11 * HOUR
+
+
+def test_no_business_is_done_before_an_absent_central_bank_opens_the_day():
+    result = run(script(pay("25h", "a", "b")), down("cb", "23h", "30h"), duration="40h")
+    assert executed(result, "DAY_OPEN", "TRANSFER") == [("cb", "OK"), ("cb", "OK"), ("a", "OK")]
+
+
+def test_released_backlog_does_not_overflow_the_clients_queue():
+    queued = (step("9h", "c", "PAYMENT_QUEUE", leg("c", "b", "1.00 EUR")) for _ in range(90))
+    settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
+    result = run(script(pay("8h", "c", "a"), *queued), outage("7h", "10h"), settings=settings)
+    assert executed(result, "PAYMENT_QUEUE") == [("c", "OK")] * 90
+
+
+def test_dropped_transaction_is_never_green():
+    load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms", largest = "1.00 EUR" }'
+    settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
+    outcome = outcome_of(run(load, duration="1m", settings=settings))
+    assert (outcome.tone, outcome.concerns) == ("warning", ("dropped",))
+
+
+def test_step_that_is_held_at_the_end_is_open_and_misses_its_value_date():
+    result = run(CHAIN, outage("8h"), duration="25h")
+    assert "held" in outcome_of(result).concerns
+    assert result.value_date.unsettled == 2

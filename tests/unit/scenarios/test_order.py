@@ -1,0 +1,65 @@
+"""How the plan is cut into rounds, and which steps overlap."""
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.plan.order import places
+from scenarios.plan.submissions import submissions
+from scenarios.workload import Submission
+from tests.simulation.market_day import pay, scenario, script, step, trade
+
+OVERLAP_US = 2_000_000
+
+
+def planned(workloads):
+    loaded = scenario(workloads, duration="30h")
+    keys = Keys(loaded.seed, "fast")
+    genesis = make_genesis(loaded, keys)
+    return list(submissions(loaded, genesis, keys)), genesis
+
+
+def test_day_openings_and_operators_steps_cut_the_plan_into_rounds():
+    plan, genesis = planned(
+        script(
+            pay("1h", "a", "b"),
+            pay("2h", "b", "c"),
+            pay("3h", "c", "a"),
+            step("3h", "cb", "PAUSE", ""),
+            pay("4h", "a", "b", more=", wait = false"),
+            pay("5h", "a", "b"),
+            pay("6h", "a", "b", more=", wait = true"),
+            pay("24h", "a", "b"),
+        )
+    )
+    found = zip(plan, places(plan, genesis, OVERLAP_US), strict=True)
+    assert [(it.type, place and place.round) for it, place in found] == [
+        *(("DAY_OPEN", 1), ("FX_FIX", 2), ("TRANSFER", 3), ("TRANSFER", 3)),
+        *(("TRANSFER", 4), ("PAUSE", 4), ("TRANSFER", None), ("TRANSFER", 5), ("TRANSFER", 6)),
+        *(("DAY_OPEN", 7), ("TRANSFER", 8), ("FX_FIX", 9)),
+    ]
+
+
+def test_later_steps_of_a_trade_have_the_accounts_of_its_proposal():
+    plan, genesis = planned(script(*trade("9h", "10h", "20h")))
+    proposal, match = (it.subjects for it in places(plan, genesis, OVERLAP_US) if it.subjects)
+    assert (match.deal, set(match.accounts)) == (proposal.deal, {"a/main", "c/main"})
+
+
+def test_bulk_transfer_overlaps_unless_it_needs_a_recent_credit():
+    def transfer(second, source, target):
+        body = tx.Transfer(
+            source=f"{source}/main", target=f"{target}/main", amount=tx.Money("EUR", 5)
+        )
+        return replace(Submission.of(second * 10**6, source, body), ordering="overlapping")
+
+    _, genesis = planned("")
+    plan = [
+        transfer(0, "c", "b"),
+        transfer(1, "b", "a"),
+        transfer(2, "c", "b"),
+        transfer(9, "b", "a"),
+    ]
+    overlaps = [it.overlap_us for it in places(plan, genesis, OVERLAP_US)]
+    assert overlaps == [OVERLAP_US, 0, OVERLAP_US, OVERLAP_US]
