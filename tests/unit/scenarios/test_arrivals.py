@@ -125,9 +125,11 @@ def test_no_shipped_scenario_locks_onto_the_block_timer() -> None:
 
 
 @pytest.mark.parametrize("start", ["6s", "7s"])
-def test_random_requests_wait_for_half_a_block_period_wherever_the_load_starts(start: str) -> None:
-    """A uniform phase gives a median wait of 1 s, and 80 requests a standard error of 0.11 s."""
-    load_ = ("workload[0].rate=2/s", f"workload[0].start={start}", "workload[0].stop=46s")
-    figures = build(scenario(*BESU, *load_, RANDOM)).run().metrics
-    assert 750_000 < figures["finality_p50"] < 1_300_000
-    assert 1_900_000 < figures["finality_p99"] < 2_100_000
+def test_random_requests_wait_for_the_next_block_wherever_the_load_starts(start: str) -> None:
+    """Blocks begin every 2 s. At this rate, evenly spaced requests would all wait equally long."""
+    load_ = (RANDOM, "workload[0].rate=30/m", f"workload[0].start={start}", "workload[0].stop=66s")
+    waits_us = sorted(-at_us % (2 * SECOND_US) for at_us in times_us(*load_))
+    assert waits_us[-1] - waits_us[0] > 1_500_000
+    figures = build(scenario(*BESU, *load_)).run().metrics
+    assert figures["finality_mean"] == pytest.approx(mean(waits_us), abs=100_000)
+    assert figures["finality_max"] == pytest.approx(waits_us[-1], abs=100_000)
