@@ -277,6 +277,16 @@ METRICS: Final[dict[str, Metric]] = {
         "`calendar.day` is 24h",
         field="settlement.market.recovery_target_us",
     ),
+    "payments_missed_close": Metric(
+        "count",
+        "with `calendar.hours`: payments that settled after the first close that followed their "
+        "request, or that still wait after it; coupons and trades count as obligations instead",
+        label="payments that missed the close",
+        row="market",
+        short="missed the close",
+        plain="payments missed the close",
+        shows_zero=False,
+    ),
     "final_by_value_date_ppm": Metric(
         "share",
         "share of payments and obligations that settled by the end, or the close, of the business "
@@ -285,13 +295,6 @@ METRICS: Final[dict[str, Metric]] = {
         row="market",
         short="final by value date",
         field="settlement.market.final_by_value_date_ppm",
-    ),
-    "payments_missed_close": Metric(
-        "count",
-        "with `calendar.hours`: payments that settled after the first close that followed their "
-        "request, or that still wait after it; coupons and trades count as obligations instead",
-        label="payments that missed the close",
-        plain="payments missed the close",
     ),
     "late_coupon_days": Metric(
         "count",

@@ -8,6 +8,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from chainsim.dashboard.app import App
 from chainsim.planning.cost_figures import Idle
 from chainsim.planning.costs import Costs, Work, measure
 from chainsim.planning.horizon import horizon_of
@@ -23,6 +24,7 @@ from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.plan.openings import hours_of
 from scenarios.plan.submissions import submissions
+from tests.unit.dashboard.support import live, screen, until
 
 SECOND = 1_000_000
 MARKET = """
@@ -242,3 +244,15 @@ def test_the_idle_cost_of_closed_hours_is_deducted_from_a_run():
     part = whole.without_idle(60)
     assert (part.virtual_time_us, part.lines) == (20, {"a > b": 380})
     assert part.work == {"v0": Work(signatures=7, sent_bytes=70)}
+
+
+def test_the_dashboard_shows_that_the_market_is_closed_and_what_missed_the_close():
+    scenario = market(transfers("26T09:00", "26T18:00"), outage=("26T13:30", "26T15:30"))
+    app = App(live(scenario), 1_000)
+    until(app.run, 50 * SECOND)
+    assert "··· market closed; " in screen(app, 80, 24)
+    until(app.run, 120 * SECOND)
+    assert "market closed" not in screen(app, 80, 24)
+    until(app.run, 165 * SECOND)
+    assert "market closed; up 75.00 %" in screen(app, 80, 24)
+    assert "missed the close 1" in screen(app, 200, 60)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Sequence
+from itertools import pairwise
 from typing import Final
 
 from chainsim.dashboard.blockers import LABEL, blocker_lines, fitted
@@ -17,7 +18,7 @@ from chainsim.results.coalitions import Coalition
 from chainsim.results.measured import Measured
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, Obligations
-from chainsim.results.service.periods import LABELS, OUTAGE_STATES
+from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
 from chainsim.text.quantities import long_duration, plural, seconds
 
 NO_PROPOSALS: Final = "nothing is proposed until the view changes"
@@ -33,6 +34,7 @@ SERVICE_MARKS: Final = {
     "no-quorum": ("█", "bad"),
 }
 """(symbol, style) of each state of the service timeline."""
+CLOSED_MARK: Final = ("·", "dim")
 MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶▶", "again": "◀◀"}
 
 
@@ -316,15 +318,27 @@ def _service(scene: Scene, width: int) -> Row:
     if not service.periods:
         return _answer("SERVICE", "calm", "starting")
     states = service.worst_states(max(10, (width - LABEL) // 5), service.length_us)
-    strip = [span(*SERVICE_MARKS[state]) for state in states if state]
+    edges = [service.length_us * cell // len(states) for cell in range(len(states) + 1)]
+    strip = [
+        span(*CLOSED_MARK if _is_closed(service, state, *times) else SERVICE_MARKS[state])
+        for state, times in zip(states, pairwise(edges), strict=True)
+        if state
+    ]
     now, figures = service.periods[-1], scene.figures[SERVICE]
     space = width - LABEL - 3 - len(strip)
     state = "" if now.state == "serving" else f"{seconds(now.length_us)} {now}; "
     if state and len(state + _listed(figures, width)) > space:
         state = f"{LABELS[now.state]}; "
+    if service.hours and scene.mode != "OVER" and scene.now_us not in service.hours:
+        state = f"market closed; {LABELS[now.state]}; " if state else "market closed; "
     words = f" {state}{_listed(figures, space - len(state))}"
     style = "alarm" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
     return _answer("SERVICE", style, *strip, words)
+
+
+def _is_closed(service: Service, state: State, from_us: int, until_us: int) -> bool:
+    """Whether a cell of the strip shows only that the market was closed; impairments still show."""
+    return state == "serving" and from_us < until_us and not service.counted_us(from_us, until_us)
 
 
 # Validator states
