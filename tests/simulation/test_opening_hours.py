@@ -21,7 +21,7 @@ from chainsim.runs.recorded import summarise
 from chainsim.terminal.layout import figure_rows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
-from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
 from scenarios.plan.openings import hours_of
 from scenarios.plan.submissions import submissions
 from tests.unit.dashboard.support import live, screen, until
@@ -256,3 +256,18 @@ def test_the_dashboard_shows_that_the_market_is_closed_and_what_missed_the_close
     until(app.run, 165 * SECOND)
     assert "market closed; up 75.00 %" in screen(app, 80, 24)
     assert "missed the close 1" in screen(app, 200, 60)
+
+
+@pytest.mark.parametrize(
+    ("name", "types"),
+    [
+        ("stale-vault-attestation", {"COMMODITY_MINT", "COMMODITY_REDEEM"}),
+        ("overseas-retail-bond", {"OFFER_SETTLE", "COUPON_PAY"}),
+    ],
+)
+def test_metal_and_offers_settle_within_the_opening_hours(name, types):
+    scenario, keys = load(name, ['calendar.hours="13:00-19:00"']), Keys(1, "fast")
+    plan = submissions(scenario, make_genesis(scenario, keys), keys)
+    times = [it.at_us for it in plan if it.type in types]
+    assert times
+    assert all(at_us in hours_of(scenario) for at_us in times)
