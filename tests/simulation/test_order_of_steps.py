@@ -29,13 +29,13 @@ min_order = "2500 GOLD", start = "1h", close = "64h", settle_after = "9h" }"""
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_backlog_executes_in_the_order_of_the_plan(protocol):
     steps = script(
-        step("9h", "cb", "MINTER_AUTHORISE", 'party = "c", limit = "500.00 EUR"'),
-        step("10h", "c", "CASH_MINT", 'account = "b/main", amount = "100.00 EUR"'),
+        step("9h", "cb", "MINTER_AUTHORISE", 'party = "a", limit = "50000.00 EUR"'),
+        step("10h", "a", "CASH_MINT", 'account = "b/main", amount = "100.00 EUR"'),
         pay("11h", "b", "a"),
     )
     result = run(steps, outage("8h", "12h"), settings=[f"consensus.protocol={protocol}"])
     found = executed(result, "MINTER_AUTHORISE", "CASH_MINT", "TRANSFER")
-    assert found == [("cb", "OK"), ("c", "OK"), ("b", "OK")]
+    assert found == [("cb", "OK"), ("a", "OK"), ("b", "OK")]
     assert not broken(result)
 
 
