@@ -7,9 +7,9 @@ reached, bids taken from the highest price down. Everything else follows by the 
 from __future__ import annotations
 
 import csv
-from collections.abc import Iterator
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from decimal import Decimal
-from functools import cache
+from functools import cache, partial
 from itertools import pairwise
 from typing import Annotated
 
@@ -151,30 +151,37 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")
-        cut_off_e4, accepted = self.decision()
         target = parse_amount(self.target).minor
         lag = msgspec.UNSET if self.settlement_days is None else self.settlement_days
         opening = tx.AuctionOpen(id=self.id, series=self.series, target=target, settlement_days=lag)
-        closing = tx.AuctionClose(auction=self.id, cutoff_e4=abs(cut_off_e4), amount=accepted)
         yield Submission.of(self.opens, sbp, opening)
+        references = {}
         for index, (dealer, bid) in enumerate(self._bids(context)):
-            yield Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
-        yield Submission.of(self.closes, sbp, closing)
-        yield Submission.of(self.allots, sbp, self._allotment(context))
+            step = Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
+            references[step.operation] = bid.reference
+            yield step
+        for at_us, decide in ((self.closes, self._closing), (self.allots, self._allotment)):
+            step = Submission.of(at_us, sbp, decide(context))
+            revised = partial(_without_bids, partial(decide, context), references)
+            yield msgspec.structs.replace(step, revised=revised)
         yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
 
-    def decision(self) -> tuple[int, int]:
-        """The central bank's cut-off price or negated rate (10^-4), and accepted face value."""
-        target = parse_amount(self.target).minor
-        cut_off_e4, amount = clearing(self._competitive(), target)
+    def decision(self, missing: Container[int] = ()) -> tuple[int, int]:
+        """The central bank's cut-off price or negated rate (10^-4), and accepted face value.
+        ``missing`` has the references of the bids that it never got."""
+        target, bids = parse_amount(self.target).minor, self._competitive(missing)
+        cut_off_e4, amount = clearing(bids, target)
         if self.cut_off is not None:
             cut_off_e4 = ten_thousandths(-self.cut_off if self._by_rate() else self.cut_off)
-            taken = sum(bid.amount for bid in self._competitive() if bid.price_e4 >= cut_off_e4)
-            amount = min(taken, target)
+            amount = min(sum(bid.amount for bid in bids if bid.price_e4 >= cut_off_e4), target)
         return cut_off_e4, parse_amount(self.accept).minor if self.accept else amount
 
-    def _competitive(self) -> list[LoggedBid]:
-        return [bid for bid in log_of(self.bids) if not bid.account]
+    def _closing(self, _context: Context, missing: Container[int] = ()) -> tx.AuctionClose:
+        cut_off_e4, accepted = self.decision(missing)
+        return tx.AuctionClose(auction=self.id, cutoff_e4=abs(cut_off_e4), amount=accepted)
+
+    def _competitive(self, missing: Container[int] = ()) -> list[LoggedBid]:
+        return [it for it in log_of(self.bids) if not it.account and it.reference not in missing]
 
     def _by_rate(self) -> bool:
         return any(bid.rate is not None for _, bid in entries("bids", self.bids, BidSpec))
@@ -198,19 +205,20 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             )
             yield dealer, body
 
-    def _allotment(self, context: Context) -> tx.AuctionAllot:
+    def _allotment(self, context: Context, missing: Container[int] = ()) -> tx.AuctionAllot:
         """Build the AUCTION_ALLOT that follows from the bids and the cut-off."""
-        cut_off_e4, accepted = self.decision()
+        cut_off_e4, accepted = self.decision(missing)
         series = context.definitions()[self.series].series
         step = pro_rata_step(context.genesis, series)
         unit = fine_step(series, context.genesis.rules_version)
-        shares = allot(self._competitive(), cut_off_e4, accepted, step, unit) if accepted else {}
+        bids = self._competitive(missing)
+        shares = allot(bids, cut_off_e4, accepted, step, unit) if accepted else {}
         if shares:
             shares |= {bid.reference: bid.amount for bid in log_of(self.bids) if bid.account}
         allotments = tuple(
             tx.Allotment(dealer, bid.reference, shares[bid.reference])
             for dealer, bid in self._bids(context)
-            if bid.reference in shares
+            if bid.reference in shares and bid.reference not in missing
         )
         return tx.AuctionAllot(auction=self.id, allotments=allotments)
 
@@ -377,3 +385,12 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 day = f"day T+{self.settlement_days} opens"
                 message = f"wanted a time later than {show_duration(begins_us)}, when {day}"
                 yield ScenarioError("settles", message)
+
+
+def _without_bids(
+    decide: Callable[[Container[int]], tx.AnyBody],
+    references: Mapping[bytes, int],
+    missing: Iterable[bytes],
+) -> bytes:
+    """The operation that follows from the bids, except those among the ``missing`` operations."""
+    return tx.Transaction(decide({references[it] for it in missing if it in references})).encode()

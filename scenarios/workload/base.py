@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final, Literal
 
 import msgspec
@@ -153,6 +153,9 @@ class Submission(msgspec.Struct, frozen=True):
     ordering: Ordering = "usual"
     fault: int | None = None
     """The index of the fault that it carries out; None for a step of a workload."""
+    revised: Callable[[Iterable[bytes]], bytes] | None = None
+    """For a step that follows from earlier ones: returns its operation, given the operations of
+    those that an absent party never got onto the ledger."""
 
     @classmethod
     def of(

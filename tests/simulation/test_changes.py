@@ -3,7 +3,8 @@
 from chainsim.results.changes.values import Cause
 from tests.simulation.market_day import HOUR, down, outage, pay, run, script, trade
 
-COUPONS = '{ kind = "coupons", start = "0s", declare_after = "9h", pay_after = "10h", redeem_after = "11h" }'
+COUPONS = """{ kind = "coupons", start = "0s", \
+declare_after = "9h", pay_after = "10h", redeem_after = "11h" }"""
 
 
 def receipts(changes):

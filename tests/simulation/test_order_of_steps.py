@@ -103,6 +103,19 @@ def test_settlement_is_sent_again_when_the_vault_is_back():
     assert not broken(result)
 
 
+@pytest.mark.parametrize(("absent", "sold"), [("a", {"c": 30_000}), ("a c", {})])
+def test_auction_is_allotted_without_the_bids_of_absent_dealers(absent, sold):
+    auction = """{ kind = "auction", id = "x", series = "B", target = "300.00 EUR", cash = "main", \
+securities = "main", opens = "9h", first_bid = "10h", closes = "11h", allots = "12h", \
+settles = "34h", bids = [{ dealer = "a", price = 90, amount = "100.00 EUR" }, \
+{ dealer = "c", price = 89, amount = "300.00 EUR" }] }"""
+    result = run(auction, down(absent, "8h", "15h"), duration="40h")
+    assert executed(result, "AUCTION_CLOSE", "AUCTION_ALLOT") == [("cb", "OK")] * 2
+    allotted = {it.debtor[0]: sum(it.quantities.values()) for it in result.owed}
+    assert allotted == sold
+    assert set(result.beside.changes.by_cause) == {"absent"}
+
+
 def test_match_waits_for_an_absent_seller_while_others_go_on():
     steps = script(*trade("9h", "10h", "20h"), pay("11h", "c", "b"))
     result = run(steps, down("a", "8h", "15h"))
@@ -124,7 +137,7 @@ def test_released_backlog_does_not_overflow_the_clients_queue():
 
 
 def test_dropped_transaction_is_never_green():
-    load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms", largest = "1.00 EUR" }'
+    load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms" }'
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
     outcome = outcome_of(run(load, duration="1m", settings=settings))
     assert (outcome.tone, outcome.concerns) == ("warning", ("dropped",))

@@ -104,7 +104,8 @@ class Dispatcher:
         planned_us = plan.at_us if plan.at_us < now_us else UNSET
         index = UNSET if step.index < 0 else step.index
         self._world.recorder.note(Offered(now_us, host.id, ticket, index, planned_us))
-        host.submit(now_us, event_id, (plan.operation, plan.cosigners))
+        operation = plan.revised(self._deferred.missing()) if plan.revised else plan.operation
+        host.submit(now_us, event_id, (operation, plan.cosigners))
 
     def _go_on(self, now_us: int) -> None:
         """Schedule the next events: to examine held steps, and to look for absent clients."""

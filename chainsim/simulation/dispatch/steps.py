@@ -224,18 +224,22 @@ class DeferredSteps:
     """All steps that were ever deferred, by what they provide to later ones."""
 
     def __init__(self) -> None:
-        self._known: Final[set[Step]] = set()
+        self._known: Final[dict[Step, None]] = {}
         self._by_key: Final[dict[remedies.Key, list[Step]]] = defaultdict(list)
 
     def add(self, step: Step) -> bool:
         """Note a deferred step; return whether it is deferred for the first time."""
         if step in self._known:
             return False
-        self._known.add(step)
+        self._known[step] = None
         for key in remedies.provided(step.plan, step.place):
             steps = self._by_key[key]
             steps.insert(bisect_left(steps, step.index, key=_INDEX), step)
         return True
+
+    def missing(self) -> list[bytes]:
+        """The operations of the steps that have not succeeded."""
+        return [step.plan.operation for step in self._known if step.code != OK]
 
     def missed_by(self, refused: Step) -> Step | None:
         """The latest earlier step whose absence can explain a refusal: it is not done yet, or it
