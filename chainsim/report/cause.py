@@ -49,6 +49,9 @@ class Causes:
         else:
             found = [*self._overload(), *self._outage(), *self._absent(), *self._untrusted()]
         yield from found or [self._without_cause(outcome)]
+        reasons = (it.reason.split() for it in self._summary.obligations.worst if it.reason)
+        if failures := first_few(" ".join(map(self._names.party, words)) for words in reasons):
+            yield f"why obligations failed: {'; '.join(failures)}"
 
     def _without_cause(self, outcome: Outcome) -> str:
         service, starts_us = self._summary.service, (it.from_us for it in self._faults[:MAX_FAULTS])
@@ -90,8 +93,10 @@ class Causes:
             yield f"service stopped {len(outages):,} times; the longest outage was {outage.length}"
         elif "outage" not in outcome_of(self._summary).concerns:
             yield f"service stopped for {outage.length}"
-        origin = outage.origin
+        origin, first = outage.origin, outage.periods[0]
         if origin.state == "no-quorum":
+            if first.state == "changing-leader" and 10 * first.length_us >= outage.length_us:
+                yield f"at first, {self._failed_leader(first)}"
             shortage = self._shortage(origin.from_us, is_halted=True)
             yield shortage or f"too few validators could work together{self._during(origin)}"
             yield from self._slow_return(outage)
@@ -108,6 +113,8 @@ class Causes:
         if not unable or is_halted != (len(members) - len(unable) < needed):
             return ""
         share = f"{spelled(len(unable))} of {spelled(len(members))} validators"
+        if len(unable) == len(members):
+            share = "all validators" if members[1:] else "the only validator"
         need = f"and {spelled(needed)} {'is' if needed == 1 else 'are'} needed"
         how = f"{' or '.join(dict.fromkeys(unable.values()))} ({self._names.of(unable)})"
         if len(unable) > 1 and (city := city_name(_city_of(set(unable), members))):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.report.cause import cause
 from chainsim.report.impact import Effect, Impact
@@ -123,6 +124,18 @@ def test_the_cause_uses_the_quorum_and_the_tolerance_of_the_protocol(tmp_path: P
     assert "Three of five validators were down (v0, v1 and v2), and three are" in cause(observed)
 
 
+def test_the_cause_names_a_failed_leader_that_precedes_the_loss_of_the_quorum(
+    tmp_path: Path,
+) -> None:
+    faults = """faults = [
+      { kind = "crash", node = "mof", at = "1s", until = "3s" },
+      { kind = "crash", node = "west", at = "1400ms", until = "3s" },
+    ]"""
+    words = cause(run(tmp_path, REQUESTS + faults))
+    assert "At first, the leading validator (Treasury) was down" in words
+    assert "Two of four validators were down (Treasury and west)" in words
+
+
 def test_the_cause_of_a_fork_is_the_number_of_cheats_and_not_the_halt(tmp_path: Path) -> None:
     faults = """
     [[faults]]
@@ -168,6 +181,14 @@ def test_each_party_gets_the_sum_over_its_accounts_and_its_own_late_payments(
         ("west", [["50.00 KES"], None, None]),
         ("Central Bank", [None, None, []]),
     ]
+
+
+def test_the_cause_gives_the_own_reason_of_a_failed_obligation(market: Observed) -> None:
+    owed = market.summary.obligations
+    failed = replace(owed.worst[0], outcome="failed", reason="cancelled by cb")
+    settlement = replace(market.summary.settlement, obligations=replace(owed, worst=(failed,)))
+    words = cause(replace(market, summary=replace(market.summary, settlement=settlement)))
+    assert words.endswith("Why obligations failed: cancelled by Central Bank.")
 
 
 def test_the_parties_beyond_the_limit_share_a_row(market: Observed) -> None:
