@@ -68,6 +68,11 @@ CAUSES = [
         "consensus.request_timeout",
         [fault('kind="byzantine", node="v0", behaviour="censor"'), WITHIN],
     ),
+    (
+        "failed-leader",
+        "consensus.request_timeout",
+        [QBFT, fault('kind="crash", node="v2", at="1s"'), WITHIN],
+    ),
     ("overload", "[cpu]", ["cpu.execute=800ms", WITHIN]),
     (
         "block-limit",

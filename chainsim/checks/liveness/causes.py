@@ -7,6 +7,7 @@ that proves a stall comes before one that only makes it plausible.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from textwrap import shorten
 from typing import Final, NamedTuple
 
 from chainsim.checks.context import NodeStatus
@@ -22,6 +23,8 @@ from scenarios.rng import PPM
 from scenarios.syntax.toml_writer import inline, to_document
 
 FAULTS_QUOTED: Final = 3
+QUOTE_LENGTH: Final = 160
+"""Maximum number of characters with which a sentence quotes a fault."""
 MIN_LOSS_PPM: Final = 10_000
 """A smaller loss is not named as a cause."""
 ROUND_CAP: Final = "consensus.qbft.max_round_timeout"
@@ -60,8 +63,15 @@ class Cause(NamedTuple):
     setting: str = ""
     faults: tuple[int, ...] = ()
 
+    @property
+    def remark(self) -> str:
+        """The cause as an addition to a note; empty if it is unknown."""
+        return "" if self is UNKNOWN else f"; the likely cause is that {self.clause}"
 
-UNKNOWN: Final = Cause("unknown", "no fault or setting accounts for it, so suspect the protocol")
+
+UNKNOWN: Final = Cause(
+    "unknown", "no fault or delay explains it, so suspect the protocol or its settings"
+)
 
 
 class Causes:
@@ -80,6 +90,7 @@ class Causes:
         else:
             rules = [self._no_quorum, self._cut_off, self._grown_timer, self._short_timeout]
             rules += [self._leader, self._overload, self._full_blocks, self._fault, self._loss]
+            rules += [self._lost_turn]
         found = (rule(wait) for rule in (*rules, self._slow_pace, self._recovery))
         cause = next(filter(None, found), UNKNOWN)
         if wait.is_overdue and cause.name in ("failed-leader", "fault", "byzantine", "overload"):
@@ -98,7 +109,8 @@ class Causes:
     def _quote(self, index: int) -> str:
         if index >= len(self._context.faults):  # injected while the run was watched
             return f"the {self._cluster.faults[index].kind} fault"
-        return f"faults[{index}] = {inline(to_document(self._context.faults[index], brief=True))}"
+        table = inline(to_document(self._context.faults[index], brief=True))
+        return f"faults[{index}] = {shorten(table, QUOTE_LENGTH, placeholder=' ... }')}"
 
     def _faults(self, nodes: Iterable[NodeId], since_us: int) -> tuple[int, ...]:
         """The faults of these nodes that were active since then, the latest first."""
@@ -193,6 +205,13 @@ class Causes:
         name = "byzantine" if absent[leader] == "Byzantine" else "failed-leader"
         return Cause(name, clause, self._timeout.setting, self._faults([leader], wait.now_us))
 
+    def _lost_turn(self, wait: Wait) -> Cause | None:
+        absent, states = self._absent(), self._cluster.validators.values()
+        if not absent or all(it.left_us < wait.since_us for it in states):
+            return None
+        clause = f"{names(absent)} could not lead, and replacing a leader takes a time-out"
+        return Cause("failed-leader", clause, self._timeout.setting, self._faults(absent, 0))
+
     def _overload(self, wait: Wait) -> Cause | None:
         queue_us, nodes = (
             self._cluster.bounds.queue_us,
@@ -264,11 +283,11 @@ class Causes:
         return None
 
     def _recovery(self, wait: Wait) -> Cause | None:
-        """A fault that began or ended as the wait began, which only ``expect.within`` can blame."""
-        faults = tuple(
-            it.index for it in self._cluster.faults.values() if it.at_us >= wait.since_us
-        )
-        if not faults or wait.now_us - wait.since_us >= self._cluster.bounds.shortest_us:
+        """A fault that began or ended within the shortest progress bound."""
+        recent_us = wait.now_us - self._cluster.bounds.shortest_us
+        changes = reversed(self._cluster.faults.values())
+        faults = tuple(it.index for it in changes if it.at_us >= recent_us)
+        if not faults or wait.since_us < recent_us:
             return None
         clause = "the network was still recovering from a fault, by time-outs and retransmissions"
         return Cause("recovery", clause, self._timeout.setting, faults)

@@ -112,6 +112,7 @@ class Diagnosis:
                     )
                 else:
                     self.outage = f"service stopped for {length} while view timers doubled"
+                    self.outage += self._causes.likely(Wait("", 0, since_us, record.at_us)).remark
         self._views.clear()
         self._block_view = record.block.certificate.view if record.block else 0
 

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from chainsim.checks.base import CheckResult, Finding
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
-from chainsim.checks.liveness.causes import UNKNOWN, Wait
+from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import Diagnosis, Failure, Observation
 from chainsim.checks.liveness.invariants import Invariants
@@ -251,8 +251,7 @@ class Liveness(ClusterCheck):
         self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
         if end.concluded and not self.findings and (rest := cluster.servable()):
-            cause = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause
-            self._likely = "" if cause is UNKNOWN else f"; the likely cause is that {cause.clause}"
+            self._likely = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
 
     def _leader_change_us(self, end: RunEnd) -> int:
         """The longest time-out that must expire to replace a leader: that of the last of f+1 other
@@ -293,7 +292,7 @@ class Liveness(ClusterCheck):
                 self._report(Wait(node, number, since_us, done_us), how_long, seen)
 
     def _report_no_quorum(self, end: RunEnd) -> None:
-        since_us = self.cluster.last_fault_us
+        since_us = max(self.cluster.last_fault_us, self.cluster.block_us[self.cluster.top])
         since = self.context.clock.at(since_us)
         stuck = f"The run ends without a quorum, which has been missing since {since} or earlier"
         seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))

@@ -327,7 +327,8 @@ def test_a_finding_without_a_fault_groups_the_missing_messages_and_calls_the_cau
         "From 1 s on, alice waited longer than the bound of 20 s for the result of request 1. "
         f"At 60 s, no block had been decided since 0 s; v0, v1, v3 were waiting for {vote}; "
         "v2 was idle at height 0 in view 3. "
-        "The cause is unknown: no fault or setting accounts for it, so suspect the protocol."
+        "The cause is unknown: no fault or delay explains it, "
+        "so suspect the protocol or its settings."
     )
 
 
