@@ -10,7 +10,7 @@ Steps of one instant race, except that a deal is opened first.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict, deque
+from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
@@ -88,55 +88,68 @@ def places(plan: Iterable[Submission], genesis: Genesis, overlap_us: int) -> Ite
     ``overlap_us`` is the time in which a healthy network gives a result. Steps that may overlap
     don't wait for such recent ones on their accounts, so that the order limits no load.
     """
-    round_, is_round_open = 0, False
-    accounts_of: dict[str, tuple[str, ...]] = {}
-    funds = _Funds(genesis, overlap_us)
-    for _, group in groupby(plan, attrgetter("at_us")):
-        steps = [(it, None if it.ordering == "none" else body_of(it)) for it in group]
-        named = [subjects_of(step.party, body) for step, body in steps]
-        is_operated = any(
-            step.ordering == "round" or (subjects is None and step.type != "DAY_OPEN")
-            for (step, _), subjects in zip(steps, named, strict=True)
-            if step.ordering != "none"
-        )
-        is_round_open &= not is_operated
-        for (step, body), subjects in zip(steps, named, strict=True):
-            if step.ordering == "none":
-                yield None
-                continue
-            round_ += step.type == "DAY_OPEN" or not is_round_open
-            is_round_open = step.type != "DAY_OPEN"
-            if subjects is not None and subjects.deal:
-                accounts = subjects.accounts or accounts_of.get(subjects.deal, ())
-                accounts_of.setdefault(subjects.deal, accounts)
-                subjects = subjects._replace(accounts=accounts)  # noqa: PLW2901
-            is_funded = not isinstance(body, tx.Transfer) or funds.transfer(step.at_us, body)
-            overlaps = is_funded and step.ordering == "overlapping"
-            yield Place(round_, subjects, overlap_us if overlaps else 0)
-        is_round_open &= not is_operated
+    placer = _Placer(genesis, overlap_us)
+    for _, instant in groupby(plan, attrgetter("at_us")):
+        yield from placer.instant(list(instant))
 
 
-class _Funds:
-    """Estimates, from genesis and the planned transfers, what each account is sure to hold."""
+class _Placer:
+    """Gives the steps of a plan their places, instant by instant."""
 
     def __init__(self, genesis: Genesis, overlap_us: int) -> None:
         self._overlap_us: Final = overlap_us
-        self._assured: Final = Counter[tuple[str, str]]()
-        """By account and asset: the balance without the recent credits."""
+        self._round = 0
+        self._is_round_open = False
+        """Whether the next step joins the current round."""
+        self._deals: Final[dict[str, tuple[str, ...]]] = {}
+        """The accounts of each deal."""
+        self._in_business: Final[set[str]] = set()
+        """The accounts that business other than transfers has named."""
+        self._assured: Final[dict[tuple[str, str], int]] = defaultdict(int)
+        """By account and asset: genesis and the planned transfers, except the recent credits."""
         self._recent: Final[dict[tuple[str, str], deque[tuple[int, int]]]] = defaultdict(deque)
         """By account and asset: (planned time, amount) of the credits that may be under way."""
         for balance in genesis.balances:
-            self._assured[balance.account, balance.asset] += balance.amount * (
-                not balance.frozen_by
-            )
+            if not balance.frozen_by:
+                self._assured[balance.account, balance.asset] += balance.amount
 
-    def transfer(self, at_us: int, body: tx.Transfer) -> bool:
+    def instant(self, steps: list[Submission]) -> list[Place | None]:
+        """The places of all steps that have one planned time."""
+        read, is_own_round = [], False
+        for step in steps:
+            body = None if step.ordering == "none" else body_of(step)
+            subjects = subjects_of(step.party, body) if body else None
+            read.append((step, body, subjects))
+            is_operators = subjects is None and step.ordering != "none" and step.type != "DAY_OPEN"
+            is_own_round |= is_operators or step.ordering == "round"
+        self._is_round_open &= not is_own_round
+        found = [None if it[0].ordering == "none" else self._place(*it) for it in read]
+        self._is_round_open &= not is_own_round
+        return found
+
+    def _place(self, step: Submission, body: tx.Body | None, subjects: Subjects | None) -> Place:
+        self._round += step.type == "DAY_OPEN" or not self._is_round_open
+        self._is_round_open = step.type != "DAY_OPEN"
+        if subjects is None:
+            return Place(self._round, None)
+        overlaps = step.ordering == "overlapping"
+        if isinstance(body, tx.Transfer):
+            is_plain = overlaps or self._in_business.isdisjoint(subjects.accounts)
+            overlaps = self._is_funded(step.at_us, body) and is_plain
+        else:
+            self._in_business.update(subjects.accounts)
+        if subjects.deal:
+            accounts = self._deals.setdefault(subjects.deal, subjects.accounts)
+            subjects = subjects._replace(accounts=subjects.accounts or accounts)
+        return Place(self._round, subjects, self._overlap_us if overlaps else 0)
+
+    def _is_funded(self, at_us: int, body: tx.Transfer) -> bool:
         """Note a transfer, and return whether it is funded without the recent credits."""
         asset, amount = body.amount.asset, body.amount.amount
         source = body.source, asset
-        recent = self._recent[source]
+        recent, assured = self._recent[source], self._assured[source] - amount
         while recent and recent[0][0] < at_us - self._overlap_us:
-            self._assured[source] += recent.popleft()[1]
-        self._assured[source] -= amount
+            assured += recent.popleft()[1]
+        self._assured[source] = assured
         self._recent[body.target, asset].append((at_us, amount))
-        return self._assured[source] >= 0
+        return assured >= 0

@@ -64,8 +64,14 @@ def step(sender: str, tx: str, body: str, more: str = "") -> str:
     return f'from = "{sender}", tx = "{tx}", {more} body = {{ {body} }}'
 
 
-def script(steps: Iterable[str], start_s: float = 1, rate: float = RATE) -> str:
-    lines = (f'{{ at = "{ms(start_s + n / rate)}", {it} }},\n' for n, it in enumerate(steps))
+def script(
+    steps: Iterable[str], start_s: float = 1, rate: float = RATE, wait: str = "false"
+) -> str:
+    """Steps at a steady rate; by default they have no order, so that they fill the blocks."""
+    lines = (
+        f'{{ at = "{ms(start_s + n / rate)}", wait = {wait}, {it} }},\n'
+        for n, it in enumerate(steps)
+    )
     return workload("script", steps=f"[\n{''.join(lines)}]")
 
 

@@ -69,6 +69,13 @@ def steps(n: int) -> Files:
     return _scripted([step("bank-a", "TRANSFER", _PAYMENT)] * n)
 
 
+def backlog(n: int) -> Files:
+    """a step that is held in an outage, and then is a round of its own"""
+    outage = table("faults", kind="crash", nodes=["v0", "v1"], at="1s", for_=ms(2 + n / RATE))
+    held = script([step("bank-a", "TRANSFER", _PAYMENT)] * n, start_s=2, wait="true")
+    return scenario(n, _OPEN, held, outage)
+
+
 def _log(n: int, header: str, row: Callable[[int], str], *tables: str) -> Files:
     """A log of ``n`` rows in the first half of the first day, of two."""
     day_s = 8 + n // 10
@@ -388,6 +395,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     transfers: 200,
     requests: 200,
     steps: 150,
+    backlog: 40,
     log: 120,
     days: 50,
     bids: 160,

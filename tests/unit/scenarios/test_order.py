@@ -47,6 +47,13 @@ def test_later_steps_of_a_trade_have_the_accounts_of_its_proposal():
     assert (match.deal, set(match.accounts)) == (proposal.deal, {"a/main", "c/main"})
 
 
+def test_scripted_transfer_overlaps_until_its_account_has_other_business():
+    steps = pay("8h", "c", "b"), *trade("9h", "10h", "20h"), pay("11h", "c", "b")
+    plan, genesis = planned(script(*steps))
+    overlaps = [it.overlap_us for it in places(plan, genesis, OVERLAP_US) if it.subjects]
+    assert overlaps == [OVERLAP_US, 0, 0, 0]
+
+
 def test_bulk_transfer_overlaps_unless_it_needs_a_recent_credit():
     def transfer(second, source, target):
         body = tx.Transfer(
