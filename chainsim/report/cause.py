@@ -23,6 +23,7 @@ from scenarios.schema import conduct
 
 MAX_FAULTS: Final = 20
 """Limit on the faults that are searched for the worst moment of a run without an outage."""
+PAID_BY: Final = {"coupon": "COUPON_PAY", "redemption": "REDEEM"}
 SLOW_RETURNS: Final = (tracker.ROUNDS_APART, tracker.NEXT_ROUND, tracker.RECOVERING)
 """The reasons for which service does not resume as soon as enough validators are back."""
 
@@ -49,7 +50,15 @@ class Causes:
         else:
             found = [*self._overload(), *self._outage(), *self._absent(), *self._untrusted()]
         yield from found or [self._without_cause(outcome)]
-        reasons = (it.reason.split() for it in self._summary.obligations.worst if it.reason)
+        yield from self._own_reasons()
+
+    def _own_reasons(self) -> Iterator[str]:
+        """Explains the obligations that a reader would otherwise blame on an outage."""
+        worst, planned = self._summary.obligations.worst, {it.type for it, _ in self._observed.plan}
+        for kind in dict.fromkeys(it.kind for it in worst if it.outcome == "unpaid"):
+            if planned and kind in PAID_BY and PAID_BY[kind] not in planned:
+                yield f"the scenario has no step that pays a {kind}"
+        reasons = (it.reason.split() for it in worst if it.reason)
         if failures := first_few(" ".join(map(self._names.party, words)) for words in reasons):
             yield f"why obligations failed: {'; '.join(failures)}"
 

@@ -13,7 +13,9 @@ from chainsim.export.chain import Unreadable, opened
 from chainsim.report.ledger import readable, units_of
 from chainsim.report.names import party_of
 from chainsim.report.observed import Observed
-from chainsim.results.obligations.value_date import PAYMENTS
+from chainsim.results.changes.values import Changes
+from chainsim.results.changes.wording import KINDS
+from chainsim.results.obligations.value_date import PAYMENTS, money_of
 from chainsim.results.run_folder import CHAIN
 from chainsim.text.quantities import long_duration, plural
 from scenarios.genesis import decimals_of, merged, unlisted
@@ -33,10 +35,12 @@ OPENED: Final = (
 class Effect(Enum):
     """The ways in which a party is affected, most serious first, with their column headings."""
 
+    CHANGED = "Holds more or less than without faults"
     UNPAID = "Owed to it, not paid"
     LATE = "Paid to it after the deadline"
     MISSED = "Sent by it, missed the close"
     UNANSWERED = "Sent by it, no answer"
+    RECEIVED = "Received later than without faults"
     DELAYED = "Paid to it later than planned"
     WAITED = "Sent by it, had to wait"
 
@@ -50,6 +54,7 @@ class Harm(NamedTuple):
     amounts: Mapping[str, int]
     delay_us: int = 0
     number: int = 1
+    """How many of ``noun`` there are; 0 if it is a remark."""
 
 
 Cell = tuple[list[str], str]
@@ -64,7 +69,7 @@ class Impact:
         self._units: dict[str, str] = {}
         self._decimals: Final = decimals_of(observed.scenario)
         self._harms: Final[dict[str, list[Harm]]] = defaultdict(list)
-        harms = [*_missed_close(observed)]
+        harms = [*_changes(observed), *_missed_close(observed)]
         with suppress(Unreadable), opened(observed.folder / CHAIN) as chain:
             self._units = units_of(observed.scenario, chain)
             harms += (*_obligations(observed, chain), *_requests(observed, chain))
@@ -74,14 +79,16 @@ class Impact:
         self.effects: Final = [effect for effect in Effect if effect in found]
         self.parties: Final = sorted(self._harms, key=self._gravity, reverse=True)
 
-    def rows(self, limit: int) -> Iterator[tuple[str, list[Cell | None]]]:
-        """Yields each party's name and cells. Those beyond ``limit`` share the last row."""
-        named = self.parties[:limit] if self.parties[limit + 1 :] else self.parties
+    def rows(self, limit: int, effects: list[Effect]) -> Iterator[tuple[str, list[Cell | None]]]:
+        """Yields the name and the cells of each party that has any of these effects. Those beyond
+        ``limit`` share the last row."""
+        parties = [it for it in self.parties if any(h.effect in effects for h in self._harms[it])]
+        named = parties[:limit] if parties[limit + 1 :] else parties
         groups = [(self._observed.names.party(party), self._harms[party]) for party in named]
-        if rest := self.parties[len(named) :]:
+        if rest := parties[len(named) :]:
             groups.append((f"{len(rest):,} others", [it for p in rest for it in self._harms[p]]))
         for name, harms in groups:
-            yield name, [self._cell([it for it in harms if it.effect is e]) for e in self.effects]
+            yield name, [self._cell([it for it in harms if it.effect is e]) for e in effects]
 
     def _gravity(self, party: str) -> list[int]:
         """The size of each effect on a party: its amounts, or else its number of requests."""
@@ -93,15 +100,33 @@ class Impact:
     def _cell(self, harms: list[Harm]) -> Cell | None:
         if not harms:
             return None
-        sums, nouns = Counter[str](), Counter[str]()
+        sums, nouns = Counter[tuple[str, str]](), Counter[str]()
         for harm in harms:
-            sums.update(harm.amounts)
+            gain = "+" if harm.effect is Effect.CHANGED else ""  # gains don't offset losses
+            sums.update({("-" if n < 0 else gain, it): abs(n) for it, n in harm.amounts.items()})
             nouns[harm.noun] += harm.number
-        amounts = [readable(sums[it], it, self._units, self._decimals) for it in sums]
-        note = [plural(count, noun) for noun, count in nouns.most_common()]
+        amounts = [
+            sign + readable(minor, asset, self._units, self._decimals)
+            for (sign, asset), minor in sums.items()
+        ]
+        note = [plural(count, it) if count else it for it, count in nouns.most_common() if it]
         if longest_us := max(harm.delay_us for harm in harms):
-            note.append(("up to " if harms[1:] else "") + long_duration(longest_us))
+            note.append(("up to " if harms[1:] or not note else "") + long_duration(longest_us))
         return amounts, ", ".join(note)
+
+
+def _changes(observed: Observed) -> Iterator[Harm]:
+    """The holdings that differ from the run without faults, with the kinds of their causes, and the
+    amounts that arrived later than there."""
+    changes = observed.summary.changes or Changes()
+    for it in changes.costs:
+        if it.difference:
+            own = (b for b in changes.balances if (b.party, b.asset) == (it.party, it.asset))
+            kinds = {KINDS[cause.kind] for balance in own for cause in balance.causes}
+            yield Harm(it.party, Effect.CHANGED, "", {it.asset: it.difference}, number=0)
+            yield from (Harm(it.party, Effect.CHANGED, kind, {}, 0, 0) for kind in sorted(kinds))
+        if it.delayed:
+            yield Harm(it.party, Effect.RECEIVED, "", {it.asset: it.delayed}, it.longest_delay_us)
 
 
 def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
@@ -112,7 +137,7 @@ def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
         queries[Effect.UNPAID] = OWED.format(0, "outcome IN ('unpaid', 'failed')")
         business_us = f"CAST(late_us * {CLOCK_DAY_US / owed.day_us} AS INTEGER)"
         queries[Effect.LATE] = OWED.format(business_us, "outcome = 'late'")
-    if owed.delayed:  # they are those with the longest delays
+    if owed.delayed and not observed.summary.changes:  # they are those with the longest delays
         longest = f"outcome = 'on-time' ORDER BY delay_us DESC LIMIT {owed.delayed}"
         queries[Effect.DELAYED] = OWED.format("delay_us", longest)
     accounts = (*spec.accounts, *(it for crowd in spec.crowds for it in unlisted(crowd, spec)))
@@ -135,14 +160,17 @@ def _missed_close(observed: Observed) -> Iterator[Harm]:
 
 
 def _requests(observed: Observed, chain: Connection) -> Iterator[Harm]:
-    """The requests that waited during an outage, or for longer than a healthy network takes. The
-    chain has the amounts of those that were executed."""
+    """The requests that waited during an outage, or for longer than a healthy network takes.
+    Without a plan, only those that are in the chain have an amount."""
     requests = observed.requests
     bodies = {digest: rest for digest, *rest in chain.execute(BODIES)}
     for row in requests.rows:
-        if not requests.outage_us(row) and requests.wait_us(row) <= observed.late_us:
+        is_late = requests.outage_us(row) or requests.wait_us(row) > observed.late_us
+        if row.is_superseded or not is_late:
             continue
         type_, asset, minor = bodies.get(row.digest.hex(), ("", "", 0))
+        if row.plan and (money := money_of(row.plan)):
+            type_, asset, minor = row.plan.type, money.asset, money.amount
         is_payment = type_ in PAYMENTS and asset and row.code in ("OK", "")
         effect = Effect.UNANSWERED if row.final_us is None else Effect.WAITED
         noun, amounts = ("payment", {asset: int(minor)}) if is_payment else ("request", {})

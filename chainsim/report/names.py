@@ -10,6 +10,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.report.plain_words import ROLES, listed
+from chainsim.results.changes import wording
+from chainsim.results.changes.values import Cause
 from chainsim.results.summary import FaultLine, RunSummary
 from scenarios.faults import traits_of
 
@@ -54,6 +56,10 @@ class Names:
     def of(self, nodes: Iterable[str]) -> str:
         """Lists the institutions of these nodes."""
         return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
+
+    def cause(self, found: Cause) -> str:
+        """Describes the cause of a difference from the run without faults."""
+        return wording.cause(replace(found, party=self.party(found.party)))
 
     def fault(self, fault: FaultLine) -> str:
         """Describe a fault and its targets, such as ``Manila and Cebu were down``."""

@@ -14,6 +14,7 @@ from msgspec.structs import astuple, replace
 
 from chainsim.report.names import MAX_NAMED, Names, city_name, first_few
 from chainsim.report.plain_words import BROKEN, DOUBTFUL, FORMAL, MISSED, STALLS, listed, sentences
+from chainsim.results.changes.wording import headline
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES
 from chainsim.results.outcome import Outcome, idle_faults, outcome_of
@@ -238,16 +239,10 @@ def holdings(summary: RunSummary) -> str:
 
 def _money(summary: RunSummary) -> Iterator[str]:
     owed, state = summary.obligations, holdings(summary)
-    if state == SOUND:
-        passed = {check.name for check in summary.checks if check.judged and check.ok}
-        reasons = ["all holdings add up"]
-        if "delivery-versus-payment" in passed and summary.settlement.dvp.get("settled"):
-            reasons.append("every delivery was paid for")
-        if "entitlements" in passed and not owed.count("open"):
-            reasons.append("interest went to those entitled to it")
-        so_far = " until then" if summary.ended in ("interrupted", "failed") else ""
-        state += f"{so_far}: {listed(reasons)}"
-    yield state
+    is_cut_short = summary.ended in ("interrupted", "failed")
+    yield f"{state} until then" if state == SOUND and is_cut_short else state
+    if summary.changes:
+        yield headline(summary.changes)
     if waiting := owed.count("open"):
         yield f"at the end, {plural(waiting, 'obligation')} had not yet reached the deadline"
     late = summary.measured.get("late_coupon_days")
@@ -265,4 +260,6 @@ def _setting(summary: RunSummary) -> str:
     where = "in a real trial" if summary.world == "processes" else "in this simulation"
     end_us, clock = summary.virtual_time_us, summary.clock
     when = f"from {clock.span(0, end_us)}" if clock.is_real else f"for {seconds(end_us)}"
+    if clock.is_real and clock.date(0) != clock.date(end_us):
+        when = f"from {clock.date(0)} to {clock.date(end_us)}"
     return f"{where}, {members} kept a common ledger {when}"

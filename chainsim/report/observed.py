@@ -7,7 +7,7 @@ that the report never shows a different run.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -45,6 +45,7 @@ from consensus.protocol import known
 from consensus.types import Committee, Member
 from scenarios.genesis import merged
 from scenarios.schema import Scenario, ledger_nodes
+from scenarios.workload import Submission
 
 
 class NoSummary(Refused):
@@ -72,6 +73,8 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     log: RequestLog
     recording: Recording | None = None
     """Set if the data comes from the recording, because a replay can't reproduce the run."""
+    plan: Sequence[tuple[Submission, str]] = ()
+    """The planned steps with their clients; only a replay has them."""
 
     @lazy
     def protocol(self) -> Declaration:
@@ -79,8 +82,8 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def requests(self) -> Requests:
-        """The table of requests, without the scenario's plan."""
-        return read_requests(self.log, self.summary.virtual_time_us, self.summary.service)
+        summary = self.summary
+        return read_requests(self.log, summary.virtual_time_us, summary.service, self.plan)
 
     @lazy
     def parties(self) -> dict[str, str]:
@@ -168,7 +171,7 @@ def observe(
         trusting=True,
     )
     if replayed.equal:
-        return observed
+        return msgspec.structs.replace(observed, plan=replayed.plan)
     whole_trace = replayed.compared is not None and replayed.difference is None
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))

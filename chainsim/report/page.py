@@ -31,6 +31,7 @@ from chainsim.report.impact import Impact
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
 from chainsim.report.style import DASHES, STATES, Strokes
+from chainsim.results.changes import wording as changes_wording
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES
 from chainsim.results.outcome import Tone, outcome_of
@@ -144,6 +145,7 @@ def page(observed: Observed) -> str:
         traffic=tables.traffic(observed),
         settlement=tables.settlement(summary),
         wording=wording,
+        changed=changes_wording,
         breaches=BREACHES,
         figure_names=tables.figure_names,
         ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,

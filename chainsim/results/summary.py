@@ -428,6 +428,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         return self.settlement.obligations
 
     @property
+    def changes(self) -> Changes | None:
+        """The differences from the run without faults; None if the runs were not compared."""
+        return self.beside.changes if self.beside and self.faults else None
+
+    @property
     def measured(self) -> dict[str, Measured]:
         """The figures as they were recorded, in the order of their declaration."""
         bounds = {*self.at_least, *(f"finality_{name}" for name in self.finality_over)}

@@ -7,7 +7,7 @@ digest, and neither the trace level nor debugging must affect the result.
 from __future__ import annotations
 
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -28,9 +28,11 @@ from chainsim.trace.recorder import Recorder, read_trace, without_shared
 from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Reached, Record
 from consensus.crypto import Ed25519Scheme
 from consensus.external import NOTE, command_of
+from consensus.types import NodeId
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.genesis import under_rules
 from scenarios.schema import Scenario
+from scenarios.workload import Submission
 
 UNREADABLE: Final = (OSError, EOFError, zlib.error, msgspec.MsgspecError, UnicodeDecodeError)
 """Exceptions raised by reading a damaged or truncated trace."""
@@ -110,6 +112,8 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     difference: Difference | None
     damage: str = ""
     """The problem with the folder's ``chain.sqlite``, if that was checked and has one."""
+    plan: Sequence[tuple[Submission, NodeId]] = ()
+    """The steps that the replay followed, each with its client."""
 
     @property
     def interrupted(self) -> bool:
@@ -227,6 +231,7 @@ def replay(
         recorded=recorded,
         compared=None if comparison is None else comparison.compared,
         difference=difference,
+        plan=[(it.plan, it.client) for it in result.measures.tables.requests.planned if it.plan],
     )
 
 

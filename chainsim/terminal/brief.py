@@ -118,10 +118,7 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
 
 
 def _changes(summary: RunSummary) -> list[str]:
-    changes = summary.beside and summary.beside.changes
-    if not changes or not summary.faults:
-        return []
-    return change_lines(changes, MAX_LINES + 1)
+    return change_lines(summary.changes, MAX_LINES + 1) if summary.changes else []
 
 
 def _outages(service: Service, clock: Clock) -> Iterator[str]:

@@ -93,14 +93,19 @@ def _outcome(payment: Payment, clock: BusinessClock, end_us: int) -> str:
     return "late" if is_late else "on-time"
 
 
+def money_of(plan: Submission) -> Money | None:
+    """The amount that a planned transaction names; None if it has none."""
+    transaction = decode(plan.operation)
+    money = getattr(transaction.body, "amount", None) if transaction else None
+    return money if isinstance(money, Money) else None
+
+
 def _missed_close(missed: Sequence[Payment], requested: int, tokens: Decimals) -> MissedClose:
     """Sum the payments that missed the close, in all and by the party that sent them."""
     plans = [payment.plan for payment in missed if payment.plan]
     amounts: dict[str, Counter[str]] = defaultdict(Counter)
     for plan in plans:
-        transaction = decode(plan.operation)
-        money = getattr(transaction.body, "amount", None) if transaction else None
-        if isinstance(money, Money) and (money.asset in CURRENCIES or money.asset in tokens):
+        if (money := money_of(plan)) and (money.asset in CURRENCIES or money.asset in tokens):
             amounts[plan.party][money.asset] += money.amount
     counts = Counter(plan.party for plan in plans).most_common(MAX_WORST)
     return MissedClose(

@@ -175,7 +175,9 @@ def test_each_party_gets_the_sum_over_its_accounts_and_its_own_late_payments(
 ) -> None:
     impact = Impact(market)
     assert impact.effects == [Effect.LATE, Effect.MISSED, Effect.WAITED]
-    amounts = {name: [cell and cell[0] for cell in cells] for name, cells in impact.rows(3)}
+    amounts = {
+        name: [cell and cell[0] for cell in cells] for name, cells in impact.rows(3, impact.effects)
+    }
     assert list(amounts.items()) == [
         ("East <i>Bank</i>", [["400.00 KES"], ["7.00 KES"], ["7.00 KES"]]),
         ("west", [["50.00 KES"], None, None]),
@@ -191,8 +193,17 @@ def test_the_cause_gives_the_own_reason_of_a_failed_obligation(market: Observed)
     assert words.endswith("Why obligations failed: cancelled by Central Bank.")
 
 
+def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
+    tmp_path: Path, market: Observed
+) -> None:
+    before, _, rest = MARKET.partition('kind = "coupons"')
+    unpaid = run(tmp_path, before + rest[rest.index('kind = "script"') :], "duration=8s")
+    assert cause(unpaid).endswith("The scenario has no step that pays a coupon.")
+    assert "no step" not in cause(market)
+
+
 def test_the_parties_beyond_the_limit_share_a_row(market: Observed) -> None:
-    _, (name, (late, _, waited)) = Impact(market).rows(1)
+    _, (name, (late, waited)) = Impact(market).rows(1, [Effect.LATE, Effect.WAITED])
     assert late
     assert waited
     assert (name, late[0], waited[1][:9]) == ("2 others", ["50.00 KES"], "1 request")
@@ -210,6 +221,30 @@ def test_the_first_screen_has_the_title_five_figures_and_names_as_text(market: O
     assert "1 of 2 payments (7.00 KES) missed the close" in opening
     assert "of the opening hours, the network was in service" in opening
     assert html[html.index("<header") : html.index("</header>")].count("<data") == 5
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_what_the_faults_changed_is_listed_and_counts_for_each_party(tmp_path: Path) -> None:
+    from chainsim.report.page import page
+
+    settings = ("duration=8s", "expect.beside=undisturbed", "expect.liveness=ignore")
+    observed = run(tmp_path, MARKET.replace(', until = "6s"', ""), *settings)
+    impact = Impact(observed)
+    rows = dict(impact.rows(3, [Effect.CHANGED, Effect.UNANSWERED]))
+    # East misses a coupon of 400 KES and keeps the 7 KES that it could not send to West.
+    changed, unanswered = rows["East <i>Bank</i>"]
+    assert changed == (["-393.00 KES"], "an unfinished step")
+    assert unanswered
+    assert unanswered[0] == ["7.00 KES"], "from the plan, as it is in no block"
+    assert rows["Treasury"][0] == (["+450.00 KES"], "an unfinished step")
+    ((_, (everybody,)),) = impact.rows(0, [Effect.CHANGED])
+    assert everybody
+    assert everybody[0] == ["+450.00 KES", "-450.00 KES"], "gains don't offset losses"
+    listed = Reader(page(observed)).ids["changes"]
+    assert (
+        "Treasuryissuer9,000.00 KES8,550.00 KESCOUPON_PAY of Central Bank is unfinished" in listed
+    )
+    assert "TRANSFER of East <i>Bank</i> is unfinished" in listed
 
 
 @pytest.mark.parametrize(

@@ -126,10 +126,9 @@ FORKED = replace(
 def test_narrative_of_a_passing_run_reports_answers_and_correct_money() -> None:
     assert str(narrative(QUIET)) == (
         "No check failed, and the run meets its expectations. No faults were injected. 40 of 40 "
-        "transactions got a final answer. No money was misplaced: all holdings add up and every "
-        "delivery was paid for. In this simulation, 4 validators kept a common ledger for 61 s. "
-        "The speeds of machines and connections are assumptions, and other random delays may give "
-        "another result."
+        "transactions got a final answer. No money was misplaced. In this simulation, 4 validators "
+        "kept a common ledger for 61 s. The speeds of machines and connections are assumptions, "
+        "and other random delays may give another result."
     )
 
 
