@@ -103,10 +103,13 @@ class Settle(Effect, frozen=True):
     """Mark the state ``certified`` as stable, so earlier history may be pruned (rule 10).
 
     ``epochs`` are the final checkpoints of all earlier epochs, which prove it from genesis.
+    ``leased`` are the heights from which lagging peers fetch a state or blocks, or 0 for a peer
+    that has yet to choose one (rule 22).
     """
 
     certified: CertifiedState
     epochs: tuple[CertifiedState, ...]
+    leased: tuple[Sequence, ...] = ()
 
 
 class Install(Effect, frozen=True):
@@ -122,8 +125,8 @@ class Milestone(Effect, frozen=True):
 
     ``event``: pre-prepare-accepted, prepared, committed, checkpoint-stable,
     view-change-started, new-view-entered, epoch-entered, halted, state-transfer-started,
-    state-piece-refused, state-transferred, leader-elected. External protocols add note and
-    invalid-decision.
+    state-pieces-fetched, state-piece-refused, state-transferred, leader-elected. External protocols
+    add note and invalid-decision.
     """
 
     event: str

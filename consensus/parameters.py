@@ -91,25 +91,31 @@ class Limits(msgspec.Struct, frozen=True, kw_only=True):
     heights_ahead: Limit = 4
     """Later heights whose messages QBFT buffers; a larger lag needs a catch-up. Left out: 4."""
     blocks_per_resend: Limit = 64
-    """Certified batches sent in answer to one STATUS. Live from ``window``; with fewer, a lagging
-    validator may never catch up under load. Left out: 64."""
+    """Certified batches sent at once in answer to a STATUS. Live from ``window``; with fewer, a
+    lagging validator may never catch up under load. Left out: 64."""
     batches_ahead: Limit = 256
     """Certified batches buffered until their predecessors arrive. Live from ``window``. Left out:
     256."""
     blocks_kept: Limit = 64
     """Blocks up to the stable checkpoint that are retained for lagging peers; never fewer than two
     windows. Left out: 64."""
+    backlog_kept: Limit = 65_536
+    """Older blocks and their transactions that are retained while a peer catches up, in addition
+    to one for each entry of the state. A peer that needs more fetches a later state. Left out:
+    65536."""
     epochs_per_proof: Limit = 64
     """Epochs in one STATE-PROOF; a further request fetches the rest. Left out: 64."""
     snapshots_kept: Limit = 64
-    """Retained snapshots, stable or not. Live from two more than the checkpoints of a window. Left
-    out: 64."""
+    """Retained snapshots, stable or not, besides one for each peer that fetches a state. Live from
+    two more than the checkpoints of a window, and under load from those of a status interval and a
+    round trip. Left out: 64."""
     piece_bytes: Limit = 16 * 1024
     """Size of the keys and values in one piece of a transferred state, unless it is a single
     entry. A larger subtree is sent as its children's hashes. Smaller pieces make a transfer take
     more round trips. Left out: 16384."""
-    pieces_per_source: Limit = 4
-    """Outstanding requests for pieces of a state, per member. Left out: 4."""
+    pieces_per_source: Limit = 64
+    """Outstanding requests for pieces of a state, per member; fewer while answers queue up. Left
+    out: 64."""
     trees_kept: Limit = 16
     """Recent checkpoints whose balances can be proven to light observers. Live from
     ``snapshots_kept``'s minimum. Left out: 16."""

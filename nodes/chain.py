@@ -14,6 +14,8 @@ class Chain:
     def __init__(self, genesis_hash: Digest) -> None:
         self._genesis_hash: Final = genesis_hash
         self._blocks: list[Block] = []
+        self._weight = 0
+        """The number of retained blocks and their transactions."""
         self._base: Header | None = None
         """The header of the last installed state, the tip while there are no blocks; else None."""
 
@@ -49,6 +51,7 @@ class Chain:
     def append(self, block: Block) -> None:
         assert block.header.height == self.height + 1
         self._blocks.append(block)
+        self._weight += weight_of([block])
 
     def between(self, first: Sequence, last: Sequence) -> list[Block]:
         """The retained blocks with heights from ``first`` to ``last``, inclusive."""
@@ -60,8 +63,23 @@ class Chain:
     def start_at(self, base: Header, kept: list[Block]) -> None:
         """Restart the chain at the header ``base``; ``kept`` are blocks that end there."""
         assert not kept or kept[-1].header == base
-        self._base, self._blocks = base, list(kept)
+        self._base, self._blocks, self._weight = base, list(kept), weight_of(kept)
 
-    def forget_below(self, height: Sequence) -> None:
-        if self._blocks and self._blocks[0].header.height < height <= self.height:
-            del self._blocks[: height - self._blocks[0].header.height]
+    def forget_below(self, height: Sequence, needed: Sequence = 0, budget: int = 0) -> None:
+        """Prune the blocks below ``height``. Those from ``needed`` on stay, newest first, as far
+        as their weight fits ``budget``."""
+        if height > self.height:
+            return
+        allowed = budget + weight_of(self.between(height, self.height))
+        count = 0
+        for block in self._blocks:
+            if block.header.height >= min(needed, height) and self._weight <= allowed:
+                break
+            self._weight -= weight_of([block])
+            count += 1
+        del self._blocks[:count]
+
+
+def weight_of(blocks: list[Block]) -> int:
+    """The number of blocks plus that of their transactions."""
+    return sum(1 + len(block.batch.requests) for block in blocks)

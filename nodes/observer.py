@@ -90,6 +90,8 @@ class Roster:
         """Members of the current committee that signed an invalid response."""
         self.tries = 0
         """The number of nodes that failed to answer the current query."""
+        self.declines = 0
+        """The number of those that answered that they don't have the data."""
         self.turn = 0
         """The committee position of the member to query."""
         self._next_non_member = 0
@@ -269,7 +271,7 @@ class Observer:
 
     def _answered(self) -> None:
         self._question = None
-        self.roster.tries = 0
+        self.roster.tries = self.roster.declines = 0
         self._out.append(CancelTimer(ANSWER))
 
     def _reject(self) -> None:
@@ -284,13 +286,17 @@ class Observer:
         if self.roster.tries < self.committee.n + len(self._non_members):
             self._ask()
             return
-        self.roster.tries = 0
+        is_pruned = self.roster.declines >= self.committee.weak_quorum
+        self.roster.tries = self.roster.declines = 0
         round_ = self._round
         if self.phase is Phase.HEADERS and round_ is not None and round_.headers:
             round_.lowest = round_.top + 1  # no validator still has the lower ones
             self._advance()
         elif self.phase is Phase.BALANCES and round_ is not None:
             round_.wanted.clear()  # the checkpoint and its balances were pruned
+            self._advance()
+        elif is_pruned and round_ is not None and len(round_.headers) > 1:
+            round_.skip_older_half()
             self._advance()
         else:
             self._wait_for_poll()
@@ -322,6 +328,7 @@ class Observer:
     def _declined(self, answer: Message) -> None:
         """Ask the next validator after a signed response that the data is unavailable."""
         if self._is_signed(answer):
+            self.roster.declines += 1
             self._reject()
 
     # -- answers ---------------------------------------------------------------------------

@@ -56,6 +56,7 @@ class Round:
         self.unread: list[str] = list(watch)
         """The watched accounts or parties whose receipts are still to be fetched."""
         self._anchor: Final = anchor
+        self._watch: Final = watch
         self.lowest: Sequence = max(anchor.height + 1, target.sequence - MAX_GAP + 1)
         """The lowest height whose header is wanted; raised if no validator still has it."""
         self.read: Sequence = 0
@@ -159,6 +160,14 @@ class Round:
             return f"not all receipts of {subject}: what they moved isn't what it has now"
         self.unread.pop(0)
         return ""
+
+    def skip_older_half(self) -> None:
+        """Give up the older half of the blocks, and read the receipts of the rest again."""
+        self.lowest = self.top + 1 + len(self.headers) // 2
+        for height in range(self.top + 1, self.lowest):
+            del self.headers[height]
+        self.receipts.clear()
+        self.unread, self.read, self.readers = list(self._watch), 0, []
 
     def _adds_up(self, account: str) -> bool:
         """Whether the account's receipts explain the change in its balances during this round."""

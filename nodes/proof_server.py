@@ -1,7 +1,8 @@
 """Serves headers, receipts and balances with their proofs to light observers.
 
 Responses are self-certifying (PBFT rule 29), so configured observers may query unsigned. Responses
-are limited in rate and size (rule 32).
+are limited in rate and size (rule 32). An observer leases the checkpoint that it verifies, so that
+its balances and the blocks retained with it outlast the observer's round.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from collections.abc import Sequence as Items
 from typing import Any, Final
 
 from consensus.common.answers import Answers
+from consensus.common.leases import Leases
 from consensus.encoding import encode
 from consensus.limits import MAX_NAME
 from consensus.messages import (
@@ -57,6 +59,9 @@ class ProofServer:
         blocks: Callable[[Sequence, Sequence], Items[Block]],
         limits: Limits = DEFAULT_LIMITS,
     ) -> None:
+        self.leases: Final = Leases(2 * interval_us)
+        self.leased: tuple[Sequence, ...] = ()
+        """The checkpoints that observers had leased at the last stable checkpoint."""
         self._limits: Final = limits
         self._id: Final = id_
         self._chain: Final = chain
@@ -71,13 +76,19 @@ class ProofServer:
         }
 
     def keep(self, sequence: Sequence, tree: StateTree) -> None:
-        """Retain the state tree of checkpoint ``sequence``, evicting the oldest if necessary."""
+        """Retain the state tree of checkpoint ``sequence``, evicting the oldest unleased ones."""
         if not self._observers:  # only they may ask, and old trees are large
             return
         self._trees.pop(sequence, None)
         self._trees[sequence] = tree
-        if len(self._trees) > self._limits.trees_kept:
-            del self._trees[next(iter(self._trees))]
+        unleased = [height for height in self._trees if height not in self.leased]
+        for height in unleased[: -self._limits.trees_kept]:
+            del self._trees[height]
+
+    def settle(self, now_us: int) -> tuple[Sequence, ...]:
+        """Note and return the leased checkpoints, when another one has become stable."""
+        self.leased = self.leases.heights(now_us)
+        return self.leased
 
     def may_ask(self, question: Message, now_us: int) -> bool:
         """Whether a query comes from a configured observer of this chain, within its rate limit."""
@@ -95,6 +106,9 @@ class ProofServer:
             return None
         if not self.may_ask(question, now_us):
             return None
+        # Only the next FETCH-PROOF moves a lease up, so the blocks of served headers stay.
+        leased = self.leases.height(question.sender, now_us) or question.slot()[1]
+        self.leases.grant(question.sender, leased, now_us)
         return self._table[type(question)](epoch, question)
 
     def _headers(self, epoch: int, question: FetchHeaders) -> Message:

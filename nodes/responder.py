@@ -110,6 +110,8 @@ class Responder:
         states = self._replica.states_since(question.epoch)
         if not states:
             return [Compute(verifications=verifications)] if verifications else []
+        if not question.signature:
+            self.proofs.leases.grant(to, states[-1].sequence, now_us)
         proof = StateProof(self._chain, self._replica.committee.epoch, self._id, states)
         cost = Compute(signatures=1, verifications=verifications)
         return [Send(to, self.signed(proof)), cost]

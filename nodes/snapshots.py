@@ -65,6 +65,8 @@ class Snapshots:
         self._limits: Final = limits
         self._held: Final[SortedDict[Sequence, Snapshot]] = SortedDict()
         self._stable: list[Sequence] = []
+        self.leased: tuple[Sequence, ...] = ()
+        """The heights that peers had leased at the last stable checkpoint."""
         self._target: CheckpointState | None = None
         self._header: Header | None = None
         self._entries: Puzzle | None = None
@@ -75,20 +77,34 @@ class Snapshots:
     # -- serving -----------------------------------------------------------------------
 
     def keep(self, snapshot: Snapshot) -> None:
-        """Retain the snapshot of a checkpoint, evicting the oldest if necessary."""
+        """Retain the snapshot of a checkpoint, evicting the oldest unleased ones if necessary."""
         self._held[snapshot.state.sequence] = snapshot
-        if len(self._held) > self._limits.snapshots_kept:
-            self._held.popitem(0)
+        self._evict()
+
+    def _evict(self) -> None:
+        unleased = [sequence for sequence in self._held if sequence not in self.leased]
+        for sequence in unleased[: -self._limits.snapshots_kept]:
+            del self._held[sequence]
 
     def get(self, sequence: Sequence) -> Snapshot | None:
         found: Snapshot | None = self._held.get(sequence)
         return found
 
-    def settle(self, sequence: Sequence) -> None:
-        """Mark ``sequence`` as stable and drop snapshots older than the previous stable one."""
+    def settle(self, sequence: Sequence, leased: tuple[Sequence, ...] = ()) -> None:
+        """Mark ``sequence`` as stable and drop snapshots older than the previous stable one.
+
+        They stay while a peer has a lease, because its request for any of them may be under way.
+        """
         self._stable = [*self._stable, sequence][-STABLE_KEPT:]
-        while self._held and self._held.peekitem(0)[0] < self._stable[0]:
+        self.leased = leased
+        self._evict()
+        while not leased and self._held and self.oldest < self._stable[0]:
             self._held.popitem(0)
+
+    @property
+    def oldest(self) -> Sequence:
+        """The height of the oldest retained snapshot; 0 if there is none."""
+        return next(iter(self._held), 0)
 
     def piece(self, sequence: Sequence, path: str) -> bytes | None:
         snapshot = self.get(sequence)

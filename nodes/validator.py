@@ -77,6 +77,7 @@ class Validator:
         """The proposer of the installed snapshot's block; used while the chain has no blocks."""
         self._interval: Final = parameters.checkpoint_interval
         self._kept: Final = parameters.retained_blocks
+        self._backlog: Final = parameters.limits.backlog_kept
         self._own_effects: Final[dict[type[Effect], Callable[[int, Any], list[Effect]]]] = {
             Deliver: self._execute,
             SupplyBlocks: self._supply,
@@ -213,12 +214,14 @@ class Validator:
         else:
             return effects
         done: list[Effect] = []
-        for effect in effects:
+        waiting = effects[::-1]  # a stack: executing one block may lead to hundreds more
+        while waiting:
+            effect = waiting.pop()
             act = own.get(type(effect))
             if act is None:
                 done.append(effect)
             else:
-                done.extend(act(now_us, effect))
+                waiting.extend(reversed(act(now_us, effect)))
         return done
 
     def _execute(self, now_us: int, order: Deliver) -> list[Effect]:
@@ -233,7 +236,7 @@ class Validator:
             effects.append(self._file.snapshot(snapshot))
         effects.extend(self._responder.replies(requests, outcome.results))
         effects.append(Compute(signatures=len(requests), transactions=len(requests)))
-        effects.extend(self._consume(now_us, self.replica.handle(Executed(now_us, state))))
+        effects.extend(self.replica.handle(Executed(now_us, state)))
         return effects
 
     def _keep_snapshot(self, state: CheckpointState, block: Block) -> Snapshot | None:
@@ -295,7 +298,7 @@ class Validator:
             self._adopt_snapshot(snapshot, []),
             self._file.snapshot(snapshot, certified.proof, order.epochs),
         ]
-        effects.extend(self._consume(now_us, self.replica.handle(Installed(now_us, certified))))
+        effects.extend(self.replica.handle(Installed(now_us, certified)))
         return effects
 
     def _adopt_snapshot(
@@ -310,14 +313,22 @@ class Validator:
         self._responder.proofs.keep(snapshot.header.height, snapshot.trees[0])
         return StateInstalled(header, self.ledger.state_root, self.ledger.reply_root, replayed)
 
-    def _settle(self, _now_us: int, order: Settle) -> list[Effect]:
-        """Prune old blocks and snapshots after a checkpoint became stable."""
+    def _settle(self, now_us: int, order: Settle) -> list[Effect]:
+        """Prune old blocks and snapshots after a checkpoint became stable, except leased ones.
+
+        The time of a transfer grows with the state, and so does the budget for leased blocks.
+        """
         sequence = order.certified.sequence
         effects = self._file.settle(
             order.certified, order.epochs, self.chain, self.snapshots, self._kept
         )
-        self.snapshots.settle(sequence)
-        self.chain.forget_below(sequence - self._kept + 1)
+        self.snapshots.settle(sequence, order.leased)
+        proven = self._responder.proofs.settle(now_us)
+        needless = [height - self._kept for height in (sequence, *proven)]
+        if order.leased:
+            needless += [self.snapshots.oldest, *filter(None, order.leased)]
+        budget = self._backlog + self.ledger.size
+        self.chain.forget_below(sequence - self._kept + 1, min(needless) + 1, budget)
         return effects
 
     # -- booting ------------------------------------------------------------------------

@@ -13,8 +13,12 @@ package provides the rest of a replica. Rule numbers are those of ``consensus/pb
 - ``execution``: in-order execution of decided batches (rule 6)
 - ``checkpoints``: CHECKPOINTs, the low watermark and log compaction (rules 9 to 11)
 - ``catch_up``: STATUS, resends, and catching up by certified batches (rules 16 and 17)
+- ``block_feed``: sending certified batches faster than the chain grows (rule 17)
 - ``back_off``: fewer STATUS on an idle network (rule 17)
 - ``state_transfer``: fetching a state instead of its blocks (rule 22)
+- ``backlog``: fetching the blocks after such a state (rule 22)
+- ``sources``: which member is asked for which piece or block (rule 22)
+- ``leases``: the history that is retained for peers that catch up (rule 22)
 - ``membership``: reconfiguration, and messages across epochs (rules 27 to 29)
 - ``recovery``: booting from the disk (rules 23 to 26)
 - ``timeouts``: bounds on time-outs

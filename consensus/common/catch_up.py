@@ -14,8 +14,10 @@ from typing import Final, Generic
 from consensus.certificates import in_mask, mask_to_bytes
 from consensus.common.answers import Answers
 from consensus.common.back_off import IDLE_INTERVALS, BackOff
+from consensus.common.block_feed import BlockFeed
 from consensus.common.core import Core
-from consensus.effects import Broadcast, SupplyBlocks, TimerKey
+from consensus.common.leases import Leases, asker_of
+from consensus.effects import Broadcast, TimerKey
 from consensus.idle import Skip
 from consensus.limits import MAX_MASK_BYTES, MAX_VIEW
 from consensus.messages import (
@@ -74,6 +76,8 @@ class CatchUp(ABC, Generic[C]):
         self._silent = 0
         """Consecutive status intervals without progress and without a STATUS from this epoch."""
         self.back_off: Final = BackOff(core, self._previous, self._heard_us)
+        self.feed: Final = BlockFeed(core)
+        self.leases: Final = Leases(core.parameters.status_interval_us)
 
     # -- protocol hooks ----------------------------------------------------------------
 
@@ -160,7 +164,7 @@ class CatchUp(ABC, Generic[C]):
             core.set_timer(STATUS, delay_us)
             return
         self._silent = self._silent + 1 if stalled else 0
-        if missing or stalled:
+        if missing or stalled or not core.votes:  # a non-member gets blocks only by asking
             self.send_status()
         self.fetch_missing()
         core.set_timer(STATUS, core.parameters.status_interval_us)
@@ -288,7 +292,7 @@ class CatchUp(ABC, Generic[C]):
         each distinct request is rate-limited separately."""
         core = self.core
         what = (message.epoch, message.executed, message.stable)
-        asker = f"{message.sender} (unsigned)"
+        asker = asker_of(message)
         if not core.membership.may_ask(message):
             return
         if not self._followers.allow(message.sender, what, core.now_us, QUESTIONS_PER_FOLLOWER):
@@ -315,34 +319,33 @@ class CatchUp(ABC, Generic[C]):
         ``now``. The set rotates with every STATUS that shows no progress."""
         core = self.core
         n = core.committee.n
-        asker = now.sender if now.signature else f"{now.sender} (unsigned)"
         distance = core.position - core.committee.position(now.sender) - 1
-        return (distance - self._attempts.get(asker, 0)) % n < core.committee.weak_quorum
+        return (distance - self._attempts.get(asker_of(now), 0)) % n < core.committee.weak_quorum
 
     def has_mine(self, mask: bytes) -> bool:
         """Whether a peer's vote mask has this replica's bit; always true for a non-voter."""
         return not self.core.votes or in_mask(self.core.position, mask)
 
     def _resend_blocks(self, before: Status, now: Status) -> None:
-        """Resend the blocks that a peer lacked in two successive STATUS messages."""
+        """Send blocks to a peer that lags, or give it a lease if it needs a state (rule 22)."""
         core = self.core
-        if now.executed >= core.executed or self._needs_state_transfer(now):
-            return
-        stuck = now.executed == before.executed
-        if not stuck and core.executed - now.executed <= core.parameters.window:
-            return
-        is_next = now.executed + 1 == core.executed
-        if is_next and core.pacer.is_in_transit(core.pacer.executed_us, core.now_us):
-            return
-        if not self.is_my_turn(now):
-            return
-        last = min(core.executed, now.executed + core.limits.blocks_per_resend)
-        core.out.append(SupplyBlocks(now.sender, now.executed + 1, last))
+        is_far = core.store is not None and core.stable - now.executed > core.parameters.window
+        if is_far and not self.feed.is_gaining(now):
+            self.leases.renew(asker_of(now), 0, core.now_us)
+        elif self._lacks_blocks(before, now) and (is_far or self.is_my_turn(now)):
+            self.feed.answer(now, now.executed)
+        else:
+            self.feed.note(now)
 
-    def _needs_state_transfer(self, now: Status) -> bool:
-        """Whether the peer is so far behind that it fetches the state instead (rule 22)."""
+    def _lacks_blocks(self, before: Status, now: Status) -> bool:
+        """Whether two successive STATUS messages show a lag that agreement will not close."""
         core = self.core
-        return core.store is not None and core.stable - now.executed > core.parameters.window
+        lag = core.executed - now.executed
+        if now.executed != before.executed:
+            return lag > core.parameters.window or self.feed.is_unfinished(now)
+        if lag == 1:
+            return not core.pacer.is_in_transit(core.pacer.executed_us, core.now_us)
+        return lag > 0
 
     def _resend_stable(self, before: Status, now: Status) -> None:
         core = self.core
@@ -359,6 +362,12 @@ class CatchUp(ABC, Generic[C]):
 
     def on_certified_batch(self, message: CertifiedBatch[C]) -> None:
         """Accept a certified batch from a peer, and execute it in order (rule 12)."""
+        self._accept(message)
+        backlog = self.core.transfer.backlog
+        if backlog is not None and self.has(message.sequence):
+            backlog.arrived(message.sequence, message.sender)
+
+    def _accept(self, message: CertifiedBatch[C]) -> None:
         core = self.core
         sequence, certificate = message.sequence, message.certificate
         if sequence > core.executed + core.limits.batches_ahead or sequence in self._caught:
@@ -380,6 +389,11 @@ class CatchUp(ABC, Generic[C]):
         self._caught[sequence] = (certificate, message.batch)
         self.lagging(sequence)
         core.deliver_next()
+
+    def has(self, sequence: Sequence) -> bool:
+        """Whether the batch at ``sequence`` is executed, or only waits for its turn."""
+        core = self.core
+        return sequence <= core.executed + core.execution.running or sequence in self._caught
 
     def take(self, sequence: Sequence) -> tuple[C, Batch] | None:
         """The certified batch at ``sequence``, if it has arrived. Earlier ones are dropped."""

@@ -205,7 +205,8 @@ class Checkpoints:
         core.guard.forget(sequence)
         core.milestone("checkpoint-stable", core.view, sequence, state.digest)
         if core.store is not None:
-            core.out.append(Settle(certified, core.configurations.until(sequence)))
+            leased = core.catch_up.leases.heights(core.now_us)
+            core.out.append(Settle(certified, core.configurations.until(sequence), leased))
         if state.epoch > core.committee.epoch:
             core.membership.ended(certified)
             return

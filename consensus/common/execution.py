@@ -45,4 +45,6 @@ class Execution:
         core.membership.ordered(event.state)
         core.pool.remove(batch.requests)
         core.pacer.executed(len(batch.requests), core.now_us)
+        core.catch_up.feed.executed()
+        core.transfer.due |= core.transfer.backlog is not None
         return batch

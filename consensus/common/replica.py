@@ -104,7 +104,7 @@ class Replica(ABC):
         """Declare that the replica only repeats its STATUS and forwards waiting requests."""
         core = self.core
         status_us = core.catch_up.period_us(core.elapsed.peek(now_us))
-        if status_us is None or core.transferring:
+        if status_us is None or core.transferring or core.transfer.backlog is not None:
             return None
         # Within this time, each member has had its turn to answer a peer that lags.
         period_us = IDLE_INTERVALS * core.parameters.status_interval_us

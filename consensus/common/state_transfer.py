@@ -6,6 +6,9 @@ stable. It fetches the state in pieces from several members at once. The ``State
 piece against the signed digest; a member that sent a wrong one isn't asked again. Once all pieces
 and Q CHECKPOINTs are there, the validator installs the state in one step with reply table and
 epoch. Meanwhile this replica votes on nothing.
+
+The chain grows during the transfer. So the sources retain the target and the blocks after it
+(``leases``), and the replica executes these blocks once it has the state (``backlog``).
 """
 
 from __future__ import annotations
@@ -17,14 +20,17 @@ import msgspec
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.answers import Answers
+from consensus.common.backlog import BLOCK, TIP, Backlog
 from consensus.common.core import Core
+from consensus.common.leases import asker_of
 from consensus.common.membership import LATER_EPOCHS
-from consensus.effects import Install, TimerKey
+from consensus.common.sources import Sources
+from consensus.effects import Install, SupplyBlocks, TimerKey
 from consensus.events import Installed
 from consensus.messages import CertifiedState, Checkpoint, FetchState, Message, State
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import TransferStatus
-from consensus.types import Digest, NodeId, Sequence
+from consensus.types import Digest, Sequence
 
 TRANSFER: Final[TimerKey] = ("transfer",)
 PIECES_PER_SOURCE: Final = DEFAULT_LIMITS.pieces_per_source
@@ -59,18 +65,12 @@ class StateTransfer:
         """Whether ``proceed`` must run at the end of the current event."""
         self._later: Target | None = None
         """A fallback target, in case no member still has the current target's pieces."""
-        self._asked: dict[str, dict[NodeId, int]] = {}
-        """For each missing piece, the members asked and when; the last request is outstanding."""
-        self._refused: dict[NodeId, None] = {}
-        """Members that sent an invalid piece."""
-        self._without: dict[NodeId, None] = {}
-        """Members that reported not having the target state."""
-        self._silent: dict[NodeId, None] = {}
-        """Members that owed a piece when a target was given up, and have sent none since."""
-        self._fresh = False
-        """Whether a valid piece arrived since the timer was armed."""
-        self._turn = 0
-        self._started_us = self._restarts = self._pieces = 0
+        self.sources: Final = Sources(core)
+        self.backlog: Backlog | None = None
+        """Fetches the blocks after the installed state, until the replica has reached the tip."""
+        self._newest: Sequence = 0
+        """The highest checkpoint that peers have attested."""
+        self._started_us = self._restarts = self._pieces = self._announced = 0
         self._answers: Final = Answers(core.parameters.status_interval_us // 2)
 
     def status(self) -> TransferStatus | None:
@@ -97,6 +97,10 @@ class StateTransfer:
         state: CheckpointState | None = None,
     ) -> None:
         """Fetch the checkpoint state that peers attest, if executing blocks cannot reach it."""
+        self._newest = max(self._newest, sequence)
+        if self.backlog is not None and not self.core.suspect:
+            self.due = True
+            return
         if not self.is_far(sequence):
             return
         found = Target(sequence, digest, proof, state)
@@ -105,7 +109,8 @@ class StateTransfer:
         elif (sequence, digest) == (self.target.sequence, self.target.digest):
             self._learn(found)
         elif sequence > self.target.sequence:
-            if self._later is None or sequence >= self._later.sequence:
+            later = self._later
+            if later is None or (bool(proof), sequence) >= (bool(later.proof), later.sequence):
                 self._later = found
             self.due = True
         elif proof and not self.target.proof and self._later is None:
@@ -116,14 +121,13 @@ class StateTransfer:
         core = self.core
         self._restarts += 1
         if self.target is None:
-            self._started_us, self._restarts, self._pieces = core.now_us, 0, 0
+            self._started_us = core.now_us
+            self._restarts = self._pieces = self._announced = 0
             why = f"executed {core.executed}"
             core.milestone("state-transfer-started", core.view, target.sequence, target.digest, why)
             core.set_timer(TRANSFER, core.parameters.status_interval_us)
-        self.target, self._later = target, None
-        self._asked.clear()
-        self._without.clear()
-        self._fresh = True
+        self.target, self._later, self.backlog = target, None, None
+        self.sources.restart()
         self.due = core.transferring = True
         if target.state is not None and core.store is not None:
             core.store.aim(target.state)
@@ -139,7 +143,7 @@ class StateTransfer:
             known or found.state,
         )
         if known is None and found.state is not None and self.core.store is not None:
-            self._asked.pop(MANIFEST, None)
+            self.sources.close(MANIFEST)
             self.core.store.aim(found.state)
         self.due = True
 
@@ -149,6 +153,8 @@ class StateTransfer:
         """Request the missing pieces, or install the state once it is complete."""
         self.due = False
         core = self.core
+        if self.backlog is not None and not core.halted:
+            self.backlog.proceed(self._newest)
         if self.target is None or core.halted:
             return
         if self.target.sequence <= core.executed and not core.suspect:
@@ -156,83 +162,44 @@ class StateTransfer:
             core.propose_soon()
             return
         if any(True for _ in self._missing()):
-            self._ask_missing()
+            self._ask_missing(self.target)
         elif self.target.proof and self.target.state is not None and not core.execution.running:
             certified = CertifiedState(self.target.state, self.target.proof)
             epochs = core.configurations.until(certified.sequence)
             core.out.append(Install(certified, epochs))
 
-    def _ask_missing(self) -> None:
-        """Ask for all missing pieces that weren't asked for yet. If no member has them, or W
-        members lack them, change to a newer state."""
-        self._ask([path for path in self._missing() if path not in self._asked])
-        is_gone = len(self._without) >= self.core.configurations.newest.weak_quorum
-        if (is_gone or not self._asked) and self._later is not None:
-            self._aim(self._later)
-            self.due = False
-            self._ask(list(self._missing()))
+    def _ask_missing(self, target: Target) -> None:
+        """Ask for the missing pieces. If no member has them, or W members lack them, change to a
+        newer state."""
+        sources, later = self.sources, self._later
+        is_gone = len(sources.without) >= self.core.configurations.newest.weak_quorum
+        if later is not None and (is_gone or not sources.able):
+            self._aim(later)
+            self.proceed()
+        else:
+            sources.ask(target.sequence, self._missing())
 
     def _missing(self) -> Iterable[str]:
         assert self.target is not None
         assert self.core.store is not None
         return (MANIFEST,) if self.target.state is None else self.core.store.missing()
 
-    def _ask(self, paths: Iterable[str]) -> None:
-        core = self.core
-        assert self.target is not None
-        for path in paths:
-            source = self._source(path)
-            if source is None:
-                continue  # all are busy: answers make room
-            self._asked.setdefault(path, {})
-            self._asked[path].pop(source, None)
-            self._asked[path][source] = core.now_us
-            message = core.sign(FetchState(*core.origin, self.target.sequence, path))
-            assert message is not None
-            core.send(source, message)
-
-    def _source(self, path: str) -> NodeId | None:
-        """Pick a member to ask for a state piece: one not busy, preferably not yet asked for it."""
-        members = self.core.configurations.newest.others(self.core.id)
-        load = dict.fromkeys(members, 0)
-        for asked in self._asked.values():
-            latest = next(reversed(asked), "")
-            if latest in load:
-                load[latest] += 1
-        before = self._asked.get(path, {})
-        able = [
-            source
-            for source in members
-            if source not in self._refused
-            and source not in self._without
-            and load[source] < self.core.limits.pieces_per_source
-        ]
-        able = [source for source in able if source not in before] or able
-        able = [source for source in able if source not in self._silent] or able
-        if not able:
-            return None
-        self._turn += 1
-        return able[self._turn % len(able)]
-
     def on_state(self, message: State) -> None:
         """Handle a STATE response: a piece, or notice that the member doesn't have it."""
-        target = self.target
-        asked = self._asked.get(message.path)
-        if target is None or message.sequence != target.sequence or asked is None:
+        target, sources = self.target, self.sources
+        if target is None or message.sequence != target.sequence:
             return
-        if message.sender not in asked:
+        if message.sender not in sources.asked.get(message.path, ()):
             return
         if len(message.piece) <= MAX_PIECE_BYTES and self._take(message.path, message.piece):
-            self._asked.pop(message.path, None)
-            self._silent.pop(message.sender, None)
-            self._fresh = True
+            sources.answered(message.path, message.sender)
             self._pieces += 1
         elif self._authentic(message):
             if message.piece:
                 self._refuse(message)
             else:
-                self._without[message.sender] = None
-            self._ask_others(message.sender)
+                sources.without[message.sender] = None
+            sources.withdraw(message.sender)
         self.due = True
 
     def _take(self, path: str, piece: bytes) -> bool:
@@ -253,18 +220,9 @@ class StateTransfer:
         return True
 
     def _refuse(self, message: State) -> None:
-        self._refused[message.sender] = None
+        self.sources.refused[message.sender] = None
         cause = f'{message.sender} sent a wrong piece "{message.path}"'
         self.core.milestone("state-piece-refused", self.core.view, message.sequence, cause=cause)
-
-    def _ask_others(self, source: NodeId) -> None:
-        """Reassign the piece requests outstanding at ``source`` to other members."""
-        waiting = [path for path, asked in self._asked.items() if next(reversed(asked)) == source]
-        for path in waiting:
-            self._asked[path].pop(source)
-            if not self._asked[path]:
-                del self._asked[path]
-        self._ask(waiting)
 
     def _authentic(self, message: Message) -> bool:
         """Whether the member that a message names signed it, in whichever epoch."""
@@ -277,34 +235,32 @@ class StateTransfer:
         )
 
     def timer_fired(self) -> None:
-        """Ask another member for pieces that are late; change to a newer state if nothing
-        arrives."""
+        """Ask other members for what is overdue, and review whether the goal is still in reach."""
         core = self.core
-        if self.target is None:
+        if self.target is not None:
+            self._review(self.target)
+        elif self.backlog is None or not self.backlog.goes_on(self._newest):
+            self.backlog = None
+            self.sources.clear()
             return
         core.set_timer(TRANSFER, core.parameters.status_interval_us)
-        newest = core.configurations.newest
-        left = [
-            source
-            for source in newest.others(core.id)
-            if source not in self._refused and source not in self._without
-        ]
-        # With at most f possible sources left, all of them may be Byzantine and stalling.
-        lone = len(left) < newest.weak_quorum
-        if not left:
-            self._refused.clear()  # no source is left: try all of them again
-            self._without.clear()
-        if self._later is not None and (lone or not self._fresh):
-            self._silent |= {next(reversed(asked)): None for asked in self._asked.values()}
-            self._aim(self._later)
-        else:
-            since = core.now_us - core.parameters.status_interval_us
-            overdue = [
-                path for path, asked in self._asked.items() if asked[next(reversed(asked))] <= since
-            ]
-            self._ask(overdue)
-        self._fresh = False
+        self.sources.expire()
         self.due = True
+
+    def _review(self, target: Target) -> None:
+        """Change to a newer state if the target is not served, or not proven to be stable."""
+        core, sources, later = self.core, self.sources, self._later
+        if self._pieces > self._announced:
+            self._announced = self._pieces
+            core.milestone("state-pieces-fetched", core.view, target.sequence)
+        # With at most f possible sources left, all of them may be Byzantine and stalling.
+        lone = len(sources.able) < core.configurations.newest.weak_quorum
+        if not sources.able:
+            sources.clear()  # no source is left: try all of them again
+        # The wait grows with each restart, until it exceeds the round trip.
+        is_stalled = sources.quiet > 1 + self._restarts
+        if later is not None and (lone or is_stalled or (later.proof and not target.proof)):
+            self._aim(later)
 
     # -- finishing ---------------------------------------------------------------------
 
@@ -312,10 +268,7 @@ class StateTransfer:
         """End the transfer and resume voting."""
         core = self.core
         self.target = self._later = None
-        self._asked.clear()
-        self._refused.clear()
-        self._without.clear()
-        self._silent.clear()
+        self.sources.clear()
         if core.store is not None:
             core.store.release()
         core.transferring = False
@@ -342,6 +295,9 @@ class StateTransfer:
         core.checkpoints.installed(certified)
         core.restart_deadlines()
         self._stop()
+        self.backlog = Backlog(core, self.sources, self._newest, core.now_us - self._started_us)
+        core.set_timer(TRANSFER, core.parameters.status_interval_us)
+        self.due = True
         core.deliver_next()
         core.propose_soon()
         core.requests.forward_waiting()
@@ -357,17 +313,31 @@ class StateTransfer:
             epoch = core.configurations.at(message.sequence + 1).epoch
             core.membership.prove(message.sender, epoch)
             return
+        if message.path == TIP or message.path.startswith(BLOCK):
+            self._supply(message)
+            return
         piece = core.store.piece(message.sequence, message.path) or b""
+        core.catch_up.leases.renew(asker_of(message), message.sequence if piece else 0, core.now_us)
         answer = core.sign(State(*core.origin, message.sequence, message.path, piece))
         assert answer is not None
         core.send(message.sender, answer)
 
+    def _supply(self, message: FetchState) -> None:
+        """Send blocks to a peer that has installed a state, and retain those that it lacks."""
+        core, height = self.core, message.path.removeprefix(BLOCK)
+        if not 0 <= message.sequence <= core.executed:
+            return
+        core.catch_up.leases.renew(asker_of(message), message.sequence, core.now_us)
+        if message.path == TIP:
+            core.catch_up.feed.answer(message, message.sequence, must_follow=True)
+        elif height.isdecimal():
+            core.out.append(SupplyBlocks(message.sender, int(height), int(height)))
+
     def _may_answer(self, message: FetchState) -> bool:
         core = self.core
-        asker = message.sender if message.signature else f"{message.sender} (unsigned)"
         what = (message.sequence, message.path)
         return core.membership.may_ask(message) and self._answers.allow(
-            asker, what, core.now_us, ANSWERS_PER_INTERVAL
+            asker_of(message), what, core.now_us, ANSWERS_PER_INTERVAL
         )
 
 

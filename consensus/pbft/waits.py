@@ -62,8 +62,8 @@ def _state(core: Core) -> str:
 
 def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
     """Describe the first missing state piece, the members asked for it, and the wait so far."""
-    transfer = core.transfer
-    asked = transfer._asked.get(missing[0], {})
+    sources = core.transfer.sources
+    asked = sources.asked.get(missing[0], {})
     words = f'piece "{missing[0] or "manifest"}" of the state at {sequence}'
     if len(missing) > 1:
         words += f" and {len(missing) - 1} more"
@@ -72,12 +72,12 @@ def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
         words += f", which {_names(asked)} didn't send in {waited_us / 1_000_000:.1f} s"
     else:
         words += ", which is not requested from any peer"
-    without = [id_ for id_ in core.others if id_ in transfer._without]
+    without = [id_ for id_ in core.others if id_ in sources.without]
     if without:
         whose = "all others" if without == list(core.others) else _names(without)
         words += f"; {whose} say that they have nothing of it"
-    if transfer._refused:
-        words += f"; {_names(transfer._refused)} sent wrong ones"
+    if sources.refused:
+        words += f"; {_names(sources.refused)} sent wrong ones"
     return words
 
 

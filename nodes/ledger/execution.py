@@ -169,6 +169,11 @@ class Ledger:
         """All values of a kind, in key order (``"bid"``, ``"dvp"``, …). Reads everything."""
         return [value for _, value in self._state.of_kind(kind)]
 
+    @property
+    def size(self) -> int:
+        """The number of entries in the state."""
+        return len(self._state.values)
+
     def entries(self) -> dict[tuple[str, ...], Any]:
         """A copy of the whole state, by key."""
         return dict(self._state.values)

@@ -10,6 +10,7 @@ from typing import Final
 
 from consensus.common.catch_up import CatchUp
 from consensus.common.requests import Requests
+from consensus.common.sources import Sources
 from consensus.common.state_transfer import StateTransfer
 from consensus.pbft.timeouts import Timeouts
 from consensus.pbft.view_change import ViewChanger
@@ -49,7 +50,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a piece of a state is asked of one member alone",
         "liveness",
-        ((StateTransfer, "_source", "if source not in before]", "if source in before]"),),
+        ((Sources, "ask", "if source not in before]", "if source in before]"),),
     ),
     (
         "a transfer that blocks overtake never ends",

@@ -101,7 +101,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a certified batch isn't compared with its certificate",
         "agreement",
-        ((CatchUp, "on_certified_batch", " or certificate.digest != message.batch.digest", ""),),
+        ((CatchUp, "_accept", " or certificate.digest != message.batch.digest", ""),),
     ),
 )
 

@@ -7,6 +7,7 @@ import re
 import pytest
 
 from chainsim.runs.build import build
+from chainsim.trace.records import Proven
 from nodes import observer_round, proof_server
 from nodes.client import QUEUE_FULL, Client
 from nodes.client_log import ClientLog
@@ -88,3 +89,24 @@ def test_a_replica_catches_up_over_more_epochs_than_one_proof_holds() -> None:
     faults = "".join(map(rotation.format, (200, 1400, 2600))) + late
     limits = "consensus.limits.epochs_per_proof=1", "consensus.limits.blocks_kept=1"
     assert findings(faults, *limits) == ""
+
+
+def test_a_gap_in_an_observers_proofs_is_reported_although_checkpoints_follow(monkeypatch) -> None:
+    def finish_late(self: Observer, round_: Round, finish=Observer._finish_round) -> None:
+        if round_.target.sequence >= 36:
+            finish(self, round_)
+
+    monkeypatch.setattr(Observer, "_finish_round", finish_late)
+    load = 'workload[0].rate="1/s"', 'workload[0].stop="40s"', 'duration="45s"'
+    assert re.search(r"not verified checkpoint 2 or a later one for 3\d\.", findings("", *load))
+
+
+def test_a_distant_observer_verifies_checkpoints_while_blocks_are_pruned_within_its_round() -> None:
+    far = '[[faults]]\nkind = "link"\nat = "0s"\nto = "watcher"\nlatency = "200ms"\n'
+    fast = 'workload[0].rate="20/s"', 'workload[0].stop="7s"', 'duration="9s"'
+    limits = "consensus.limits.blocks_kept=1", "consensus.limits.trees_kept=4"
+    simulation = build(load_text(SCENARIO + far, overrides=(*fast, *limits)))
+    proven: list[Proven] = []
+    simulation.recorder.subscribe(Proven, proven.append)
+    simulation.run()
+    assert len({it.sequence for it in proven if it.what == "balance" and it.at_us < 7e6}) >= 2

@@ -12,6 +12,7 @@ from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext
 from chainsim.checks.epochs import Epochs
 from chainsim.checks.liveness.bounds import Bounds
+from chainsim.checks.liveness.catching_up import PIECES_FETCHED, CatchingUp
 from chainsim.checks.liveness.connectivity import Connectivity, Quorum
 from chainsim.checks.liveness.requests import OpenRequests
 from chainsim.checks.liveness.timeouts import BlockTime, RoundTimeoutRange, TimeoutRange
@@ -37,6 +38,7 @@ class ValidatorState:
         """Each height that the current process has reached, with its time."""
         self.installed_us = -1
         """When it last installed a state. It had dropped the messages beyond its window."""
+        self.catching_up: Final = CatchingUp()
         self.epoch = self.view = self.view_us = 0
         """The view that it is in or changing to, and when that change began."""
         self.entered_us: int | None = 0
@@ -108,6 +110,7 @@ class ClusterState:
         subscribe(Refused, self._on_result)
         subscribe(Executed, self._on_height)
         subscribe(Installed, self._on_height)
+        subscribe(Reached, self._on_pieces, (PIECES_FETCHED,))
         subscribe(Reached, self._on_view, VIEW_EVENTS)
         subscribe(Reached, self._on_proposal, ("pre-prepare-accepted", "committed"))
         subscribe(records.NodeChanged, self._on_process)
@@ -177,7 +180,11 @@ class ClusterState:
             state = self.validators[node]
             if state.height < self.top:
                 available_us = self.block_us.get(state.height + 1, 0)
-                yield node, state.height, max(available_us, state.height_us)
+                yield (
+                    node,
+                    state.height,
+                    max(available_us, state.height_us, state.catching_up.step_us),
+                )
 
     def available_us(self, height: Sequence, sources: Iterable[NodeId]) -> int | None:
         """Since when an honest one of ``sources`` has had a block; None if none has it."""
@@ -281,6 +288,10 @@ class ClusterState:
             callback(record)
         self.requests.closed(record)
 
+    def _on_pieces(self, record: Reached) -> None:
+        progress = self.validators[record.node].catching_up
+        progress.fetched(record.sequence, record.at_us, self.last_fault_us)
+
     def _on_height(self, record: Executed | Installed) -> None:
         state, now_us = self.validators[record.node], record.at_us
         block = record.block if isinstance(record, Executed) else None
@@ -293,6 +304,11 @@ class ClusterState:
         state.reached.append((record.sequence, now_us))
         if isinstance(record, Installed):
             state.installed_us = now_us
+            if not record.replayed:
+                lag = self.top - state.height
+                state.catching_up.fetched(state.height, now_us, self.last_fault_us, lag)
+        else:
+            state.catching_up.executed(self.top - state.height, now_us)
         state.accepted.pop(record.sequence, None)
         accepted_us = state.committed.pop(record.sequence, None)
         if record.replayed:

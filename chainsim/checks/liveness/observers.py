@@ -2,16 +2,19 @@
 watches (PBFT rule 29).
 
 An observer waits one status interval for an answer, however slow the network is. So it is judged
-only while it is connected to a live quorum and a round trip takes less than that.
+only while it is connected to a live quorum and a round trip takes less than that. Its
+deadline counts from the first checkpoint that it has not verified, however many follow.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterator
-from typing import Final
+from operator import attrgetter
+from typing import Final, NamedTuple
 
 from chainsim.checks.base import Finding, moment, seconds
-from chainsim.checks.liveness.bounds import Conditions
+from chainsim.checks.liveness.bounds import FOREVER_US, Conditions
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure, names
@@ -19,10 +22,28 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Proven, Reached
 from consensus.types import NodeId, Sequence
 from nodes.observer import MAX_ASSETS
-from nodes.proof_server import MAX_HEADERS
+from nodes.observer_round import MAX_GAP
+from nodes.proof_server import MAX_HEADERS, MAX_RECEIPTS, QUESTIONS_PER_INTERVAL
 from scenarios.rng import PPM
 
 STOPPED: Final = "observer-stopped"
+
+
+class _Checkpoint(NamedTuple):
+    sequence: Sequence
+    at_us: int
+    receipts: int
+    """The receipts in the chain when it became stable."""
+
+
+class _Gap(NamedTuple):
+    """A period in which an observer at ``height`` could have verified ``checkpoint``."""
+
+    height: Sequence
+    checkpoint: Sequence
+    since_us: int
+    due_us: int
+    ended_us: int = 0
 
 
 class ObserverProgress:
@@ -31,12 +52,19 @@ class ObserverProgress:
     def __init__(self, cluster: ClusterState) -> None:
         self._cluster: Final = cluster
         self._context: Final = cluster.context
-        self._stable = self._stable_us = 0
-        """The newest checkpoint that is stable at an honest validator, and since when. Empty
+        genesis = cluster.context.genesis
+        self._stable: Final[list[_Checkpoint]] = [_Checkpoint(0, 0, 0)]
+        """The checkpoints that became stable at an honest validator. Empty
         blocks never end, so checkpoints after the one that covers the last request don't count."""
         self._last_request: Sequence = 0
-        self._heights: Final[dict[NodeId, Sequence]] = {}
-        """The verified height of each observer that has not stopped."""
+        self._top = self._receipts = 0
+        """The height of the chain, and the receipts in it."""
+        self._heights: Final[dict[NodeId, tuple[Sequence, int]]] = {}
+        """The verified height of each observer that has not stopped, and since when."""
+        self._assets: Final[set[str]] = set(genesis.currencies if genesis else ())
+        """The assets that observers may ask about."""
+        self._gaps: Final[dict[NodeId, _Gap]] = {}
+        """The first missed deadline of each observer."""
         self._unproven: Final[dict[tuple[NodeId, Sequence], tuple[int, set[str]]]] = {}
         """(observer, checkpoint) -> when it was verified, and the balances that must follow."""
 
@@ -46,27 +74,35 @@ class ObserverProgress:
             recorder.subscribe(Executed, self._on_executed)
             recorder.subscribe(Proven, self._on_proven)
             recorder.subscribe(NodeChanged, self._on_process)
+            self._cluster.before_change.append(self._check_deadlines)
 
     def _on_executed(self, record: Executed) -> None:
         if record.transactions and record.node in self._context.honest:
             self._last_request = max(self._last_request, record.sequence)
+        if record.block is not None and record.sequence > self._top:
+            receipts = (*record.block.receipts, *record.block.system_receipts)
+            self._top, self._receipts = record.sequence, self._receipts + len(receipts)
+            self._assets.update(posting.asset for it in receipts for posting in it.postings)
 
     def _on_process(self, record: NodeChanged) -> None:
         if record.node in self._context.watchers and record.state == "up":
-            self._heights[record.node] = 0
+            self._heights[record.node] = 0, record.at_us
 
     def _on_milestone(self, record: Reached) -> None:
         if record.event == STOPPED:  # the check light-observers judges the reason
             self._heights.pop(record.node, None)
-        elif record.node in self._context.honest and record.sequence > self._stable:
+        elif record.node in self._context.honest and record.sequence > self._stable[-1].sequence:
             is_endless = self._context.conduct.empty_block_us is not None
-            if self._stable < self._last_request or not is_endless:
-                self._stable, self._stable_us = record.sequence, record.at_us
+            if self._stable[-1].sequence < self._last_request or not is_endless:
+                self._stable.append(_Checkpoint(record.sequence, record.at_us, self._receipts))
 
     def _on_proven(self, record: Proven) -> None:
         key = record.node, record.sequence
         if record.what == "blocks":
-            self._heights[record.node] = record.sequence
+            self._check_deadlines(record.at_us)
+            if (gap := self._gaps.get(record.node)) and not gap.ended_us:
+                self._gaps[record.node] = gap._replace(ended_us=record.at_us)
+            self._heights[record.node] = record.sequence, record.at_us
             if self._could_fetch_balances(*key):
                 self._unproven[key] = record.at_us, set(self._watched(record.node))
         elif record.what == "balance" and key in self._unproven:
@@ -99,30 +135,53 @@ class ObserverProgress:
                 if 2 * conditions.step_us < self._context.parameters.status_interval_us:
                     yield quorum, start_us, conditions
 
-    def _round_us(self, node: NodeId) -> int:
-        """The longest round: every query of it waits in vain for all other nodes first."""
-        cluster, watched = self._cluster, len(self._watched(node))
-        pages = 1 + self._stable // MAX_HEADERS
-        queries = cluster.connectivity.committee.epoch + 2 + pages + watched * (MAX_ASSETS + pages)
-        nodes = len(self._context.honest.union(*(it.ids for it in cluster.epochs.all())))
-        return queries * nodes * self._context.parameters.status_interval_us
+    def _queries(self, node: NodeId, height: Sequence, start_us: int) -> int:
+        """The most queries in a round that the observer begins by ``start_us``."""
+        stable = self._stable
+        last = stable[bisect_right(stable, start_us, key=attrgetter("at_us")) - 1]
+        lowest = max(height, last.sequence - MAX_GAP)
+        first = stable[bisect_right(stable, lowest, key=attrgetter("sequence")) - 1]
+        pages = 1 + (last.sequence - first.sequence) // MAX_HEADERS
+        # Two successive answers with receipts hold more than one answer could.
+        each = pages + 2 * (last.receipts - first.receipts) // MAX_RECEIPTS
+        each += min(MAX_ASSETS, len(self._assets))
+        return (
+            self._cluster.connectivity.committee.epoch + 2 + pages + len(self._watched(node)) * each
+        )
 
-    def _deadlines(self) -> Iterator[tuple[NodeId, int, int]]:
-        """Yield (lagging observer, since when it could have caught up, by when it must have)."""
-        for node, height in self._heights.items():
-            served = self._served(node, self._stable_us) if height < self._stable else iter(())
-            if found := next(served, None):
+    def _query_us(self, node: NodeId, quorum: Quorum, conditions: Conditions) -> int:
+        """The longest query: it tries all nodes, and waits in vain for unreliable ones."""
+        cluster, interval_us = self._cluster, self._context.parameters.status_interval_us
+        nodes = self._context.honest.union(*(it.ids for it in cluster.epochs.all()))
+        is_reliable = self._context.lossless and conditions.delivery_ppm == PPM
+        prompt = sum(
+            is_reliable and cluster.connectivity.is_clear(node, it) for it in quorum.members
+        )
+        round_trip_us = 2 * conditions.step_us + interval_us // QUESTIONS_PER_INTERVAL
+        return conditions.with_loss(prompt * round_trip_us + (len(nodes) - prompt) * interval_us)
+
+    def _deadlines(self, before_us: int = FOREVER_US) -> Iterator[tuple[NodeId, _Gap]]:
+        """Yield the observers that have lagged since ``before_us``, each with its deadline."""
+        for node, (height, height_us) in self._heights.items():
+            if height >= self._stable[-1].sequence or node in self._gaps:
+                continue
+            next_ = self._stable[bisect_right(self._stable, height, key=attrgetter("sequence"))]
+            since_us = max(height_us, next_.at_us)
+            if since_us < before_us and (found := next(self._served(node, since_us), None)):
                 quorum, since_us, conditions = found
-                bound_us = self._cluster.progress_bound_us(quorum, since_us, node)
-                yield (
-                    node,
-                    since_us,
-                    since_us + bound_us + conditions.with_loss(self._round_us(node)),
+                due_us = since_us + self._cluster.progress_bound_us(quorum, since_us, node)
+                due_us += self._queries(node, height, due_us) * self._query_us(
+                    node, quorum, conditions
                 )
+                yield node, _Gap(height, next_.sequence, since_us, due_us)
+
+    def _check_deadlines(self, now_us: int) -> None:
+        lagging = self._deadlines(now_us - self._cluster.bounds.shortest_us)
+        self._gaps.update([(node, gap) for node, gap in lagging if gap.due_us < now_us])
 
     def is_pending(self, now_us: int) -> bool:
         """Whether an observer lags, and its deadline is still ahead."""
-        return any(due_us >= now_us for _, _, due_us in self._deadlines())
+        return any(gap.due_us >= now_us for _, gap in self._deadlines())
 
     def at_end(self, now_us: int) -> Iterator[Finding]:
         """Yield the violations, given that the run ends now."""
@@ -132,11 +191,12 @@ class ObserverProgress:
                     f"verified no balance of {names(sorted(missing))}, and no fault kept it from it"
                 )
                 yield Finding(at_us, node, height, what, Failure.LAGGARD)
-        for node, since_us, due_us in self._deadlines():
-            if due_us < now_us:
-                what = (
-                    f"has not verified checkpoint {self._stable}: a live quorum has been within "
-                    f"reach since {moment(self._context.clock, since_us)}, longer than the bound "
-                    f"of {seconds(due_us - since_us)}"
-                )
-                yield Finding(due_us, node, self._heights[node], what, Failure.LAGGARD)
+        self._check_deadlines(now_us)
+        for node, gap in self._gaps.items():
+            what = (
+                f"has not verified checkpoint {gap.checkpoint} or a later one for "
+                f"{seconds((gap.ended_us or now_us) - gap.since_us)}: a live quorum has been "
+                f"within reach since {moment(self._context.clock, gap.since_us)}, and the bound "
+                f"is {seconds(gap.due_us - gap.since_us)}"
+            )
+            yield Finding(gap.due_us, node, gap.height, what, Failure.LAGGARD)

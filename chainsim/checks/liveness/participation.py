@@ -170,6 +170,7 @@ class Participation(ClusterCheck):
         if able_us is None or self._view_of(node) > self._newest:
             return None
         cluster, start_us = self.cluster, max(since_us, able_us, self._newest_us)
+        start_us = max(start_us, cluster.validators[node].catching_up.step_us)
         nodes = cluster.connectivity.quorums()[-1].members | {node}
         conditions = cluster.bounds.conditions(nodes, start_us)
         return _Absence(start_us, start_us + cluster.bounds.rejoin_us(conditions))

@@ -219,6 +219,7 @@ class Liveness(ClusterCheck):
             return False
         laggards = [it for it, _, _ in cluster.laggards() if cluster.connectivity.is_reachable(it)]
         since_us = max((since_us, *(cluster.validators[node].height_us for node in laggards)))
+        since_us = max((since_us, *(cluster.validators[it].catching_up.step_us for it in laggards)))
         if self.context.conduct.empty_block_us is not None:
             # Blocks appear without requests, so a validator may have begun to lag only now.
             since_us = max((since_us, *(at for it, _, at in cluster.laggards() if it in laggards)))

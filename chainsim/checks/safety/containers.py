@@ -20,6 +20,7 @@ from consensus.common.catch_up import QUESTIONS_PER_FOLLOWER
 from consensus.common.core import REPORTS_KEPT
 from consensus.common.state_transfer import ANSWERS_PER_INTERVAL
 from consensus.parameters import Parameters
+from nodes.chain import weight_of
 from nodes.client import LATER_REPLIES, Client
 from nodes.proof_server import QUESTIONS_PER_INTERVAL
 from nodes.responder import PROOFS_PER_PARTY
@@ -125,15 +126,20 @@ def _has_only_near(caught: Any, it: Inspected) -> bool:
     return all(passed < n <= it.core.executed + it.limits.batches_ahead for n in caught)
 
 
+def _has_only_retained(blocks: Any, it: Inspected) -> bool:
+    older = [b for b in blocks if b.header.height <= it.core.stable - it.parameters.retained_blocks]
+    is_leased = it.node.snapshots.leased or it.node._responder.proofs.leased
+    return weight_of(older) <= (it.limits.backlog_kept + it.node.ledger.size if is_leased else 0)
+
+
 def _is_newest_snapshot(trees: Any, it: Inspected) -> bool:
     held = it.node.snapshots._held
     newest = held.peekitem()[1].trees if held else it.node._file._opening
     return [tree.root for tree in trees] == [tree.root for tree in newest]
 
 
-def _is_within_load(asked: Any, it: Inspected) -> bool:
-    load = Counter(next(reversed(sources), None) for sources in asked.values())
-    return None not in load and all(n <= it.limits.pieces_per_source for n in load.values())
+def _is_within_load(open_: Any, it: Inspected) -> bool:
+    return all(n <= it.limits.pieces_per_source for n in Counter(open_.values()).values())
 
 
 def _has_only_later(kept: Any, it: Inspected) -> bool:
@@ -171,8 +177,21 @@ VALIDATOR: Final = (
     ),
     _at_most("pool._proposed", "pool_proposed"),
     _at_most("node._responder._replies", "replies_kept"),
-    _at_most("node._responder.proofs._trees", "trees_kept"),
-    _at_most("node.snapshots._held", "snapshots_kept"),
+    Bound(
+        "node._responder.proofs._trees",
+        "at most trees_kept, and one per observer",
+        lambda t, it: len(t) <= it.limits.trees_kept + len(it.node._responder.proofs.leases._held),
+    ),
+    Bound(
+        "node._responder.proofs.leases._held",
+        "only entries for observers",
+        lambda t, it: t.keys() <= it.node._responder.proofs._observers,
+    ),
+    Bound(
+        "node.snapshots._held",
+        "at most snapshots_kept, and one per lease",
+        lambda t, it: len(t) <= it.limits.snapshots_kept + len(it.node.snapshots.leased),
+    ),
     _per_party("node._responder._proven._given"),
     _per_peer("node._responder._proven._given", PROOFS_PER_PARTY),
     _per_peer("node._responder.proofs._answers._given", QUESTIONS_PER_INTERVAL),
@@ -185,7 +204,7 @@ COMMON: Final = (
     Bound(
         "node.chain._blocks",
         "no block below those retained for peers",
-        lambda t, it: not t or t[0].header.height > it.core.stable - it.parameters.retained_blocks,
+        _has_only_retained,
         when_pruned=True,
     ),
     Bound(
@@ -197,18 +216,20 @@ COMMON: Final = (
     Bound(
         "core.store._held",
         "nothing below the previous stable checkpoint",
-        lambda t, it: min(t) >= min(it.core.store._stable, default=0) if t else True,
+        lambda t, it: (
+            not t or it.core.store.leased or min(t) >= min(it.core.store._stable, default=0)
+        ),
         when_pruned=True,
     ),
     Bound(
-        "core.store._entries core.store._replies core.store._earlier "
-        "core.transfer._later core.transfer._asked core.transfer._refused core.transfer._without "
-        "core.transfer._silent",
+        "core.store._entries core.store._replies core.store._earlier core.transfer._later "
+        "core.transfer.sources.asked core.transfer.sources.open core.transfer.sources.refused "
+        "core.transfer.sources.without core.transfer.sources._silent core.transfer.sources._paces",
         "nothing outside a state transfer",
-        lambda t, it: it.core.transferring or not t,
+        lambda t, it: it.core.transferring or it.core.transfer.backlog or not t,
     ),
     Bound("node._file._last", "the newest snapshot, for the next delta", _is_newest_snapshot),
-    Bound("core.transfer._asked", "at most pieces_per_source open requests", _is_within_load),
+    Bound("core.transfer.sources.open", "at most pieces_per_source open requests", _is_within_load),
     _per_peer("core._reported", REPORTS_KEPT),
     Bound(
         "core.guard._signed",
@@ -243,6 +264,7 @@ COMMON: Final = (
         lambda t, it: t.keys() == it.core.catch_up._previous.keys(),
     ),
     _per_node("core.catch_up._followers._given core.transfer._answers._given"),
+    _per_node("core.catch_up.leases._held core.catch_up.feed._feeds"),
     _per_peer("core.catch_up._followers._given", QUESTIONS_PER_FOLLOWER),
     _per_peer("core.transfer._answers._given", ANSWERS_PER_INTERVAL),
     Bound(

@@ -90,7 +90,7 @@ def test_every_mutable_container_has_a_bound_or_an_exemption(protocol: str, id_:
 LEAKS: dict[str, Edit] = {
     "pool.digests": (Mempool, "_drop", "self._digests.discard(held.digest)", "pass"),
     "pool.proposed": (Mempool, "remove", "self._proposed.discard((client, number))", "pass"),
-    "chain.blocks": (Chain, "forget_below", "if self._blocks and", "if False and"),
+    "chain.blocks": (Chain, "forget_below", "if height > self.height:", "if True:"),
     "checkpoints.votes": (Checkpoints, "_move", "(self._votes, self.own,", "(self.own,"),
     "log.open": (ClientLog, "settled", "del self.open[number]", "pass"),
     "outstanding": (Client, "_has_room", "< self._window", "<= self._window"),

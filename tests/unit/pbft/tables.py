@@ -32,6 +32,8 @@ def components(core: Core) -> dict[str, Any]:
     }
     found["future"] = core.normal.future
     found["answers"] = core.entrance._answers
+    found["sources"], found["feed"] = core.transfer.sources, core.catch_up.feed
+    found["leases"] = core.catch_up.leases
     found["pieces"] = core.transfer._answers
     return {"core": core, **found, "pool": core.pool}
 
@@ -95,10 +97,14 @@ LIMITS: dict[str, Limit] = {
     "catch_up.caught": lambda c: BATCHES_AHEAD,
     "catch_up.attempts": n,
     "catch_up.attempted": n,
-    "transfer.asked": lambda c: PIECES_PER_SOURCE * n(c) * n(c),
-    "transfer.refused": n,
-    "transfer.without": n,
-    "transfer.silent": n,
+    "sources.asked": lambda c: PIECES_PER_SOURCE * n(c) * n(c),
+    "sources.open": lambda c: PIECES_PER_SOURCE * n(c),
+    "sources.refused": n,
+    "sources.without": n,
+    "sources.silent": n,
+    "sources.paces": n,
+    "feed.feeds": lambda c: 2 * n(c),
+    "leases.held": lambda c: 2 * n(c),
     "pieces.given": lambda c: 2 * n(c) * ANSWERS_PER_INTERVAL,
     "timeouts.deadlines": lambda c: TOTAL_LIMIT,
     "timeouts.left_waiting": lambda c: TOTAL_LIMIT,

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from consensus.common import state_transfer
-from consensus.common.state_transfer import PIECES_PER_SOURCE
+from consensus.common.sources import FIRST_DEPTH
 from consensus.effects import Send
 from consensus.events import Receive, TimerFired
 from consensus.messages import (
@@ -49,6 +49,11 @@ def behind(bench: TransferBench, blocks: int = 80) -> None:
     bench.without("r3")
     bench.blocks(1, blocks)
     bench.heal()
+
+
+def end_leases(bench: TransferBench) -> None:
+    for name in ("r0", "r1", "r2"):
+        bench[name].replica.core.catch_up.leases._held.clear()
 
 
 def test_rule_22_a_laggard_fetches_the_state_instead_of_executing(bench: TransferBench) -> None:
@@ -223,15 +228,15 @@ def test_rule_22_wrong_piece_is_blamed_on_its_sender_only_if_validly_signed(
     bench.rule = lambda _from, _to, m: not isinstance(m, State)
     bench.run_for(3 * SECOND)
     transfer = host.replica.core.transfer
-    (path, asked), *_ = transfer._asked.items()
+    (path, asked), *_ = transfer.sources.asked.items()
     assert transfer.target is not None
     victim = next(iter(asked))
     forged = State(bench.genesis.hash, 0, victim, transfer.target.sequence, path, b"junk")
     host.receive(signed(forged, bench.signers["c0"]))
-    assert not transfer._refused
+    assert not transfer.sources.refused
     assert not host.reached("state-piece-refused")
     host.receive(signed(forged, bench.signers[victim]))
-    assert list(transfer._refused) == [victim]
+    assert list(transfer.sources.refused) == [victim]
 
 
 def test_rule_22_unasked_pieces_are_dropped_unread(bench: TransferBench) -> None:
@@ -245,7 +250,7 @@ def test_rule_22_unasked_pieces_are_dropped_unread(bench: TransferBench) -> None
     for path, at in (("state/", sequence), ("header", sequence + 2), ("header", 1)):
         message = State(bench.genesis.hash, 0, "r0", at, path, b"junk")
         host.receive(signed(message, bench.signers["r0"]))
-    assert not transfer._refused
+    assert not transfer.sources.refused
 
 
 def test_rule_22_state_transfer_completes_despite_a_silent_source(bench: TransferBench) -> None:
@@ -278,6 +283,7 @@ def test_rule_22_transfer_switches_to_a_newer_state_if_peers_pruned_the_target(
     assert (status.target, status.restarts, status.pieces) == (80, 0, 0)
     assert SECOND <= status.running_us <= 3 * SECOND
     bench.without("r3")
+    end_leases(bench)
     bench.blocks(81, 100)
     bench.heal()
     bench.run_for(5 * SECOND)
@@ -295,6 +301,7 @@ def test_rule_22_transfer_abandons_a_state_that_only_one_slow_source_serves() ->
     old = adversary.validator.snapshots.get(80)
     assert old is not None
     bench.without("r3")
+    end_leases(bench)
     bench.blocks(81, 100)
     adversary.validator.snapshots.keep(old)
     given = [0]
@@ -322,9 +329,9 @@ def test_rule_22_pieces_in_flight_are_bounded(bench: TransferBench) -> None:
     host.validator.snapshots.missing = lambda: iter(  # type: ignore[method-assign]
         [f"state/{n:x}" for n in range(1000)]
     )
-    transfer._asked.clear()
+    transfer.sources.clear()
     transfer.proceed()
-    assert len(transfer._asked) == 3 * PIECES_PER_SOURCE
+    assert len(transfer.sources.asked) == 3 * FIRST_DEPTH
 
 
 def test_rule_22_pieces_are_served_only_to_known_nodes_within_a_rate_limit(

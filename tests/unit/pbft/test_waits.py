@@ -331,7 +331,7 @@ def test_diagnosis_names_a_missing_state_piece_and_the_time_waited() -> None:
     bench.rule = losing(State)
     bench.run_for(4_500_000)
     assert waits(bench, "r3") == {
-        'piece "header" of the state at 20 and 1 more, which r1, r2 didn\'t send in 1.0 s (rule 22)'
+        'piece "header" of the state at 20 and 1 more, which r1, r0 didn\'t send in 1.0 s (rule 22)'
     }
 
 

@@ -1,0 +1,44 @@
+"""Tells when a lagging node last came closer to the others (PBFT rule 22).
+
+The time to catch up depends on the size of the state and on the node's link, so no fixed bound
+covers it. A deadline counts from the node's last step instead. Only steps of which there are
+finitely many count: the pieces of a few states, and the blocks that bring its lag after such a
+state to a new minimum. A transfer that keeps restarting therefore misses its deadline.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from consensus.types import Sequence
+
+PIECES_FETCHED: Final = "state-pieces-fetched"
+MAX_STATES: Final = 4
+"""The states whose transfer counts as progress, since the last fault or since the node kept up."""
+
+
+class CatchingUp:
+    """The progress of one node towards the tip of the chain."""
+
+    def __init__(self) -> None:
+        self.step_us = 0
+        """When it last came closer."""
+        self._states: Final[dict[Sequence, int]] = {}
+        """The states whose transfer has counted, each with the time at which it first did."""
+        self._lag = 0
+        """The smallest lag since it installed one of these states, in blocks."""
+
+    def fetched(self, state: Sequence, now_us: int, last_fault_us: int, lag: int = 0) -> None:
+        """Note that pieces of a state have arrived, or that it was installed with this ``lag``."""
+        if min(self._states.values(), default=now_us) < last_fault_us:
+            self._states.clear()
+        if state in self._states or len(self._states) < MAX_STATES:
+            self._states.setdefault(state, now_us)
+            self.step_us, self._lag = now_us, lag
+
+    def executed(self, lag: int, now_us: int) -> None:
+        """Note that the node has executed a block, and now lags by ``lag`` blocks."""
+        if lag < self._lag:
+            self.step_us, self._lag = now_us, lag
+            if not lag:
+                self._states.clear()

@@ -1,0 +1,71 @@
+"""Fetches the blocks that were decided while a state was transferred (rule 22).
+
+The sources have retained them (``leases``). Each block is requested from one source, like a piece
+of the state, so a narrow link carries no copies. Near the tip, f+1 members are asked to send the
+rest and the next new ones (``block_feed``). Another state is fetched only if this fails.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from consensus.common.core import Core
+from consensus.common.sources import Sources
+from consensus.types import NodeId, Sequence
+
+BLOCK: Final = "block/"
+"""The path of a FETCH-STATE for one block, followed by its height."""
+TIP: Final = "tip"
+"""The path of a FETCH-STATE for all further blocks. Both kinds name the requester's height."""
+WAIT_INTERVALS: Final = 4
+"""The status intervals without a requested block after which none is missing, or none is left."""
+
+
+class Backlog:
+    """The progress from one installed state to the tip of the chain."""
+
+    def __init__(self, core: Core, sources: Sources, newest: Sequence, transfer_us: int) -> None:
+        """``newest`` is the highest attested checkpoint; the transfer took ``transfer_us``."""
+        self.core: Final = core
+        self._sources: Final = sources
+        self._transfer_us: Final = transfer_us
+        self._goal = newest
+        """The highest attested checkpoint at the last expiry of the timer."""
+        self._least, self._least_us = newest - core.executed, core.now_us
+        """The smallest lag so far, and when it was reached."""
+        self._tip_requests = 0
+
+    def proceed(self, newest: Sequence) -> None:
+        """Request the next missing blocks."""
+        core = self.core
+        heights = range(
+            core.executed + 1, min(newest, core.executed + core.limits.batches_ahead) + 1
+        )
+        missing = [f"{BLOCK}{height}" for height in heights if not core.catch_up.has(height)]
+        for path in self._sources.asked.keys() - self._sources.open.keys() - set(missing):
+            self._sources.close(path)
+        self._sources.ask(core.executed, missing)
+
+    def arrived(self, height: Sequence, source: NodeId) -> None:
+        """Close the request for a block that has arrived, even if it was decided here meanwhile."""
+        self._sources.answered(f"{BLOCK}{height}", source)
+        self.core.transfer.due = True
+
+    def goes_on(self, newest: Sequence) -> bool:
+        """Review the progress, once per status interval. It ends once no requested block arrives
+        any more, or if the lag has not shrunk for as long as another transfer would take."""
+        core, lag = self.core, newest - self.core.executed
+        if lag < self._least:
+            self._least, self._least_us = lag, core.now_us
+        if core.executed >= self._goal and (lag > 0 or not self._tip_requests):
+            self._ask_for_tip()
+        self._goal = newest
+        wait_us = WAIT_INTERVALS * core.parameters.status_interval_us
+        is_gaining = core.now_us - self._least_us <= wait_us + self._transfer_us
+        return is_gaining and self._sources.quiet < WAIT_INTERVALS
+
+    def _ask_for_tip(self) -> None:
+        core, members = self.core, self._sources.able
+        for _ in members[: core.configurations.newest.weak_quorum]:
+            self._sources.send(members[self._tip_requests % len(members)], core.executed, TIP)
+            self._tip_requests += 1

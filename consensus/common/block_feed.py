@@ -1,0 +1,91 @@
+"""Sends certified batches to peers that lag, faster than the chain grows (rule 17).
+
+Each STATUS of such a peer is answered with the blocks that follow those already sent. Until its
+next STATUS, the peer also gets one more for each block that is executed here. So it gains on the
+chain at any block rate. Once it has reached the tip, it gets the blocks whose votes it had dropped
+as too early, and can join the agreement without a pause in the load.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from consensus.common.core import Core
+from consensus.common.leases import asker_of
+from consensus.effects import SupplyBlocks
+from consensus.messages import FetchState, Status
+from consensus.types import NodeId, Sequence
+
+FEED_INTERVALS: Final = 2
+"""The status intervals for which a peer is fed after its STATUS."""
+
+
+class Feed(NamedTuple):
+    """The blocks that are under way to one peer."""
+
+    peer: NodeId
+    executed: Sequence
+    """The peer's height in its last STATUS."""
+    sent: Sequence
+    ceiling: Sequence
+    """The last block to send before the next STATUS, so that a slow link is not flooded."""
+    until_us: int
+
+
+class BlockFeed:
+    """Tracks which blocks each lagging peer was sent."""
+
+    def __init__(self, core: Core) -> None:
+        self.core: Final = core
+        self._feeds: Final[dict[str, Feed]] = {}
+
+    def is_gaining(self, status: Status) -> bool:
+        """Whether the sender is being fed, and has executed blocks since its last STATUS."""
+        feed = self._feeds.get(asker_of(status))
+        return feed is not None and status.executed > feed.executed
+
+    def is_unfinished(self, status: Status) -> bool:
+        """Whether the sender is being fed, and its blocks have not reached the tip yet."""
+        feed = self._feeds.get(asker_of(status))
+        return feed is not None and max(feed.sent, status.executed) < self.core.executed
+
+    def note(self, status: Status) -> None:
+        """Record the height in a STATUS that gets no blocks, so that a later stall is seen. A
+        non-member's feed ends, because other members have their turn."""
+        asker = asker_of(status)
+        if (feed := self._feeds.pop(asker, None)) and status.signature:
+            sent = max(feed.sent, status.executed)
+            self._feeds[asker] = feed._replace(executed=status.executed, sent=sent)
+
+    def answer(
+        self, request: Status | FetchState, executed: Sequence, *, must_follow: bool = False
+    ) -> None:
+        """Send the next blocks to a peer at height ``executed``; start again there if it has made
+        no progress. New blocks follow unless its lag is so small that it has buffered their votes.
+        """
+        core, limits, asker = self.core, self.core.limits, asker_of(request)
+        sent, room, before = executed, limits.blocks_per_resend, self._feeds.get(asker)
+        if before is not None and executed > before.executed:
+            sent = max(sent, before.sent)
+            room += 2 * (executed - before.executed)
+        ceiling = executed + min(room, limits.batches_ahead)
+        until_us = core.now_us + FEED_INTERVALS * core.parameters.status_interval_us
+        feed = Feed(request.sender, executed, sent, ceiling, until_us)
+        feed = self._send(feed, limits.blocks_per_resend)
+        if must_follow or before is not None or core.executed - executed > limits.heights_ahead:
+            self._feeds[asker] = feed
+
+    def executed(self) -> None:
+        """Send one more block to each peer that is being fed, after a block was executed here."""
+        for asker, feed in list(self._feeds.items()):
+            if self.core.now_us < feed.until_us:
+                self._feeds[asker] = self._send(feed, 1)
+            else:
+                del self._feeds[asker]
+
+    def _send(self, feed: Feed, count: int) -> Feed:
+        last = min(self.core.executed, feed.ceiling, feed.sent + count)
+        if last <= feed.sent:
+            return feed
+        self.core.out.append(SupplyBlocks(feed.peer, feed.sent + 1, last))
+        return feed._replace(sent=last)

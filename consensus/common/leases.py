@@ -1,0 +1,48 @@
+"""Leases: the history that a validator retains for nodes that are fetching it (rule 22).
+
+Fetching a state can take longer than any fixed number of checkpoints lasts. So a node leases the
+checkpoint that it asks about, for as long as it keeps asking. A node has only one lease, which
+bounds what a Byzantine node can make a validator retain.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from consensus.messages import FetchState, Status
+from consensus.types import Sequence
+
+LEASE_INTERVALS: Final = 8
+"""The status intervals without a request after which a lease ends."""
+
+
+def asker_of(request: Status | FetchState) -> str:
+    """The name under which a request is accounted. An unsigned one may be forged, so it must not
+    affect the signed ones."""
+    return request.sender if request.signature else f"{request.sender} (unsigned)"
+
+
+class Leases:
+    """The height that each node has leased; 0 if it has not chosen one yet."""
+
+    def __init__(self, status_interval_us: int) -> None:
+        self._length_us: Final = LEASE_INTERVALS * status_interval_us
+        self._held: Final[dict[str, tuple[Sequence, int]]] = {}
+        """For each node, the leased height and the local time at which the lease ends."""
+
+    def grant(self, asker: str, height: Sequence, now_us: int) -> None:
+        """Replace the node's lease by one of ``height``."""
+        self._held[asker] = height, now_us + self._length_us
+
+    def renew(self, asker: str, height: Sequence, now_us: int) -> None:
+        """Extend the node's lease. It never moves down, so a replayed request can't displace it."""
+        self.grant(asker, max(height, self.height(asker, now_us)), now_us)
+
+    def height(self, asker: str, now_us: int) -> Sequence:
+        """The height that the node has leased, or 0."""
+        height, until_us = self._held.get(asker, (0, 0))
+        return height if now_us < until_us else 0
+
+    def heights(self, now_us: int) -> tuple[Sequence, ...]:
+        """The heights of all leases that have not ended."""
+        return tuple(height for height, until_us in self._held.values() if now_us < until_us)

@@ -1,0 +1,128 @@
+"""Spreads the requests of a replica that catches up over the other members (rule 22).
+
+A distant source needs many open requests to fill its link, and a narrow link only a few. As in TCP
+Vegas, their number grows while a source's answers take about as long as its fastest one, and
+shrinks once they wait in a queue.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from consensus.common.core import Core
+from consensus.messages import FetchState
+from consensus.types import NodeId, Sequence
+
+FIRST_DEPTH: Final = 4
+"""The requests that may be open at a source that has not answered yet."""
+SILENT_INTERVALS: Final = 4
+"""The status intervals for which a source is avoided after it has left a request unanswered."""
+
+
+class Sources:
+    """Chooses the member to ask for each path, and tracks the requests that are open."""
+
+    def __init__(self, core: Core) -> None:
+        self.core: Final = core
+        self.asked: Final[dict[str, dict[NodeId, int]]] = {}
+        """For each missing path, the members asked and when."""
+        self.open: Final[dict[str, NodeId]] = {}
+        """For each path whose last request is not overdue, the member asked."""
+        self.refused: Final[dict[NodeId, None]] = {}
+        """Members that sent an invalid piece."""
+        self.without: Final[dict[NodeId, None]] = {}
+        """Members that reported not having the target state."""
+        self._silent: Final[dict[NodeId, int]] = {}
+        """Members that have sent nothing since a request was overdue, and when that was."""
+        self._paces: Final[dict[NodeId, tuple[int, int]]] = {}
+        """For each member, the requests that may be open and its shortest response time."""
+        self.quiet = 0
+        """The expiries of the timer since the last valid answer, or since the target changed."""
+        self._answered_us = self._heard_us = 0
+        """When the latest of the answered requests was sent, and when the last answer came."""
+        self._turn = 0
+
+    @property
+    def able(self) -> list[NodeId]:
+        """The members that may have the target state."""
+        members = self.core.configurations.newest.others(self.core.id)
+        return [it for it in members if it not in self.refused and it not in self.without]
+
+    def ask(self, sequence: Sequence, paths: Iterable[str]) -> None:
+        """Request the paths that have no open request, in order, until all sources are busy."""
+        core, able, load = self.core, self.able, Counter(self.open.values())
+        able = [source for source in able if source not in self._silent] or able
+        for path in paths:
+            if path in self.open:
+                continue
+            free = [source for source in able if load[source] < self._depth(source)]
+            if not free:
+                return
+            before = self.asked.setdefault(path, {})
+            free = [source for source in free if source not in before] or free
+            self._turn += 1
+            source = self.open[path] = free[self._turn % len(free)]
+            before[source] = core.now_us
+            load[source] += 1
+            self.send(source, sequence, path)
+
+    def send(self, source: NodeId, sequence: Sequence, path: str) -> None:
+        message = self.core.sign(FetchState(*self.core.origin, sequence, path))
+        assert message is not None
+        self.core.send(source, message)
+
+    def _depth(self, source: NodeId) -> int:
+        return min(self.core.limits.pieces_per_source, self._paces.get(source, (FIRST_DEPTH,))[0])
+
+    def answered(self, path: str, source: NodeId) -> None:
+        """Close the requests for ``path``, for which ``source`` has sent a valid answer."""
+        asked_us = self.asked.get(path, {}).get(source)
+        self.close(path)
+        if asked_us is None:
+            return
+        took_us = self.core.now_us - asked_us
+        fastest_us = min(took_us, self._paces.get(source, (0, took_us))[1])
+        has_queued = took_us > fastest_us + self.core.parameters.status_interval_us // 4
+        self._paces[source] = max(1, self._depth(source) + (-1 if has_queued else 1)), fastest_us
+        self._silent.pop(source, None)
+        self.quiet, self._heard_us = 0, self.core.now_us
+        self._answered_us = max(self._answered_us, asked_us)
+
+    def close(self, path: str) -> None:
+        self.asked.pop(path, None)
+        self.open.pop(path, None)
+
+    def withdraw(self, source: NodeId) -> None:
+        """Give up the open requests at ``source``, so that others are asked."""
+        for path in [path for path, asked in self.open.items() if asked == source]:
+            del self.open[path]
+
+    def expire(self) -> None:
+        """Give up overdue requests, once per status interval. While answers arrive, a request that
+        no later one has overtaken may just be waiting in a queue."""
+        now_us, interval_us = self.core.now_us, self.core.parameters.status_interval_us
+        for source, since_us in list(self._silent.items()):
+            if now_us - since_us >= SILENT_INTERVALS * interval_us:
+                del self._silent[source]
+        is_flowing = now_us - self._heard_us < 3 * interval_us // 4
+        for path, source in list(self.open.items()):
+            asked_us = self.asked[path][source]
+            is_overtaken = asked_us + interval_us // 4 < self._answered_us
+            if now_us - asked_us >= interval_us and (is_overtaken or not is_flowing):
+                del self.open[path]
+                self._silent[source] = now_us
+        self.quiet += 1
+
+    def restart(self) -> None:
+        """Forget the requests for an earlier target."""
+        for table in (self.asked, self.open, self.without):
+            table.clear()
+        self.quiet = 0
+
+    def clear(self) -> None:
+        """Forget all requests, and all that is known about the sources."""
+        self.restart()
+        for table in (self.refused, self._silent, self._paces):
+            table.clear()

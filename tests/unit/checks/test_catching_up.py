@@ -1,0 +1,29 @@
+"""Which steps of a lagging node postpone its deadline."""
+
+from __future__ import annotations
+
+from chainsim.checks.liveness.catching_up import MAX_STATES, CatchingUp
+
+
+def test_pieces_of_one_state_count_however_long_they_take() -> None:
+    progress = CatchingUp()
+    for now_us in range(1, 100):
+        progress.fetched(10, now_us, 0)
+    assert progress.step_us == 99
+
+
+def test_a_transfer_that_keeps_restarting_counts_again_only_after_another_fault() -> None:
+    progress = CatchingUp()
+    for now_us in range(1, 100):
+        progress.fetched(10 * now_us, now_us, 0)
+    assert progress.step_us == MAX_STATES
+    progress.fetched(2_000, 101, 100)
+    assert progress.step_us == 101
+
+
+def test_blocks_count_only_if_the_lag_reaches_a_new_minimum() -> None:
+    progress = CatchingUp()
+    progress.fetched(10, 1, 0, lag=30)
+    for now_us, lag in enumerate((29, 35, 28, 28, 40), start=2):
+        progress.executed(lag, now_us)
+    assert progress.step_us == 4

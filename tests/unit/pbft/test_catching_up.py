@@ -1,0 +1,128 @@
+"""Rules 17 and 22: catching up ends while the chain grows, and a source's memory stays bounded."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import pytest
+
+from consensus.common.leases import LEASE_INTERVALS
+from consensus.common.sources import FIRST_DEPTH
+from consensus.messages import CertifiedBatch, FetchState, Message, State, Status, signed
+from consensus.parameters import Limits
+from nodes.chain import weight_of
+from tests.unit.pbft.transfer_bench import SECOND, TransferBench
+
+
+def fetching(**limits: int) -> TransferBench:
+    """r3 has the header of the state at 20, and the rest of that state is withheld."""
+    bench = TransferBench(limits=Limits(blocks_kept=1, snapshots_kept=4, **limits))
+    bench.without("r3")
+    bench.blocks(1, 20)
+    bench.rule = lambda _from, _to, m: not (isinstance(m, State) and m.path == "state/")
+    while not bench["r3"].replica.fetching:
+        bench.run_for(SECOND // 2)
+    return bench
+
+
+def ask(bench: TransferBench, sequence: int, path: str) -> None:
+    question = FetchState(bench.genesis.hash, 0, "r3", sequence, path)
+    bench["r0"].receive(signed(question, bench.signers["r3"]))
+
+
+def test_rule_22_target_and_later_blocks_outlast_the_transfer_and_each_block_is_sent_once() -> None:
+    bench = fetching()
+    bench.without("r3")
+    bench.blocks(21, 60)
+    blocks: Counter[int] = Counter()
+
+    def count(_from: str, _to: str, message: Message) -> bool:
+        if isinstance(message, CertifiedBatch):
+            blocks[message.sequence] += 1
+        return True
+
+    bench.rule = count
+    bench.run_for(4 * SECOND)
+    assert [it.header.height for it in bench["r3"].installed] == [20]
+    assert bench["r3"].roots == bench["r0"].roots
+    assert blocks == dict.fromkeys(range(21, 61), 1)
+
+
+def test_rule_22_later_state_is_fetched_if_the_sources_have_dropped_the_blocks() -> None:
+    bench = fetching(backlog_kept=1)
+    bench.without("r3")
+    bench.blocks(21, 60)
+    bench.heal()
+    bench.run_for(12 * SECOND)
+    assert [it.header.height for it in bench["r3"].installed] == [20, 60]
+
+
+def test_rule_22_sources_of_an_older_release_serve_states_in_place_of_the_blocks() -> None:
+    bench = fetching()
+    bench.without("r3")
+    bench.blocks(21, 60)
+    bench.rule = lambda _from, _to, m: not getattr(m, "path", "").startswith(("block/", "tip"))
+    bench.run_for(12 * SECOND)
+    assert bench["r3"].roots == bench["r0"].roots
+
+
+def test_rule_32_byzantine_fetcher_pins_one_snapshot_and_a_bounded_number_of_blocks() -> None:
+    bench = TransferBench(limits=Limits(blocks_kept=1, snapshots_kept=4, backlog_kept=10))
+    bench.without("r3")
+    source = bench["r0"].validator
+    for last in range(2, 61, 2):
+        bench.blocks(last - 1, last)
+        for sequence in range(2, min(last, 30) + 1, 2):
+            ask(bench, sequence, "header")
+    assert list(source.snapshots._held) == [30, 54, 56, 58, 60]
+    assert 10 <= weight_of(source.chain.between(1, 52)) <= 10 + source.ledger.size < 44
+
+
+def test_rule_22_lease_ends_when_its_holder_falls_silent() -> None:
+    bench = fetching()
+    bench.without("r3")
+    bench.run_for(LEASE_INTERVALS * SECOND)
+    bench.blocks(21, 40)
+    source = bench["r0"].validator
+    assert (list(source.snapshots._held), len(source.chain)) == ([38, 40], 8)
+
+
+@pytest.mark.parametrize("path", ["block/", "block/-1", "block/²", "block/" + "9" * 99, "tip"])
+@pytest.mark.parametrize("sequence", [-5, 2, 2**62])
+def test_rule_32_malformed_request_for_blocks_gets_none(sequence: int, path: str) -> None:
+    bench = TransferBench()
+    bench.blocks(1, 2)
+    ask(bench, sequence, path)
+    assert not bench.sent["certified-batch"]
+
+
+def test_rule_17_new_blocks_follow_those_that_were_resent_for_two_intervals() -> None:
+    bench = TransferBench(window=40)
+    bench.without("r3")
+    bench.blocks(1, 10)
+    status = signed(
+        Status(bench.genesis.hash, 0, "r3", 0, True, 0, 0, b"", b"", ()), bench.signers["r3"]
+    )
+    for _ in range(2):
+        bench.run_for(SECOND)
+        bench["r1"].receive(status)
+    bench.blocks(11, 13)
+    assert bench.sent["certified-batch"] == 13
+    bench.run_for(2 * SECOND)
+    bench.blocks(14, 15)
+    assert bench.sent["certified-batch"] == 13
+
+
+@pytest.mark.parametrize(("delay_us", "depth"), [(0, FIRST_DEPTH + 4), (SECOND // 3, 2)])
+def test_rule_22_more_requests_are_open_at_a_source_unless_its_answers_queue_up(
+    delay_us: int, depth: int
+) -> None:
+    core = TransferBench()["r3"].replica.core
+    sources, paths = core.transfer.sources, [str(n) for n in range(99)]
+    sources.refused.update(r1=None, r2=None)
+    sources.ask(2, paths)
+    for path in paths[:FIRST_DEPTH]:
+        sources.answered(path, "r0")
+        core.now_us += delay_us
+    sources.ask(2, paths[FIRST_DEPTH:])
+    assert len(sources.open) == depth
