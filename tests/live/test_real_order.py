@@ -1,0 +1,40 @@
+"""Real processes follow the order of the plan."""
+
+import pytest
+
+from chainsim.processes.local.run import started
+from chainsim.trace.recorder import Recorder
+from scenarios.loader import load_text
+from tests.simulation.market_day import broken, executed, outage, pay, rows, script
+
+STEPS = script(pay("1s", "a", "b"), pay("1100ms", "b", "c"))
+SCENARIO = f"""
+schema = 2
+name = "real-order"
+duration = "120s"
+validators = 4
+clients.patience = "60s"
+faults = [{outage("0s", "2s").replace("crash", "isolate")}]
+workload = [{STEPS}]
+[genesis]
+include = "none"
+currencies = ["EUR"]
+parties = [
+  {{ id = "a", role = "bank" }}, {{ id = "b", role = "bank" }}, {{ id = "c", role = "bank" }},
+]
+accounts = [
+  {{ id = "a/main", owner = "a", balance = ["100.00 EUR"] }},
+  {{ id = "b/main", owner = "b" }},
+  {{ id = "c/main", owner = "c" }},
+]
+"""
+
+
+@pytest.mark.slow
+def test_real_client_gets_a_step_only_after_the_result_that_it_depends_on():
+    with started(load_text(SCENARIO), Recorder()) as run:
+        result = run.finish()
+    first, second = rows(result, "TRANSFER")
+    assert 2_000_000 < first.final_us <= second.offered_us
+    assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "OK")]
+    assert not broken(result)
