@@ -70,6 +70,19 @@ def test_rule_14_leader_with_a_stalled_disk_goes_on_deciding_through_its_followe
     assert result.metrics["finality_max"] < 100_000
 
 
+def test_rule_14_entry_that_the_leader_sent_and_then_lost_was_not_committed() -> None:
+    """Only v1 stores entry 2. v0 loses its copy in a crash, and goes on with v2 alone."""
+    faults = """faults=[
+        {kind="slow-fsync", node="v0", factor=2000.0, at="1s", for="2s"},
+        {kind="isolate", node="v2", at="1s", until="2.5s"},
+        {kind="isolate", node="v1", at="2.5s", until="12s"},
+        {kind="crash", node="v0", at="2.5s", for="1s"}]"""
+    load = ("duration=60s", "workload[0].rate=1/s", "workload[0].start=2s", "workload[0].stop=3s")
+    result = build(quiet(*load, faults)).run()
+    assert [check.name for check in result.checks if not check.ok] == []
+    assert result.chain[1].batch.requests == ()
+
+
 def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_equal() -> None:
     fault = 'faults=[{kind="isolate", node="v0", at="10s", for="220s"}]'
     recorder, skips = Recorder(), []
