@@ -90,7 +90,7 @@ class Causes:
         else:
             rules = [self._no_quorum, self._cut_off, self._grown_timer, self._short_timeout]
             rules += [self._leader, self._overload, self._full_blocks, self._fault, self._loss]
-            rules += [self._lost_turn]
+            rules.append(self._lost_turn)
         found = (rule(wait) for rule in (*rules, self._slow_pace, self._recovery))
         cause = next(filter(None, found), UNKNOWN)
         if wait.is_overdue and cause.name in ("failed-leader", "fault", "byzantine", "overload"):
@@ -159,17 +159,15 @@ class Causes:
         if not wait.node or is_served or (not quorums and connectivity.is_reachable(wait.node)):
             return None
         clause = f"a fault impaired {shown_node(wait.node)} or its links to the validators"
-        return Cause(
-            "client-cut-off", clause, "", self._faults([wait.node], 0) or self._impairments()
-        )
+        faults = self._faults([wait.node], 0) or self._impairments()
+        return Cause("client-cut-off", clause, "", faults)
 
     def _grown_timer(self, wait: Wait) -> Cause | None:
         """A time-out that earlier failures had doubled, and that accounts for much of the wait."""
         grown_us = self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
         if not self._context.protocol.rounds:  # the rules allow more doublings than they demand
-            grown_us = min(
-                grown_us, max((it.request_timeout_us for it in wait.statuses.values()), default=0)
-            )
+            actual = (it.request_timeout_us for it in wait.statuses.values())
+            grown_us = min(grown_us, max(actual, default=0))
         if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
             return None
         clause = f"the time-out had doubled with each failed view, up to {long_duration(grown_us)}"
@@ -185,9 +183,8 @@ class Causes:
         write_us = writes_us[self._connectivity.committee.quorum - 1]
         trip_us = max(self._context.round_trip_us, 2 * cluster.bounds.fault_latency_us)
         slow = timeout.outlasted_by(trip_us, write_us)
-        if not slow or wait.attempts <= bool(
-            self._absent()
-        ):  # one attempt replaces a failed leader
+        needed = 1 if self._absent() else 0  # the attempt that replaces a failed leader
+        if not slow or wait.attempts <= needed:
             return None
         step = f"a round trip between validators took up to {seconds(trip_us)}"
         if slow == "disk":
@@ -213,10 +210,8 @@ class Causes:
         return Cause("failed-leader", clause, self._timeout.setting, self._faults(absent, 0))
 
     def _overload(self, wait: Wait) -> Cause | None:
-        queue_us, nodes = (
-            self._cluster.bounds.queue_us,
-            {wait.node, *self._connectivity.committee.ids},
-        )
+        nodes = {wait.node, *self._connectivity.committee.ids}
+        queue_us = self._cluster.bounds.queue_us
         delay_us, node, queue = max(
             (queue_us(it, queue, wait.since_us), it, queue) for it in nodes for queue in RESOURCES
         )
@@ -233,11 +228,8 @@ class Causes:
         if not context.conduct.block_txs(1, context.cpu_us):
             clause = "one transaction takes longer than a proposer may spend on a block"
             return Cause("block-limit", clause, "consensus.qbft.max_build_percent")
-        if (
-            last
-            and self._cluster.filled_us > wait.since_us
-            and (limit := context.block_limit(last))
-        ):
+        limit = context.block_limit(last) if last else ""
+        if limit and self._cluster.filled_us > wait.since_us:
             clause = "blocks were full, because requests arrived faster than they were decided"
             return Cause("block-limit", clause, f"consensus.{limit}")
         return None
@@ -251,9 +243,8 @@ class Causes:
 
     def _loss(self, wait: Wait) -> Cause | None:
         if (loss_ppm := self._cluster.bounds.loss_ppm(wait.since_us)) >= MIN_LOSS_PPM:
-            return Cause(
-                "loss", f"links had lost {percent(loss_ppm, PPM)} of the messages", "network.loss"
-            )
+            clause = f"links had lost {percent(loss_ppm, PPM)} of the messages"
+            return Cause("loss", clause, "network.loss")
         return None
 
     def _restarts(self, wait: Wait) -> Cause | None:
@@ -270,10 +261,8 @@ class Causes:
         return None if wait.restarts is None else cause
 
     def _slow_pace(self, wait: Wait) -> Cause | None:
-        waited_us, interval_us = (
-            wait.now_us - wait.since_us,
-            self._context.parameters.block_interval_us,
-        )
+        waited_us = wait.now_us - wait.since_us
+        interval_us = self._context.parameters.block_interval_us
         if 2 * interval_us >= waited_us:
             clause = f"blocks were at least {seconds(interval_us)} apart"
             return Cause("block-interval", clause, "consensus.block_interval")
