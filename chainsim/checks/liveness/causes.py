@@ -253,7 +253,7 @@ class Causes:
         clause = f"the chain moved on faster than {wait.node} could fetch a state"
         if limit := self._overload(wait) or self._fault(wait) or self._loss(wait):
             return limit._replace(name="transfer-restarts", clause=f"{clause}, as {limit.clause}")
-        return Cause("transfer-restarts", clause, "consensus.checkpoint_interval")
+        return Cause("transfer-restarts", clause, "consensus.limits.backlog_kept")
 
     def _large_state(self, wait: Wait) -> Cause | None:
         clause = "the state took too many round trips to fetch"
