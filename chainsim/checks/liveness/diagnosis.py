@@ -155,7 +155,7 @@ class Diagnosis:
         height, status = self._cluster.validators[wait.node].height, wait.statuses.get(wait.node)
         activity = f"the chain was at height {self._cluster.top}, and {wait.node} at {height}"
         transfer = status.transfer if status else None
-        if status and not (transfer and transfer.pieces):
+        if status and not (transfer and transfer.restarts):
             activity += f"; it was {self._state(wait.node, status)[1]}"
         starts = self._transfers.get(
             wait.node, [wait.now_us - transfer.running_us] if transfer else []

@@ -65,7 +65,7 @@ class Participation(ClusterCheck):
         self._transfer_us: dict[NodeId, int] = {}
         self._diagnosis: Final = Diagnosis(self.cluster)
         self._absent: dict[NodeId, tuple[_Absence, Sequence, Observation]] = {}
-        """Each member's first absence, with the first block that it missed and the diagnosis."""
+        """Each member's first absence, with the height of its last vote and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}
         """The first block of each member's last silence beyond the bound, however few followed."""
         self.cluster.before_block.append(self._on_block)
@@ -127,7 +127,7 @@ class Participation(ClusterCheck):
                     self._first_missed[node] = first
                     if absence.since_us <= self._chances[0]:
                         seen = self._diagnosis.observe(Wait(node, 0, absence.since_us, now_us))
-                        self._absent[node] = absence, first, seen
+                        self._absent[node] = absence, self._voted.get(node, (0, 0))[0], seen
 
     def _was_offered_to_all(self, record: Executed) -> bool:
         """Whether all validators were offered the block; a Byzantine proposer may skip some."""
@@ -193,8 +193,8 @@ class Participation(ClusterCheck):
 
     def at_end(self, end: RunEnd) -> None:
         self._diagnosis.statuses = lambda: end.nodes
-        for node, (absence, first, seen) in self._absent.items():
-            what = f"voted for no block after block {first - 1}"
+        for node, (absence, voted, seen) in self._absent.items():
+            what = f"voted for no block above height {voted}"
             if node not in self._missed:
                 what += "; it voted again later"
             elif seen.height < self.cluster.validators[node].height == self.cluster.top:

@@ -74,8 +74,8 @@ def test_a_validator_that_stops_voting_while_others_decide_is_reported() -> None
     (finding,) = result.findings
     assert (finding.node, finding.at_us, finding.category) == ("v3", at(5 + BOUND_S), "mute")
     assert finding.what.startswith(
-        "From 5 s on, v3 could reach a quorum, but within 12 s it voted for no block after block 4."
-        " At 18 s, the chain was at height 17, and v3 at 4; it was "
+        "From 5 s on, v3 could reach a quorum, but within 12 s it voted for no block above "
+        "height 4. At 18 s, the chain was at height 17, and v3 at 4; it was "
         "waiting for a state piece from v1."
     )
 
@@ -86,7 +86,7 @@ def test_participation_is_judged_by_the_number_of_missed_blocks_not_by_elapsed_t
     assert not unknown.judged
     assert unknown.detail.startswith("v3 hasn't voted since block 2, but too few")
     blocks = Blocks(101, range(21, 62), every_s=20)
-    assert "no block after block 1; it voted again later" in blocks.verdict().detail
+    assert "no block above height 1; it voted again later" in blocks.verdict().detail
     assert blocks.verdict(NodeChanged(at(20), "v3", "down"), NodeChanged(at(22), "v3", "up")).ok
 
 
@@ -195,7 +195,7 @@ def test_a_finding_names_a_restarting_transfer_as_it_was_at_the_violation_not_at
     [finding] = blocks.verdict(*starts, statuses=lambda: {"v3": fetches}).findings
     assert finding.stall is not None
     assert (finding.at_us, finding.height, finding.stall.cause) == (at(17), 4, "transfer-restarts")
-    assert finding.stall.stuck.endswith("after block 4; it voted again later.")
+    assert finding.stall.stuck.endswith("above height 4; it voted again later.")
     assert finding.stall.activity == (
         "At 18 s, the chain was at height 17, and v3 at 4; "
         "its state transfer began at 6 s and had restarted 40 times."

@@ -28,7 +28,7 @@ def test_a_reference_scenario_fails_only_with_its_mutant(number: int) -> None:
     [
         (4, "it took a second proposal, or forgot the first (PBFT rules 3 and 23)"),
         (6, "v1's is for batch "),
-        (13, "v0, v1, v2, v3 wait for slot 1 in view 7: the proposal from v3, who proposed slot 2"),
+        (13, "v3 were waiting for slot 1 in view 7: the proposal from v3, who proposed slot 2"),
         (18, "though none of its timers had expired, it had seen no misbehaviour"),
         (20, "would not resend v3's VIEW-CHANGE if v0 lacked it"),
         (21, "has no deadline within one time-out for the request of dealer-a (rule 18)"),
