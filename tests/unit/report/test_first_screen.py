@@ -247,6 +247,14 @@ def test_what_the_faults_changed_is_listed_and_counts_for_each_party(tmp_path: P
     assert "TRANSFER of East <i>Bank</i> is unfinished" in listed
 
 
+def test_the_chart_skips_the_night_unless_a_fault_begins_in_it(market: Observed) -> None:
+    charts = pytest.importorskip("chainsim.report.charts", reason="Bokeh draws the report")
+    assert 2.5 < charts.waits(market).x_range.start < 3, "the market opens at 3 s"
+    early = replace(market.summary.faults[0], from_us=1_000_000)
+    night = replace(market, summary=replace(market.summary, faults=(early,)))
+    assert charts.waits(night).x_range.start < 1
+
+
 @pytest.mark.parametrize(
     ("written", "shown"),
     [("abu-dhabi", "Abu Dhabi"), ("eu-west-1", "eu-west-1"), ("Dar es Salaam", "Dar es Salaam")],
