@@ -1,0 +1,20 @@
+"""A sample of the acceptance area ``outages``, and proof that its calculation can object."""
+
+from __future__ import annotations
+
+import pytest
+
+from scenarios.workload import WORKLOADS
+from tests.acceptance.outages import Draw, measure
+
+
+def test_listed_changes_and_races_agree_with_the_tables() -> None:
+    result = measure(Draw("tight-cash", "quorum", "raft", 1))
+    assert result["confirmed"]["race"]
+    assert not any(result["objections"].values()), result
+
+
+def test_calculation_objects_when_steps_lose_their_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    for workload in WORKLOADS.values():
+        monkeypatch.setattr(workload, "ordering", lambda *_: "none")
+    assert measure(Draw("trades", "quorum", "pbft", 3))["objections"]["steps out of order"]
