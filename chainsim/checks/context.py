@@ -100,6 +100,8 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The median round trip from the worst-placed validator to a quorum, without any fault."""
     faults: tuple[Fault, ...] = ()
     """The scenario's faults, which findings quote."""
+    own_settings: Mapping[tuple[NodeId, str], str] = {}
+    """By node and general setting: the path of the value with which the node overrides it."""
 
     @lazy
     def conduct(self) -> Conduct:

@@ -20,7 +20,7 @@ from nodes.chain_spec import padding
 from nodes.client import max_retry_us
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
-from scenarios.schema import ledger_nodes, light_observers
+from scenarios.schema import Scenario, ledger_nodes, light_observers, own_values
 from scenarios.timetable import CLOCK_DAY_US
 from scenarios.validation.fault_budget import total_clock_error_us
 
@@ -45,6 +45,17 @@ def _largest_request(setup: Setup) -> Request:
         cosignatures=tuple(CoSignature(party, key, signature) for party in cosigners),
         padding=padding(setup.spec.clients.payload_bytes),
     )
+
+
+def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
+    """The paths of the nodes' own hardware values, under the names that findings use."""
+    found = {}
+    for path, node, name in own_values(scenario):
+        if name.startswith("cpu."):
+            found[node, "[cpu]"] = path.rpartition(".")[0]
+        else:
+            found[node, name if "." in name else f"network.{name}"] = path
+    return found
 
 
 def check_context(
@@ -80,6 +91,7 @@ def check_context(
         clock_error_us=total_clock_error_us(scenario),
         plan=setup.plan if setup.FOLLOWS_PLAN else (),
         places=setup.places if setup.FOLLOWS_PLAN else (),
+        own_settings=_own_settings(scenario),
         sometimes=scenario.expect.sometimes,
         genesis=setup.genesis,
         watchers=frozenset(observer.id for observer in light_observers(scenario)),

@@ -45,6 +45,23 @@ def stall_of(summary: RunSummary) -> Stall:
 
 
 CAUSES = [
+    (
+        "overload",
+        "network.bandwidth",
+        [QBFT, "network.bandwidth=200kbit", "clients.payload_bytes=16000", "expect.within=10s"],
+    ),
+    (
+        "transfer-restarts",
+        "validators[3].downlink",
+        [
+            'validators=[{id="v0"}, {id="v1"}, {id="v2"}, {id="v3", downlink="32kbit"}]',
+            *("consensus.checkpoint_interval=2", "consensus.window=4", "expect.within=3s"),
+            fault(
+                'kind="late-start", node="v3", at="3500ms"', 'kind="crash", node="v1", at="3500ms"'
+            ),
+            "workload[0].rate=10/s",
+        ],
+    ),
     ("validators-down", "faults[0]", [fault('kind="crash", nodes=["v1", "v2"], at="2s"')]),
     ("partition", "faults[0]", [QBFT, fault(HALVES)]),
     (

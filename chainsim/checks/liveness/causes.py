@@ -88,9 +88,9 @@ class Causes:
         if wait.node in self._context.honest:
             rules = [self._restarts, self._overload, self._loss, self._fault, self._large_state]
         else:
-            rules = [self._no_quorum, self._cut_off, self._grown_timer, self._short_timeout]
-            rules += [self._leader, self._overload, self._full_blocks, self._fault, self._loss]
-            rules.append(self._lost_turn)
+            rules = [self._no_quorum, self._cut_off, self._needs_laggard, self._grown_timer]
+            rules += [self._short_timeout, self._leader, self._overload, self._full_blocks]
+            rules += [self._fault, self._loss, self._lost_turn]
         found = (rule(wait) for rule in (*rules, self._slow_pace, self._recovery))
         cause = next(filter(None, found), UNKNOWN)
         if wait.is_overdue and cause.name in ("failed-leader", "fault", "byzantine", "overload"):
@@ -135,7 +135,8 @@ class Causes:
             elif node not in group:
                 absent[node] = "cut off"
             elif node not in self._context.honest:
-                absent[node] = "Byzantine"
+                has_wrong_clock = node in self._cluster.wrong_clocks
+                absent[node] = "too far off the right time" if has_wrong_clock else "Byzantine"
         return absent
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
@@ -162,6 +163,21 @@ class Causes:
         faults = self._faults([wait.node], 0) or self._impairments()
         return Cause("client-cut-off", clause, "", faults)
 
+    def _needs_laggard(self, wait: Wait) -> Cause | None:
+        """A quorum is running, but it includes validators that don't vote until they catch up."""
+        committee, absent = self._connectivity.committee, self._absent()
+        present = [it for it in committee.ids if it not in absent]
+        fetching = [it for it in present if it in wait.statuses and wait.statuses[it].fetching]
+        if not fetching or len(present) - len(fetching) >= committee.quorum:
+            return None
+        clause = (
+            f"the quorum needed {names(fetching)}, which {was(fetching)} still fetching a state"
+        )
+        limit = self._overload(wait) or self._fault(wait) or self._loss(wait)
+        if limit is None:
+            return Cause("slow-transfer", clause, "consensus.limits.pieces_per_source")
+        return limit._replace(name="slow-transfer", clause=f"{clause}, as {limit.clause}")
+
     def _grown_timer(self, wait: Wait) -> Cause | None:
         """A time-out that earlier failures had doubled, and that accounts for much of the wait."""
         grown_us = self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
@@ -170,6 +186,8 @@ class Causes:
             grown_us = min(grown_us, max(actual, default=0))
         if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
             return None
+        if overload := self._overload(wait):  # the views failed for this reason
+            return overload._replace(clause=f"{overload.clause}, so that time-outs expired")
         clause = f"the time-out had doubled with each failed view, up to {long_duration(grown_us)}"
         setting = ROUND_CAP if self._context.protocol.qbft_rules else self._timeout.setting
         return Cause("grown-timer", f"{clause}, and validators waited for it to expire", setting)
@@ -218,6 +236,7 @@ class Causes:
         if delay_us <= min(self._timeout.length_us, (wait.now_us - wait.since_us) // STEPS):
             return None
         resource, setting = RESOURCES[queue]
+        setting = self._context.own_settings.get((node, setting), setting)
         clause = f"the {resource} of {shown_node(node)} was too slow for the load"
         clause += f", and delayed work by up to {seconds(delay_us)}"
         faults = self._faults([node], wait.now_us) or self._impairments()
@@ -251,6 +270,8 @@ class Causes:
         if not wait.restarts:
             return None
         clause = f"the chain moved on faster than {wait.node} could fetch a state"
+        if not self._cluster.is_growing(wait.since_us, wait.now_us):
+            clause = f"{wait.node} had to ask for a state again and again"
         if limit := self._overload(wait) or self._fault(wait) or self._loss(wait):
             return limit._replace(name="transfer-restarts", clause=f"{clause}, as {limit.clause}")
         return Cause("transfer-restarts", clause, "consensus.limits.backlog_kept")
