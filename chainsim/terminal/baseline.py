@@ -39,11 +39,13 @@ def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
 
 def change_lines(changes: Changes, limit: int) -> list[str]:
     """A count of the differences, and up to ``limit`` lines on the parties most affected."""
-    shown = changes.costs[: limit - (changes.cost_count > limit)]
-    lines = [
-        f"{it.party} {wording.cost(changes, it)}" for it in sorted(shown, key=lambda it: it.party)
-    ]
-    return [wording.headline(changes), *lines, *_rest(changes.cost_count - len(shown))]
+    by_party: dict[str, list[str]] = {}
+    for it in changes.costs:
+        by_party.setdefault(it.party, []).append(wording.cost(changes, it))
+    is_cut = len(by_party) > limit or changes.cost_count > len(changes.costs)
+    shown = list(by_party.items())[: limit - is_cut]
+    lines = [f"{party} {'; '.join(costs)}" for party, costs in shown]
+    return [wording.headline(changes), *lines, *["and other parties"] * is_cut]
 
 
 def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:

@@ -1,8 +1,8 @@
 """Relates a refused step to the earlier steps whose absence can explain the refusal.
 
 A step *provides* some keys, and a refusal *lacks* some. If they have a key in common, the step may
-remove the reason for the refusal: it concerns the same account, party, series, offer or auction, or
-it is the kind of step that the refusal's code asks for.
+remove the reason for the refusal: it brings the money that was lacking, it concerns the same deal,
+party, series, offer or auction, or it is the kind of step that the refusal's code asks for.
 """
 
 from __future__ import annotations
@@ -14,18 +14,18 @@ import msgspec
 
 from nodes.ledger import codes
 from nodes.ledger.currencies import CURRENCIES
-from nodes.ledger.transactions import decode, types_with
+from nodes.ledger.transactions import PaymentQueue, Transfer, decode, types_with
 from scenarios.plan.order import Place, body_of
 from scenarios.workload.base import Submission
 
 Key = tuple[str, str]
-"""("account", its id), ("name", any id in an operator's step) or ("type", a transaction type)."""
+"""("account", its id), ("deal", its name), ("name", any id in an operator's step) or ("type", a
+transaction type)."""
 
-_PAYING: Final = tuple(sorted(types_with("meets obligations")))
+_UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
 REMEDIES: Final = {
+    **dict.fromkeys(_UNFUNDED, tuple(sorted(types_with("meets obligations")))),
     codes.E_BACKING: ("VAULT_ATTEST", "ASSET_REGISTER"),
-    codes.E_FREE_BAL: _PAYING,
-    codes.E_FUNDS: _PAYING,
     codes.E_FX_STALE: ("FX_FIX", "PRICE_FIX"),
     codes.E_NO_REGULATION: ("REGULATIONS_COMMENCE",),
     codes.E_PAUSED: ("UNPAUSE",),
@@ -45,16 +45,32 @@ _NAMES: Final = frozenset(
 def provided(step: Submission, place: Place | None) -> list[Key]:
     """The keys of what a step can change for later ones."""
     if place is not None and place.subjects is not None:
-        return [("account", account) for account in place.subjects.accounts]
+        accounts, body = place.subjects.accounts, body_of(step)
+        if isinstance(body, Transfer | PaymentQueue):
+            accounts = (body.target,)
+        return [*(("account", account) for account in accounts), *deal_of(place)]
     return [("type", step.type), *(("name", name) for name in _names(body_of(step)))]
 
 
 def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
-    """The keys of what could change the result ``code`` of a step."""
-    names = [step.party, *_names(body_of(step))]
-    names += place.subjects.accounts if place and place.subjects else ()
-    keys = [(kind, name) for name in names for kind in ("account", "name")]
+    """The keys of what could remove the refusal ``code`` of a step."""
+    names = names_of(step, place)
+    keys = [*(("name", name) for name in names), *deal_of(place)]
+    keys += (("account", name) for name in names if code in _UNFUNDED)
     return keys + [("type", type_) for type_ in REMEDIES.get(code, ())]
+
+
+def names_of(step: Submission, place: Place | None) -> list[str]:
+    """The ids of all that a step concerns, including its sender."""
+    accounts = place.subjects.accounts if place and place.subjects else ()
+    return [step.party, *_names(body_of(step)), *accounts]
+
+
+def deal_of(place: Place | None) -> list[Key]:
+    """The key of a step's deal, if it has one."""
+    return (
+        [("deal", place.subjects.deal)] if place and place.subjects and place.subjects.deal else []
+    )
 
 
 def may_be_repeated(step: Submission, code: str) -> bool:

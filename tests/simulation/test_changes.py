@@ -1,7 +1,7 @@
 """The differences from the run without faults, with amounts that follow from the scenario."""
 
 from chainsim.results.changes.values import Cause
-from tests.simulation.market_day import HOUR, down, outage, pay, run, script, trade
+from tests.simulation.market_day import HOUR, down, leg, outage, pay, run, script, step, trade
 
 COUPONS = """{ kind = "coupons", start = "0s", \
 declare_after = "9h", pay_after = "10h", redeem_after = "11h" }"""
@@ -65,3 +65,25 @@ def test_step_behind_an_outage_that_never_ends_is_unfinished():
     assert receipts(changes) == [("TRANSFER", "OK", "", Cause("unfinished", "a", "TRANSFER"))]
     (balance,) = (it for it in changes.balances if it.party == "a")
     assert (balance.undisturbed, balance.disturbed) == (0, 10_000)
+
+
+def test_queued_payment_that_expires_for_lack_of_an_absent_partys_money_names_that_party():
+    queued = step("10h", "b", "PAYMENT_QUEUE", leg("b", "c", "100.00 EUR") + ', deadline = "11h"')
+    changes = run(script(pay("9h", "a", "b"), queued), down("a", "8h", "15h")).beside.changes
+    absent = Cause("absent", "a", "TRANSFER")
+    assert receipts(changes) == [("PAYMENT_QUEUE", "settled", "expired", absent)]
+
+
+def test_trade_that_a_party_settles_without_faults_is_shown_as_settled():
+    proposal, _ = trade("9h", "10h", "12h")
+    steps = (step("10h", "c", "DVP_ACCEPT", 'id = "t"'), step("11h", "c", "DVP_SETTLE", 'id = "t"'))
+    changes = run(script(proposal, *steps), outage("630m", "13h")).beside.changes
+    assert [it[:3] for it in receipts(changes)] == [
+        ("DVP_SETTLE", "OK", "E_DEADLINE"),
+        ("DVP_PROPOSE", "settled", "expired"),
+    ]
+
+
+def test_step_that_waited_for_an_absent_seller_names_the_sellers_step():
+    changes = run(script(*trade("9h", "10h", "12h")), down("a", "8h", "15h")).beside.changes
+    assert {it.cause for it in changes.receipts} == {Cause("absent", "a", "DVP_PROPOSE")}

@@ -1,6 +1,6 @@
 """What the faults changed: the receipts and balances that differ from the run without faults.
 
-``outcomes`` reads from a chain what became of each step of the plan. ``causes`` finds the steps
-whose outcomes differ between two runs, and the reason for each. ``totals`` turns them into the
+``outcomes`` reads from a chain what became of each step of the plan. ``pairs`` matches the steps of
+two runs, and ``causes`` finds the reason for each pair that differs. ``totals`` turns them into the
 ``values`` that the summary stores, and ``wording`` formats those.
 """

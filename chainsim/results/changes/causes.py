@@ -8,71 +8,20 @@ it does neither, but the steps around it were executed in another order, it come
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
+from operator import attrgetter
 from typing import Final, NamedTuple
 
-from chainsim.results.changes.outcomes import NEVER, Outcome, Outcomes
+from chainsim.results.changes.outcomes import NEVER, Outcomes
+from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import Cause, Kind
-from chainsim.results.request_log import RequestRow
-from nodes.ledger.codes import OK
+from nodes.ledger.codes import E_LATE
 from scenarios.plan import remedies
 from scenarios.plan.order import Place, body_of, subjects_of
 from scenarios.plan.remedies import Key
 from scenarios.workload import Submission
-
-
-class Pair(NamedTuple):
-    """One step, or the deal that it opened, in both runs."""
-
-    step: Submission
-    place: Place | None
-    row: RequestRow | None
-    """Its request in the run with faults; None if a fault kept the workload from planning it."""
-    undisturbed: Outcome
-    disturbed: Outcome
-    is_deal: bool = False
-
-    @property
-    def differs(self) -> bool:
-        one, other = self.undisturbed, self.disturbed
-        if one.code != other.code:
-            return True
-        return one.postings != other.postings and Counter(one.postings) != Counter(other.postings)
-
-    def accounts(self) -> list[Key]:
-        """The keys of the accounts that it moved in either run."""
-        postings = (*self.undisturbed.postings, *self.disturbed.postings)
-        return [("account", posting.account) for posting in postings]
-
-
-def pairs(one: Outcomes, other: Outcomes, places: Sequence[Place | None]) -> list[Pair]:
-    """The workloads' steps in the order of the plan, each deal after its last step. ``one`` is the
-    run without faults, and ``places`` belong to the plan of the ``other``."""
-    unmatched: dict[tuple[int, str, bytes], list[RequestRow]] = defaultdict(list)
-    for row in reversed(one.requests.planned):
-        if step := row.plan:
-            unmatched[step.at_us, step.party, step.operation].append(row)
-    found: list[tuple[int, Pair]] = []
-    last_steps = {it.subjects.deal: n for n, it in enumerate(places) if it and it.subjects}
-    for index, (row, place) in enumerate(zip(other.requests.planned, places, strict=True)):
-        if (step := row.plan) is None or step.fault is not None:
-            continue
-        twins = unmatched[step.at_us, step.party, step.operation]
-        twin = twins.pop() if twins else None
-        found.append((index, Pair(step, place, row, one.of_step(twin), other.of_step(row))))
-        fates = one.of_deal(twin), other.of_deal(row)
-        if fates[0].code or fates[1].code:
-            deal = place and place.subjects and place.subjects.deal
-            last = last_steps[deal] if deal else index
-            found.append((last, Pair(step, place, row, *fates, is_deal=True)))
-    found.sort(key=lambda item: (item[0], item[1].is_deal))
-    missing = ((row.plan, row) for rows in unmatched.values() for row in rows if row.plan)
-    only_undisturbed = [
-        Pair(step, None, None, one.of_step(row), Outcome()) for step, row in missing
-    ]
-    return [*only_undisturbed, *(pair for _, pair in found)]
 
 
 class _Trace(NamedTuple):
@@ -82,6 +31,14 @@ class _Trace(NamedTuple):
     cause: Cause
     until: int = NEVER
     """For a step that only came late: its position. It explains only what overtook it."""
+
+
+class _Credit(NamedTuple):
+    """Of the deferred credits up to a position in the run without faults: the one that came last."""
+
+    position: int
+    arrived_us: int
+    cause: Cause
 
 
 class Causes:
@@ -110,38 +67,77 @@ class Causes:
                 keys = (*_provided(pair.step, pair.place), *pair.accounts())
                 self._changed.update(dict.fromkeys(keys, _Trace(order, cause)))
                 yield pair, cause
-            elif party := self._absent_party(pair):
-                trace = _Trace(
-                    order, Cause("absent", party, pair.step.type), pair.disturbed.position
-                )
+            elif absence := self._absence(pair):
+                trace = _Trace(order, absence, pair.disturbed.position)
                 for key in (*_provided(pair.step, pair.place), *pair.accounts()):
-                    self._late[key] = max(
-                        self._late.get(key, trace), trace, key=lambda it: it.until
-                    )
+                    if key not in self._late or self._late[key].until < trace.until:
+                        self._late[key] = trace
 
-    def _absent_party(self, pair: Pair) -> str:
-        row = pair.row
-        if row is None or row.step is None or pair.is_deal:
-            return ""
-        is_unsent = row.open and self._run.requests.outcome(row) == "never-sent"
-        return pair.step.party if is_unsent else self._absent.get(row.step, "")
+    def _absence(self, pair: Pair) -> Cause | None:
+        """The absence because of which the plan went on without a step, if it did."""
+        return None if pair.is_deal or pair.row is None else self._absences.get(pair.row.step)
+
+    @cached_property
+    def _absences(self) -> dict[int | None, Cause]:
+        """By the position of each deferred step. Another party's step was deferred for the absent
+        party's latest step in its deal, or else for its latest of all."""
+        found: dict[int | None, Cause] = {}
+        latest: dict[tuple[object, ...], Cause] = {}
+        for step, place, row, *_ in (it for it in self._pairs if not it.is_deal):
+            if row is None or row.step is None:
+                continue
+            is_unsent = row.open and self._run.requests.outcome(row) == "never-sent"
+            party = step.party if is_unsent else self._absent.get(row.step, "")
+            in_deal = (party, *remedies.deal_of(place))
+            if party == step.party:
+                latest[in_deal] = latest[party,] = Cause("absent", party, step.type)
+            if party:
+                found[row.step] = latest.get(in_deal) or latest.get(
+                    (party,), Cause("absent", party)
+                )
+        return found
 
     def _own_cause(self, pair: Pair) -> Cause | None:
         """The cause of a difference that begins at this step."""
-        if party := self._absent_party(pair):
-            return Cause("absent", party, pair.step.type)
+        if absence := self._absence(pair):
+            return absence
         if pair.row is None:
             return _cause("fault", pair)
         if not pair.is_deal and not pair.disturbed.code:
             return _cause("unfinished", pair)
-        if in_deal := self._changed.get(_deal_key(pair.place)):
-            return in_deal.cause
-        if pair.disturbed.code in ("expired", *remedies.TOO_LATE):
-            return _cause("deadline", pair)
+        if in_deal := self._latest(pair, remedies.deal_of(pair.place)):
+            return in_deal
+        if pair.disturbed.code == "expired":
+            return self._missing_money(pair) or _cause("deadline", pair)
+        if pair.disturbed.code == E_LATE and self._has_raced_with_operators(pair):
+            return _cause("race", pair)  # it came after a step that closes, not after a time
+        return _cause("deadline", pair) if pair.disturbed.code in remedies.TOO_LATE else None
+
+    def _missing_money(self, deal: Pair) -> Cause | None:
+        """The absence that kept from a deal, until it expired, money that it had without faults."""
+        for debit in (it for it in deal.undisturbed.postings if it.delta < 0):
+            known = self._deferred_credits.get((debit.account, debit.asset), [])
+            before = bisect_left(known, deal.undisturbed.position, key=attrgetter("position"))
+            if before and known[before - 1].arrived_us >= deal.disturbed.at_us:
+                return known[before - 1].cause
         return None
 
+    @cached_property
+    def _deferred_credits(self) -> dict[tuple[str, str], list[_Credit]]:
+        """By account and asset: the deferred steps that credit it, in their order without faults."""
+        found: dict[tuple[str, str], list[_Credit]] = defaultdict(list)
+        for pair in sorted(self._pairs, key=lambda it: it.undisturbed.position):
+            if absence := self._absence(pair):
+                arrived_us = pair.disturbed.at_us if pair.disturbed.code else NEVER
+                own = _Credit(pair.undisturbed.position, arrived_us, absence)
+                for posting in (it for it in pair.undisturbed.postings if it.delta > 0):
+                    known = found[posting.account, posting.asset]
+                    last = max((own, *known[-1:]), key=attrgetter("arrived_us"))
+                    known.append(last._replace(position=own.position))
+        return found
+
     def _cause_elsewhere(self, pair: Pair) -> Cause:
-        keys = pair.accounts()
+        keys = _concerned(pair)
         for outcome in (pair.undisturbed, pair.disturbed):
             keys += remedies.lacked(pair.step, pair.place, outcome.code)
         if cause := self._latest(pair, keys):
@@ -152,8 +148,7 @@ class Causes:
             return _cause("race", pair)
         if cause := self._latest(pair, [_OPERATORS]):
             return cause
-        counts = (bisect_left(before, it.position) for before, it in self._operators(pair))
-        return _cause("race" if len(set(counts)) > 1 else "unknown", pair)
+        return _cause("race" if self._has_raced_with_operators(pair) else "unknown", pair)
 
     def _latest(self, pair: Pair, keys: Iterable[Key]) -> Cause | None:
         """The cause of the latest difference under any of these keys that the step has met."""
@@ -169,8 +164,7 @@ class Causes:
         by_key: dict[Key, list[tuple[int, int]]] = defaultdict(list)
         for pair in self._pairs:
             if pair.undisturbed.code and pair.disturbed.code:
-                named = remedies.lacked(pair.step, pair.place, OK)
-                for key in {*named, *pair.accounts()}:
+                for key in set(_concerned(pair)):
                     by_key[key].append((pair.disturbed.position, pair.undisturbed.position))
         found = {}
         for key, steps in by_key.items():
@@ -186,9 +180,11 @@ class Causes:
             sorted(it.disturbed.position for it in steps),
         )
 
-    def _operators(self, pair: Pair) -> Iterator[tuple[list[int], Outcome]]:
-        """For each run: the positions of the operators' steps, and the pair's outcome."""
-        return zip(self._operator_positions, (pair.undisturbed, pair.disturbed), strict=True)
+    def _has_raced_with_operators(self, pair: Pair) -> bool:
+        """Whether another number of operators' steps came before a step than without faults."""
+        one, other = self._operator_positions
+        before = bisect_left(one, pair.undisturbed.position)
+        return before != bisect_left(other, pair.disturbed.position)
 
 
 _OPERATORS: Final[Key] = ("type", "")
@@ -199,8 +195,10 @@ def _cause(kind: Kind, pair: Pair) -> Cause:
     return Cause(kind, pair.step.party, pair.step.type)
 
 
-def _deal_key(place: Place | None) -> Key:
-    return "deal", place.subjects.deal if place and place.subjects else ""
+def _concerned(pair: Pair) -> list[Key]:
+    """The keys of all that a step names, or moved in either run."""
+    names = remedies.names_of(pair.step, pair.place)
+    return [*((kind, name) for name in names for kind in ("account", "name")), *pair.accounts()]
 
 
 def _provided(step: Submission, place: Place | None) -> list[Key]:
@@ -209,5 +207,6 @@ def _provided(step: Submission, place: Place | None) -> list[Key]:
     keys = remedies.provided(step, Place(0, subjects))
     if subjects is None:
         return [*keys, _OPERATORS]
+    keys += (("account", account) for account in subjects.accounts)
     sale = getattr(body := body_of(step), "offer", "") or getattr(body, "auction", "")
-    return [*keys, *(key for key in (("name", sale), _deal_key(place)) if key[1])]
+    return [*keys, ("name", sale)] if sale else keys

@@ -18,12 +18,15 @@ from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Posting, Receipt
 
 FATES: Final = {
+    **dict.fromkeys(
+        ("DVP_CANCEL", "PAYMENT_CANCEL", *tx.types_with("cancels trades")), "cancelled"
+    ),
     receipts.DVP_SETTLE: "settled",
     receipts.PAYMENT_SETTLE: "settled",
     receipts.DVP_EXPIRE: "expired",
     receipts.PAYMENT_EXPIRE: "expired",
 }
-"""The receipts with which the ledger ends a deal by itself."""
+"""The types of the receipts that end deals."""
 NEVER: Final = 1 << 62
 
 Deal = tuple[str, str]
@@ -38,6 +41,8 @@ class Outcome(NamedTuple):
     position: int = NEVER
     """The place of its receipt in the chain."""
     at_us: int = 0
+    by_ledger: bool = False
+    """Whether the ledger ended the deal by itself."""
 
 
 class Outcomes:
@@ -63,7 +68,7 @@ class Outcomes:
         return self._steps.get(row.digest, _NONE) if row else _NONE
 
     def of_deal(self, row: RequestRow | None) -> Outcome:
-        """The end that the ledger gave to the deal which a step opened."""
+        """The end of the deal that a step opened."""
         deal = row and self._deals.get(row.digest)
         return self._fates.get(deal, _NONE) if deal else _NONE
 
@@ -76,9 +81,12 @@ class Outcomes:
             for it in receipt.postings:
                 self.moved[it.account, it.asset, it.partition] += it.delta
             outcome = Outcome(receipt.code, receipt.postings, self._position, at_us)
-            if receipt.index == receipts.SYSTEM_INDEX:
-                self._end_deal(receipt, outcome)
-            elif (request := requests[receipt.index]).digest in rows:
+            request = None if receipt.index == receipts.SYSTEM_INDEX else requests[receipt.index]
+            if receipt.code == OK and receipt.type in FATES:
+                self._end_deals(receipt, request, outcome)
+            if request is None:
+                continue
+            if request.digest in rows:
                 self._note_step(request, receipt, outcome)
             elif receipt.code == OK:
                 self.foreign.append((request, receipt, self._position))
@@ -94,25 +102,25 @@ class Outcomes:
                 deal = "dvp", body.id
             self._deals[request.digest], self._bodies[deal] = deal, body
 
-    def _end_deal(self, receipt: Receipt, outcome: Outcome) -> None:
-        """The ledger may net several deals, so a settlement gets the postings of its own legs."""
-        for deal in receipt.data if receipt.type in FATES else ():
+    def _end_deals(self, receipt: Receipt, request: Request | None, outcome: Outcome) -> None:
+        """A step that ends a deal keeps its postings. Payments are netted, so each that settles
+        gets the postings that it would have had alone."""
+        deals, body = receipt.data, request and body_in(request)
+        if isinstance(body, tx.DvpSettle | tx.DvpCancel):
+            deals = (("dvp", body.id),)
+        for deal in deals:
             if deal in self._bodies:
-                fate = FATES[receipt.type]
-                postings = _postings(self._bodies[deal]) if fate == "settled" else outcome.postings
-                self._fates[deal] = outcome._replace(code=fate, postings=postings)
+                postings = () if request else receipt.postings
+                order = self._bodies[deal]
+                if receipt.type == receipts.PAYMENT_SETTLE and isinstance(order, tx.PaymentQueue):
+                    sides = (
+                        (order.source, -order.amount.amount),
+                        (order.target, order.amount.amount),
+                    )
+                    postings = tuple(Posting(it, order.amount.asset, "free", n) for it, n in sides)
+                self._fates[deal] = outcome._replace(
+                    code=FATES[receipt.type], postings=postings, by_ledger=request is None
+                )
 
 
 _NONE: Final = Outcome()
-
-
-def _postings(body: tx.Body | None) -> tuple[Posting, ...]:
-    """The postings of a trade or a queued payment that settles by itself."""
-    legs: tuple[tx.Leg | tx.PaymentQueue, ...] = ()
-    if isinstance(body, tx.DvpPropose | tx.PaymentQueue):
-        legs = (body.delivery, body.payment) if isinstance(body, tx.DvpPropose) else (body,)
-    return tuple(
-        Posting(account, leg.amount.asset, "free", sign * leg.amount.amount)
-        for leg in legs
-        for account, sign in ((leg.source, -1), (leg.target, 1))
-    )

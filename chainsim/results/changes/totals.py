@@ -8,16 +8,17 @@ from typing import TypeVar
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.books import Books
-from chainsim.results.changes.causes import Causes, Pair, pairs
+from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.outcomes import Outcome, Outcomes
+from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.values import (
+    MAX_CAUSES,
     MAX_ROWS,
     Cause,
     ChangedBalance,
     ChangedReceipt,
     Changes,
     Cost,
-    Kind,
 )
 from chainsim.text.amounts import tokens_of, unit_of
 from nodes.ledger.codes import OK
@@ -48,7 +49,7 @@ def compare(
             partition=key[2],
             undisturbed=context.opening.get(key, 0) + undisturbed.moved[key],
             disturbed=context.opening.get(key, 0) + disturbed.moved[key],
-            causes=tuple((causes.get(key[:2]) or {"unknown": Cause("unknown")}).values()),
+            causes=causes.get(key[:2], (Cause("unknown"),)),
         )
         for key in sorted(undisturbed.moved.keys() | disturbed.moved.keys())
         if undisturbed.moved[key] != disturbed.moved[key]
@@ -84,19 +85,23 @@ def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
 
 def _causes_of_holdings(
     differences: Iterable[tuple[Pair, Cause]], disturbed: Outcomes
-) -> dict[Holding, dict[Kind, Cause]]:
-    """For each account and asset: the first cause of each kind among the receipts that moved it
-    differently."""
-    found: dict[Holding, dict[Kind, Cause]] = defaultdict(dict)
+) -> dict[Holding, tuple[Cause, ...]]:
+    """For each account and asset: the causes of the receipts that moved it differently."""
+    effects: dict[Holding, Counter[Cause]] = defaultdict(Counter)
     for request, receipt, _ in disturbed.foreign:
         for it in receipt.postings:
-            cause = Cause("fault", request.sender, receipt.type)
-            found[it.account, it.asset].setdefault("fault", cause)
+            effects[it.account, it.asset][Cause("fault", request.sender, receipt.type)] += it.delta
     for pair, cause in differences:
         one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
-        for it in (one - other) + (other - one):
-            found[it.account, it.asset].setdefault(cause.kind, cause)
-    return found
+        for sign, postings in ((-1, one - other), (1, other - one)):
+            for it in postings.elements():
+                effects[it.account, it.asset][cause] += sign * it.delta
+    return {
+        holding: tuple(
+            it for it, _ in sorted(found.items(), key=lambda it: -abs(it[1]))[:MAX_CAUSES]
+        )
+        for holding, found in effects.items()
+    }
 
 
 def _costs(

@@ -16,6 +16,7 @@ Kind = Literal["deadline", "absent", "race", "unfinished", "fault", "unknown"]
 - fault: a fault sent transactions of its own, as the revocation of a licence does.
 - unknown: none of these explains it.
 """
+MAX_CAUSES: Final = 4
 MAX_ROWS: Final = 200
 """The number of rows of each list that a summary keeps."""
 
@@ -27,7 +28,7 @@ class Cause(msgspec.Struct, frozen=True):
     party: str = ""
     """The absent party, or else the sender of the step with which the differences began."""
     type: str = ""
-    """The transaction type of that step."""
+    """The transaction type of that party's step."""
 
 
 class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):
@@ -40,7 +41,8 @@ class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):
     planned_us: int
     undisturbed: str
     """Its code without faults; empty if it was not executed. A trade or a queued payment that the
-    ledger ends by itself has a second row, with ``settled``, ``expired`` or ``not settled``."""
+    ledger ends in either run has a row of its own: ``settled``, ``expired``, ``cancelled`` or ``not
+    settled``."""
     disturbed: str
     """Its code in this run, in the same form. If both are equal, the amounts differ."""
     cause: Cause
@@ -56,7 +58,7 @@ class ChangedBalance(msgspec.Struct, frozen=True, kw_only=True):
     undisturbed: int
     disturbed: int
     causes: tuple[Cause, ...]
-    """The first cause of each kind."""
+    """By the size of their effects, at most ``MAX_CAUSES``."""
 
 
 class Cost(msgspec.Struct, frozen=True, kw_only=True):

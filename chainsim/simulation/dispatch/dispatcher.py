@@ -157,12 +157,13 @@ class Dispatcher:
                 undecided += step.parked or ()
             elif missing.state == "done":
                 self._world.submissions_ahead += 1
-                self._defer(now_us, step, "")
                 self._hold(step)
+                self._defer(now_us, step, "")
             else:
                 step.state = "parked"
                 missing.park(step)
                 self._defer(now_us, step, missing.absent or missing.host.id)
+                self._unexamined.extend(step.leave_queues())
 
     # Absence
 

@@ -84,7 +84,10 @@ class Step:
         """Hold up later steps again, and return those of the deal, which were deferred with it."""
         for queue, rank, _ in self.queues:
             queue.join(self, rank)
-        return self.deal[0].released() if self.deal else []
+        if self.deal is None:
+            return []
+        self.deal[0].join(self, self.deal[1])
+        return self.deal[0].released()
 
     def park(self, refused: Step) -> None:
         """Keep a refused step until this one is done."""
@@ -101,7 +104,7 @@ class Queue:
     __slots__ = ("_is_deal", "_members", "waiting")
 
     def __init__(self, *, is_deal: bool = False) -> None:
-        """In the queue of a deal, even a deferred step holds up the next."""
+        """In the queue of a deal, even a deferred step holds up the next, until it is refused."""
         self._is_deal: Final = is_deal
         self._members: Final[list[tuple[int, int, Step]]] = []
         self.waiting: Final[list[tuple[int, int, Step]]] = []
@@ -132,7 +135,7 @@ class Queue:
         members = self._members
         while members:
             rank, _, step = members[0]
-            if step.state != "done" and (self._is_deal or not step.absent):
+            if step.state in ("held", "sent") and (self._is_deal or not step.absent):
                 return step if rank < limit else None
             heappop(members)
         return None

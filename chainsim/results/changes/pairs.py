@@ -1,0 +1,65 @@
+"""Matches the steps and deals of a run with those of the same run without faults."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from chainsim.results.changes.outcomes import Outcome, Outcomes
+from chainsim.results.request_log import RequestRow
+from scenarios.plan.order import Place
+from scenarios.plan.remedies import Key
+from scenarios.workload import Submission
+
+
+class Pair(NamedTuple):
+    """One step, or the deal that it opened, in both runs."""
+
+    step: Submission
+    place: Place | None
+    row: RequestRow | None
+    """Its request in the run with faults; None if a fault kept the workload from planning it."""
+    undisturbed: Outcome
+    disturbed: Outcome
+    is_deal: bool = False
+
+    @property
+    def differs(self) -> bool:
+        one, other = self.undisturbed, self.disturbed
+        if one.code != other.code:
+            return True
+        return one.postings != other.postings and Counter(one.postings) != Counter(other.postings)
+
+    def accounts(self) -> list[Key]:
+        """The keys of the accounts that it moved in either run."""
+        postings = (*self.undisturbed.postings, *self.disturbed.postings)
+        return [("account", posting.account) for posting in postings]
+
+
+def pairs(one: Outcomes, other: Outcomes, places: Sequence[Place | None]) -> list[Pair]:
+    """The workloads' steps in the order of the plan, each deal after its last step. ``one`` is the
+    run without faults, and ``places`` belong to the plan of the ``other``."""
+    unmatched: dict[tuple[int, str, bytes], list[RequestRow]] = defaultdict(list)
+    for row in reversed(one.requests.planned):
+        if step := row.plan:
+            unmatched[step.at_us, step.party, step.operation].append(row)
+    found: list[tuple[int, Pair]] = []
+    last_steps = {it.subjects.deal: n for n, it in enumerate(places) if it and it.subjects}
+    for index, (row, place) in enumerate(zip(other.requests.planned, places, strict=True)):
+        if (step := row.plan) is None or step.fault is not None:
+            continue
+        twins = unmatched[step.at_us, step.party, step.operation]
+        twin = twins.pop() if twins else None
+        found.append((index, Pair(step, place, row, one.of_step(twin), other.of_step(row))))
+        fates = one.of_deal(twin), other.of_deal(row)
+        if fates[0].by_ledger or fates[1].by_ledger:  # else the steps show any difference
+            deal = place and place.subjects and place.subjects.deal
+            last = last_steps[deal] if deal else index
+            found.append((last, Pair(step, place, row, *fates, is_deal=True)))
+    found.sort(key=lambda item: (item[0], item[1].is_deal))
+    missing = ((row.plan, row) for rows in unmatched.values() for row in rows if row.plan)
+    only_undisturbed = [
+        Pair(step, None, None, one.of_step(row), Outcome()) for step, row in missing
+    ]
+    return [*only_undisturbed, *(pair for _, pair in found)]
