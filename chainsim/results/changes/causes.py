@@ -34,7 +34,7 @@ class _Trace(NamedTuple):
 
 
 class _Credit(NamedTuple):
-    """Of the deferred credits up to a position in the run without faults: the one that came last."""
+    """Of the deferred credits up to a position in the run without faults, the last to arrive."""
 
     position: int
     arrived_us: int
@@ -124,7 +124,7 @@ class Causes:
 
     @cached_property
     def _deferred_credits(self) -> dict[tuple[str, str], list[_Credit]]:
-        """By account and asset: the deferred steps that credit it, in their order without faults."""
+        """By account and asset: the deferred credits, in their order without faults."""
         found: dict[tuple[str, str], list[_Credit]] = defaultdict(list)
         for pair in sorted(self._pairs, key=lambda it: it.undisturbed.position):
             if absence := self._absence(pair):
