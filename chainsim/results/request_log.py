@@ -12,7 +12,16 @@ from chainsim.checks.results import outcome_of
 from chainsim.results.history import History
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Deferred, Executed, Offered, Reached, Refused, Signed, Submitted
+from chainsim.trace.records import (
+    Deferred,
+    Executed,
+    Held,
+    Offered,
+    Reached,
+    Refused,
+    Signed,
+    Submitted,
+)
 from consensus.types import Digest, NodeId
 from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import Receipt
@@ -85,6 +94,8 @@ class RequestLog:
         """In the order in which the clients got them."""
         self.steps: Final[dict[int, Ticket]] = {}
         """The latest request of each step of the plan, by the step's position."""
+        self.held: Final[dict[int, Held]] = {}
+        """The steps that are due and that their clients haven't got yet, by position."""
         self.deferred: Final[dict[int, NodeId]] = {}
         """The steps without which the plan went on, each with the absent client."""
         self.batches: Final[dict[Digest, Agreement]] = {}
@@ -101,6 +112,7 @@ class RequestLog:
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Offered, self._on_offered)
+        recorder.subscribe(Held, self._on_held)
         recorder.subscribe(Deferred, self._on_deferred)
         recorder.subscribe(Submitted, self._on_submitted)
         recorder.subscribe(records.Final, self._on_final)
@@ -123,11 +135,15 @@ class RequestLog:
         due_us = record.at_us if record.planned_us is msgspec.UNSET else record.planned_us
         row = self.rows[client, ticket] = RequestRow(client, ticket, due_us, record.at_us)
         if record.step is not msgspec.UNSET:
+            self.held.pop(record.step, None)
             if earlier := self.steps.get(record.step):
                 self.rows[earlier].is_superseded = True
             row.step, self.steps[record.step] = record.step, (client, ticket)
         self.tickets[client] = ticket
         self._unsent.setdefault(client, {})[ticket] = row
+
+    def _on_held(self, record: Held) -> None:
+        self.held[record.step] = record
 
     def _on_deferred(self, record: Deferred) -> None:
         self.deferred[record.step] = record.node

@@ -94,7 +94,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return "final"
         if not row.open:
             return "executed" if row.code else "no-result"
-        if row.offered_us is None and row.due_us >= self.end_us:
+        if row.ticket >= _NOT_DUE:
             return "not-due"
         is_unsent = row.sent_us is None and self.client_down_us(row) == self.wait_us(row)
         if is_unsent and row.due_us in self._uncounted.get(row.client, _NONE):
@@ -175,8 +175,9 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 
 _NONE: Final = Spans()
-_UNISSUED: Final = 1 << 61
-"""Added to the position of a step that has no ticket, to give it a unique one."""
+_UNISSUED: Final = 1 << 60
+_NOT_DUE: Final = 1 << 61
+"""Added to the position of a step that is held, or was never due, to give it a unique ticket."""
 
 
 def read_requests(
@@ -190,13 +191,12 @@ def read_requests(
     which comes with its client."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
-    planned, due = [], list(rows.values())
+    held = {n: RequestRow(it.node, _UNISSUED + n, it.at_us, step=n) for n, it in log.held.items()}
+    planned, due = [], [*rows.values(), *held.values()]
     for index, (submission, client) in enumerate(plan):
-        if index in log.steps:
-            row = rows[log.steps[index]]
-        else:
-            row = RequestRow(client, _UNISSUED + index, submission.at_us, step=index)
-            due += [row] * (row.due_us < end_us)
+        row = rows[log.steps[index]] if index in log.steps else held.get(index)
+        if row is None:
+            row = RequestRow(client, _NOT_DUE + index, submission.at_us, step=index)
         row.plan, row.type = submission, row.type or submission.type
         planned.append(row)
     for row in due if planned and log.deferred else ():

@@ -16,18 +16,14 @@ from chainsim.trace.records import (
     Accused,
     AnyRecord,
     Arrived,
-    Deferred,
     Executed,
     Inconsistent,
     Installed,
     MessageMoved,
-    Offered,
     Reached,
     Record,
-    Refused,
     Sent,
     Signed,
-    Skipped,
     Violation,
     Withheld,
     Worked,
@@ -192,7 +188,7 @@ class Recorder:
         for subscriber in self.sent[record.message.TYPE]:
             subscriber(record)
 
-    def note(self, record: Offered | Deferred | Refused | Violation | Skipped | Reached) -> None:
+    def note(self, record: Record) -> None:
         """Takes a record for the file and for subscribers, not for the digest."""
         if self._file is not None and (not self.sealed or type(record) is Violation):
             self._write(record)

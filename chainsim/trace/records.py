@@ -111,6 +111,13 @@ class Offered(Record, frozen=True, tag="offered"):
     """Its planned time, if it had to wait for earlier steps."""
 
 
+class Held(Record, frozen=True, tag="held"):
+    """A step of the plan is due, but its client (``node``) doesn't get it yet."""
+
+    step: int
+    """The step's position in the plan."""
+
+
 class Deferred(Record, frozen=True, tag="deferred"):
     """The plan goes on without one of its steps, because a client (``node``) is absent. The step is
     that client's, or depends on one of its steps."""
@@ -413,7 +420,7 @@ _Milestone = (
     | NodeChanged
     | Accused
 )
-_Note = Offered | Deferred | Refused | Violation | Skipped
+_Note = Offered | Held | Deferred | Refused | Violation | Skipped
 AnyRecord = _Milestone | _Note | MessageMoved
 
 MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)

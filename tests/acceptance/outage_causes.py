@@ -120,7 +120,7 @@ class Comparison:
     def _received(self, event: Event) -> Counter[tuple[str, str]]:
         total: Counter[tuple[str, str]] = Counter()
         for (account, asset), amount in event.moves.items():
-            total[self._owner(account), asset] += max(amount, 0)
+            total[self._owner(account), asset] += amount
         return +total
 
     def causes(self) -> Iterator[tuple[str, bool, Any]]:

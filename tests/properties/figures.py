@@ -41,7 +41,15 @@ SAMPLE = 10
 """The expensive outputs are compared for seeds that are a multiple of this."""
 CITIES = ("islamabad", "karachi", "dubai")
 DEALERS = ("dealer-a", "dealer-b", "dealer-c", "dealer-d")
-PARTS = ("client_down_us", "window_us", "client_cpu_us", "pool_us", "consensus_us", "reply_us")
+PARTS = (
+    "held_us",
+    "client_down_us",
+    "window_us",
+    "client_cpu_us",
+    "pool_us",
+    "consensus_us",
+    "reply_us",
+)
 COLUMNS = ("outcome", "due_us", "sent_us", "final_us", "wait_us", "outage_us", "uncounted_us")
 LATENCIES = ("longest_wait", *(f"finality_{rank}" for rank in RANKS))
 RELEASED = {
@@ -325,20 +333,17 @@ def _tables(folder):
 
 
 def _request_rows(rows, expected):
-    def key(client, ticket):
-        return client.removesuffix(".desk"), ticket
+    def key(client, ticket, due_us):
+        return client.removesuffix(".desk"), ticket, None if ticket else due_us
 
-    due = [row for row in rows if row["outcome"] not in ("held", "not-due")]
-    found = {key(row["client"], row["ticket"]): row for row in due}
+    due = [row for row in rows if row["outcome"] != "not-due"]
+    found = {key(row["client"], row["ticket"], row["due_us"]): row for row in due}
     yield from _differs("requests, rows of due requests", len(due), len(expected.requests))
     for row in rows:
-        if row["outcome"] in ("held", "not-due") and (row["due_us"], row["wait_us"]) != (
-            None,
-            None,
-        ):
+        if row["outcome"] == "not-due" and (row["due_us"], row["wait_us"]) != (None, None):
             yield f"requests, times of a request that was not due: {row}"
     for request in expected.requests:
-        row = found.get(key(request.client, request.ticket))
+        row = found.get(key(request.client, request.ticket, request.due_us))
         if row is None:
             yield f"requests, missing row: {request}"
             continue
@@ -354,8 +359,8 @@ def _request_row(row, request):
     parts = [row[part] or 0 for part in PARTS]
     if sum(parts) != row["wait_us"] or min(parts) < 0:
         yield f"parts: {parts} for a wait of {row['wait_us']}"
-    if parts[0] > request.down_us:
-        yield f"client_down_us: {parts[0]}, but the client was down for {request.down_us}"
+    if row["client_down_us"] > request.down_us:
+        yield f"client_down_us: {parts[1]}, but the client was down for {request.down_us}"
     times = [row[f"{it}_us"] for it in ("planned", "due", "sent", "executed", "final")]
     times = [time for time in times if time is not None]
     if times != sorted(times):

@@ -36,7 +36,7 @@ BORROWED = ("changing-leader", "stalled", "saturated")
 DOWN = ("no-quorum", "changing-leader", "stalled")
 CALLED = "view-change-started"
 RANKS = {"p50": 50, "p99": 99, "max": 100}
-RECORDS = ("offered", "submitted", "final", "refused", "node", "fault", "reached")
+RECORDS = ("held", "offered", "submitted", "final", "refused", "node", "fault", "reached")
 
 
 class Period(NamedTuple):
@@ -50,7 +50,8 @@ class Request:
     """A request that became due. The fields from ``outcome`` on are set by ``_measure``."""
 
     client: str
-    ticket: int
+    ticket: int | None
+    """None while it is held for earlier steps."""
     due_us: int
     number: int | None = None
     sent_us: int | None = None
@@ -334,11 +335,14 @@ def _service(periods, hours):
 
 def _requests(records):
     """Follows each request through the trace. A client sends in order of ticket."""
-    requests, unsent, sent = [], defaultdict(dict), {}
+    requests, unsent, sent, held = [], defaultdict(dict), {}, {}
     for record in records:
         kind, client, at_us = record["record"], record["node"], record["at_us"]
-        if kind == "offered":
-            requests.append(Request(client, record["ticket"], at_us))
+        if kind == "held":
+            held[record["step"]] = Request(client, None, at_us)
+        elif kind == "offered":
+            held.pop(record.get("step"), None)
+            requests.append(Request(client, record["ticket"], record.get("planned_us", at_us)))
             unsent[client][record["ticket"]] = requests[-1]
         elif kind == "submitted":
             request = unsent[client].pop(min(unsent[client]))
@@ -351,7 +355,7 @@ def _requests(records):
             number, ticket = record["number"], record["ticket"]
             request = sent.pop((client, number)) if number else unsent[client].pop(ticket)
             request.refused_us, request.reason = at_us, record["reason"]
-    return requests
+    return [*requests, *held.values()]
 
 
 def _measure(request, stopped, states, end_us):
@@ -370,7 +374,8 @@ def _measure(request, stopped, states, end_us):
     elif request.sent_us is None and always_down and _covers(serving, due_us):
         request.outcome = "never-sent"
     else:
-        request.outcome = "open" if request.is_open else "final"
+        request.outcome = "open" if request.ticket else "held"
+        request.outcome = request.outcome if request.is_open else "final"
         request.finality_us = request.wait_us - request.uncounted_us
 
 
@@ -394,7 +399,7 @@ def _counts(requests):
         "transactions_offered": len(requests),
         "transactions_submitted": sum(request.sent_us is not None for request in requests),
         "transactions_final": outcomes["final"],
-        "transactions_open": outcomes["open"] + outcomes["never-sent"],
+        "transactions_open": outcomes["open"] + outcomes["never-sent"] + outcomes["held"],
         "transactions_never_sent": outcomes["never-sent"],
     }
 

@@ -91,7 +91,7 @@ def test_a_client_that_is_lost_for_good_is_named_and_violates_nothing(kind: str,
     assert liveness.notes == (f"client {CLIENT} was lost with 5 open requests",)
 
 
-def test_closing_line_counts_what_a_lost_client_never_sent_and_the_steps_that_it_held_back(
+def test_closing_line_counts_what_a_lost_client_never_sent(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -99,7 +99,8 @@ def test_closing_line_counts_what_a_lost_client_never_sent_and_the_steps_that_it
     with pytest.raises(SystemExit):
         main(["run", "gridlock", "--set", crash])
     closing = " ".join(capsys.readouterr().out.split())
-    assert "1 transaction could never be sent; 7 later steps still waited" in closing
+    assert "transactions could never be sent" in closing
+    assert "later steps still waited" not in closing, "the others go on without it"
     assert "client bank-b was lost" in closing
 
 

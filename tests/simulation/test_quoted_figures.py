@@ -258,7 +258,7 @@ def test_each_page_of_an_offer_has_its_own_planned_time():
     assert len(planned) > 1
 
 
-def test_steps_that_wait_for_an_unanswered_one_are_held_and_not_due(tmp_path):
+def test_steps_that_wait_for_an_unanswered_one_are_held_and_open(tmp_path):
     loss = '{ kind = "crash", nodes = ["v0", "v1"], at = "3s" }'
     text = f"""schema = 1\nname = "x"\nduration = "30s"\nvalidators = 4\nfaults = [{loss}]
     consensus.signatures = "fast"\ncalendar.day = "5s"
@@ -267,4 +267,5 @@ def test_steps_that_wait_for_an_unanswered_one_are_held_and_not_due(tmp_path):
     found = chainsim.run(tmp_path / "x.toml")
     outcomes, figures = found.requests["outcome"], found.summary.figures
     assert outcomes.count("held") == figures["transactions_held"] > 0
-    assert len(outcomes) == figures["transactions_offered"] + figures["transactions_held"]
+    assert len(outcomes) == figures["transactions_offered"]
+    assert figures["transactions_open"] == outcomes.count("open") + outcomes.count("held")

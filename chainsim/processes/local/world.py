@@ -38,6 +38,7 @@ _PARENT_RECORDS: Final = (
     records.Deferred,
     records.FaultChanged,
     records.FaultTouched,
+    records.Held,
     records.Hindered,
     records.NodeChanged,
     records.Offered,

@@ -11,7 +11,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.steps import DeferredSteps, Queues, Sender, Step
 from chainsim.trace import records
-from chainsim.trace.records import Deferred, Offered, Record, Refused, Submitted
+from chainsim.trace.records import Deferred, Held, Offered, Record, Refused, Submitted
 from consensus.types import NodeId
 from nodes.ledger.codes import OK
 
@@ -58,6 +58,8 @@ class Dispatcher:
         self._senders[step.host.id].steps[step] = None
         self._hold(step)
         self._examine_next(now_us, event_id)
+        if step.state == "held":
+            self._world.recorder.note(Held(now_us, step.host.id, step.index))
 
     def _hold(self, step: Step) -> None:
         step.state = "held"

@@ -181,7 +181,7 @@ def test_a_wait_is_split_by_the_steps_of_the_requests_batch():
     )
     assert list(measures.stages_us().values()) == [30, 20, 31, 50]
     requests = measures.tables.requests
-    assert [parts for _, parts in requests.parts(requests.rows)] == [(0, 0, 5, 30, 51, 50)]
+    assert [parts for _, parts in requests.parts(requests.rows)] == [(0, 0, 0, 5, 30, 51, 50)]
     assert measured(sent(1, 1)).stages_us() == {}
 
 

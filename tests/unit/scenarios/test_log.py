@@ -166,7 +166,7 @@ def test_each_row_has_its_own_outcome_although_matches_are_held_back(tmp_path: P
         "odd lot": ("refused", "E_DENOM"),
     }
     fine, trade = ((lines[it].height, lines[it].position) for it in ("fine", "trade"))
-    assert fine < trade, "the held match does not delay the buyer's payment"
+    assert trade < fine, "a payment that may lack funds waits for the earlier steps on its account"
     assert (lines["trade"].ledger_id, lines["odd lot"].ledger_id) == ("trade", "log+0+5")
 
 

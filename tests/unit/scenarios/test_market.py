@@ -52,7 +52,7 @@ def money(*overrides: str) -> Scenario:
 def planned(scenario: Scenario) -> list[tuple[object, ...]]:
     keys = Keys(scenario.seed, "fast")
     found = submissions(scenario, make_genesis(scenario, keys), keys)
-    return [(s.at_us, s.party, s.type, s.operation, s.cosigners, s.waits) for s in found]
+    return [(s.at_us, s.party, s.type, s.operation, s.cosigners, s.ordering) for s in found]
 
 
 def never_succeed(kinds: set[str], scenario: Scenario, seeds: int = 30) -> set[str]:

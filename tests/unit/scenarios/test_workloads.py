@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import datetime
+from functools import partial
 from pathlib import Path
 
 import msgspec
 import pytest
+from msgspec.structs import replace
 
 from nodes.ledger.transactions import (
     AuctionAllot,
@@ -55,7 +57,8 @@ def test_workload_plans_are_deterministic_sorted_by_time_and_end_within_the_dura
 ) -> None:
     scenario = load(name)
     first = plan(scenario)
-    assert first == plan(scenario)
+    comparable = partial(replace, revised=None)  # functions are equal only to themselves
+    assert [*map(comparable, first)] == [*map(comparable, plan(scenario))]
     times = [submission.at_us for submission in first]
     assert times == sorted(times)
     assert times[-1] < scenario.duration
