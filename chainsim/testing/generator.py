@@ -1,8 +1,8 @@
 """Generates complete scenarios whose correct verdict follows from their faults alone.
 
-Every scenario is safe, because at most f validators are Byzantine. Only crashes and Byzantine
-behaviour may be permanent. Either the remaining honest validators form a quorum, and the run must
-be live, or the crashes alone leave none. Faults of clients and observers change neither.
+Every scenario is safe, because at most f validators are Byzantine. Only crashes, distance and
+Byzantine behaviour may be permanent. Either the remaining honest validators form a quorum, and the
+run must be live, or the crashes alone leave none. Faults of clients and observers change neither.
 
 Quantities are drawn independently and log-uniformly. Each scenario also draws a message budget,
 which caps the number of transfers and sets lower limits for the periodic timers.
@@ -20,6 +20,7 @@ from chainsim.testing.generator_besu import with_besu
 from chainsim.testing.generator_faults import HOUR, MINUTE, MS, SECOND, FaultDraws, end_us, spread
 from chainsim.testing.generator_machines import MESSAGE_BITS, with_machines
 from chainsim.testing.generator_participants import with_participants
+from chainsim.testing.generator_recovery import with_recovery
 from consensus.protocol import declaration_of
 from consensus.types import quorum_size
 from scenarios import schema
@@ -51,8 +52,8 @@ _MATRIX: Final = "pakistan-gulf"
 
 def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenario:
     """Return the validated scenario for ``seed``; it is equal on every machine. Without
-    ``additions`` it has no observer, reconfiguration, market or attack. With ``besu`` it runs under
-    that preset."""
+    ``additions`` it has no observer, reconfiguration, market, attack, distant validator or steady
+    load. With ``besu`` it runs under that preset."""
     stream = Stream(seed, "generator")
     scenario = _draw_for_besu(stream) if besu else draw_scenario(stream)
     scenario = with_machines(Stream(seed, "generator/machines"), scenario)
@@ -60,6 +61,7 @@ def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenar
     if besu:
         scenario = with_besu(Stream(seed, "generator/besu"), scenario)
     if additions:
+        scenario = with_recovery(Stream(seed, "generator/recovery"), scenario)
         scenario = with_participants(Stream(seed, "generator/participants"), scenario)
     return validated(scenario)
 

@@ -86,6 +86,7 @@ def _market(stream: Stream, scenario: Scenario) -> Scenario:
         base.genesis,
         parties=(*base.genesis.parties, *parties),
         accounts=(*base.genesis.accounts, *own.accounts),
+        crowds=own.crowds,
     )
     start = 1 + stream.below(_busy_us(scenario) // 2)
     day = spread(stream, 20 * MS, (_busy_us(scenario) - start) // MARKET_DAYS)

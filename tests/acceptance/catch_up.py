@@ -60,7 +60,22 @@ crowds = [{{ id = "b", owner = "dealer-a", count = {self.accounts}, balance = ["
 """
 
 
-GRID: tuple[Point, ...] = ()
+GRID = (
+    Point("pbft", "validator", 1_000, 10, 2, load_s=15),
+    Point("qbft", "validator", 1_000, 200, 300, load_s=15),
+    Point("besu", "validator", 100_000, 10, 300, load_s=20),
+    Point("qbft", "validator", 20_000, 50, 150, load_s=15),
+    Point("pbft", "validator", 100_000, 200, 300, load_s=25),
+    Point("besu", "validator", 100_000, 200, 2, load_s=15),
+    Point("qbft", "full", 100_000, 200, 300, load_s=25),
+    Point("besu", "full", 20_000, 50, 300, load_s=15),
+    Point("pbft", "full", 1_000, 10, 300, load_s=15),
+    Point("pbft", "light", 1_000, 200, 300, load_s=15),
+    Point("besu", "light", 20_000, 50, 150, load_s=20),
+    Point("qbft", "light", 100_000, 10, 300, load_s=15),
+    Point("pbft", "validator", 20_000, 50, 300, link_kbit=1_000, load_s=100),
+    Point("pbft", "validator", 20_000, 50, 300, link_kbit=500, load_s=300),
+)
 
 
 def measure(point: Point, overrides: tuple[str, ...] = ()) -> tuple[float | None, list[str]]:

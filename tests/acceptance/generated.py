@@ -44,6 +44,10 @@ ADDITIONS = {
     "with reconfiguration": lambda it: any(fault.kind in LASTING for fault in it.faults),
     "with a fault or attack of a client": lambda it: "fault-on:client" in node_kinds_hit(it),
     "with a market": lambda it: any(isinstance(each, Market) for each in it.workload),
+    "with a recovery under steady load": lambda it: bool(it.genesis.crowds),
+    "with a distant validator": lambda it: any(
+        fault.kind == "link" and fault.length_us() is None for fault in it.faults
+    ),
 }
 Row = dict[str, Any]
 
