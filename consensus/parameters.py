@@ -99,10 +99,6 @@ class Limits(msgspec.Struct, frozen=True, kw_only=True):
     blocks_kept: Limit = 64
     """Blocks up to the stable checkpoint that are retained for lagging peers; never fewer than two
     windows. Left out: 64."""
-    backlog_kept: Limit = 65_536
-    """Older blocks and their transactions that are retained while a peer catches up, in addition
-    to one for each entry of the state. A peer that needs more fetches a later state. Left out:
-    65536."""
     epochs_per_proof: Limit = 64
     """Epochs in one STATE-PROOF; a further request fetches the rest. Left out: 64."""
     snapshots_kept: Limit = 64
@@ -123,6 +119,10 @@ class Limits(msgspec.Struct, frozen=True, kw_only=True):
     """Submissions that a client queues behind its window; it refuses more. Left out: 65536."""
     client_rewrite_after: Limit = 1_024
     """Obsolete records after which a client compacts its log. Left out: 1024."""
+    backlog_kept: Limit = 65_536
+    """Older blocks and their transactions that are retained while a peer catches up, in addition
+    to one for each entry of the state. A peer that needs more fetches a later state. Under load,
+    live from what is decided during a state transfer. Left out: 65536."""
 
     @property
     def early_per_sender(self) -> int:

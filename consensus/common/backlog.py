@@ -21,6 +21,11 @@ WAIT_INTERVALS: Final = 4
 """The status intervals without a requested block after which none is missing, or none is left."""
 
 
+def asks_for_blocks(path: str) -> bool:
+    """Whether a FETCH-STATE with this path asks for blocks, and not for a piece of a state."""
+    return path == TIP or path.startswith(BLOCK)
+
+
 class Backlog:
     """The progress from one installed state to the tip of the chain."""
 

@@ -20,7 +20,7 @@ import msgspec
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.answers import Answers
-from consensus.common.backlog import BLOCK, TIP, Backlog
+from consensus.common.backlog import BLOCK, TIP, Backlog, asks_for_blocks
 from consensus.common.core import Core
 from consensus.common.leases import asker_of
 from consensus.common.membership import LATER_EPOCHS
@@ -313,7 +313,7 @@ class StateTransfer:
             epoch = core.configurations.at(message.sequence + 1).epoch
             core.membership.prove(message.sender, epoch)
             return
-        if message.path == TIP or message.path.startswith(BLOCK):
+        if asks_for_blocks(message.path):
             self._supply(message)
             return
         piece = core.store.piece(message.sequence, message.path) or b""
@@ -330,12 +330,12 @@ class StateTransfer:
         core.catch_up.leases.renew(asker_of(message), message.sequence, core.now_us)
         if message.path == TIP:
             core.catch_up.feed.answer(message, message.sequence, must_follow=True)
-        elif height.isdecimal():
+        elif height.isdecimal() and str(int(height)) == height:
             core.out.append(SupplyBlocks(message.sender, int(height), int(height)))
 
     def _may_answer(self, message: FetchState) -> bool:
         core = self.core
-        what = (message.sequence, message.path)
+        what = (0 if asks_for_blocks(message.path) else message.sequence, message.path)
         return core.membership.may_ask(message) and self._answers.allow(
             asker_of(message), what, core.now_us, ANSWERS_PER_INTERVAL
         )

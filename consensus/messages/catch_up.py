@@ -147,7 +147,8 @@ class FetchProof(Message, frozen=True, dict=True, tag="fetch-proof"):
 class FetchState(Message, frozen=True, dict=True, tag="fetch-state"):
     """Requests one piece of the stable state at ``sequence`` (rule 22).
 
-    The state machine defines ``path``; the empty path denotes the ``CheckpointState``.
+    The state machine defines ``path``; the empty path denotes the ``CheckpointState``. The paths
+    of ``consensus.common.backlog`` ask for the blocks after a state.
     """
 
     TYPE: ClassVar[str] = "fetch-state"

@@ -10,6 +10,7 @@ from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Record
 from scenarios.loader import load
+from tests.acceptance.catch_up import Point, measure
 
 LAG = "checkpoint-lag-state-transfer"
 FORGED = "state-transfer-source-lies"
@@ -55,3 +56,17 @@ def test_rule_22_state_transfer_mutants_violate_safety(number: int, name: str) -
             broken |= {check.name for check in result.checks if not check.ok}
             break
     assert broken & {"agreement", "equal-state-roots", "chain-integrity"}
+
+
+def test_rule_22_a_transfer_longer_than_the_rejoin_bound_ends_under_load_without_an_alarm() -> None:
+    point = Point("qbft", "validator", accounts=300, rate=5, round_trip_ms=100, load_s=9, away_s=11)
+    narrow = "consensus.limits.pieces_per_source=1", "consensus.limits.piece_bytes=1"
+    quick = (
+        "consensus.status_interval=250ms",
+        "consensus.checkpoint_interval=1",
+        "consensus.window=2",
+    )
+    took_s, findings = measure(point, (*narrow, *quick))
+    assert took_s is not None
+    assert took_s > 4.5  # the bound is 12 status intervals and 12 steps
+    assert not findings

@@ -60,8 +60,8 @@ def with_small_limits(scenario: Scenario, model: FaultModel) -> Scenario:
 def may_shrink_windows(scenario: Scenario) -> bool:
     """Whether the scenario stays live, and in time, under the smallest window and pieces.
 
-    Sources keep the snapshots of two stable checkpoints. While blocks keep coming, a state transfer
-    that takes longer than these last never ends, so the network must be fast and the load short.
+    Under the smallest limits, sources keep only a few snapshots. While blocks keep coming, they can
+    drop a state before the request for it arrives, so the network must be fast and the load short.
     """
     cast = cast_of(scenario)
     is_short = cast.busy_us <= MAX_LOAD_TIMEOUTS * cast.timeout_us
@@ -106,6 +106,7 @@ def minimums(scenario: Scenario) -> dict[str, int]:
         "batches_ahead": parameters.window,
         "snapshots_kept": checkpoints,
         "trees_kept": checkpoints,
+        "backlog_kept": DEFAULT_LIMITS.backlog_kept,
     }
 
 

@@ -96,6 +96,15 @@ def test_rule_32_malformed_request_for_blocks_gets_none(sequence: int, path: str
     assert not bench.sent["certified-batch"]
 
 
+def test_rule_32_requests_for_the_same_blocks_are_answered_once_per_half_interval() -> None:
+    bench = TransferBench()
+    bench.blocks(1, 4)
+    for sequence in range(4):
+        for path in ("block/4", "block/04", "tip"):
+            ask(bench, sequence, path)
+    assert bench.sent["certified-batch"] == 1 + 4
+
+
 def test_rule_17_new_blocks_follow_those_that_were_resent_for_two_intervals() -> None:
     bench = TransferBench(window=40)
     bench.without("r3")
