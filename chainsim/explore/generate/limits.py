@@ -106,7 +106,6 @@ def minimums(scenario: Scenario) -> dict[str, int]:
         "batches_ahead": parameters.window,
         "snapshots_kept": checkpoints,
         "trees_kept": checkpoints,
-        "backlog_kept": DEFAULT_LIMITS.backlog_kept,
     }
 
 
@@ -119,7 +118,8 @@ def _transfer_minimums(scenario: Scenario, entries: int) -> dict[str, int]:
             entries += len(workload.steps)
         is_bounded = isinstance(workload, Script | Transfers | Requests)
         if not is_bounded or not may_shrink_windows(scenario):
-            return {it: getattr(DEFAULT_LIMITS, it) for it in ("piece_bytes", "pieces_per_source")}
+            names = "piece_bytes", "pieces_per_source", "backlog_kept"
+            return {it: getattr(DEFAULT_LIMITS, it) for it in names}
     return {"piece_bytes": PIECE_BYTES_PER_ENTRY * entries, "pieces_per_source": 2}
 
 
