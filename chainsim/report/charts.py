@@ -61,7 +61,7 @@ def waits(observed: Observed) -> Any:
         left, right = np.array(edges).reshape(-1, 2).T / 1e6
         drawn.quad(left, right, top, 0, color=style.GREY, alpha=0.15, legend_label="market closed")
         starts_us = [it.from_us for it in impaired] + [it.from_us for it in summary.faults]
-        drawn.x_range.start = 0.9 * min([right[0], *map(seconds, starts_us)])
+        drawn.x_range.start = 0.9 * seconds(min([edges[1] if edges[2:] else 0, *starts_us]))
     faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
     if times := [seconds(us) for it in impaired for us in (it.from_us, it.until_us)]:
         times += [time for box in faults for time in box[1:3]]

@@ -217,7 +217,8 @@ def asset(name: str) -> str:
 
 def embedded(value: Any) -> Markup:
     """JSON for a script element: no "<" in it can end that element."""
-    text = harmless(msgspec.json.encode(value).decode())
+    # Bokeh passes NumPy's scalars on, since they are subclasses of float.
+    text = harmless(msgspec.json.encode(value, enc_hook=float).decode())
     return Markup(text.replace("<", "\\u003c"))
 
 

@@ -111,7 +111,9 @@ def _over_time(axes: Any, runs: Sequence[Run]) -> int:
             least_s = span_us // (MAX_TICKS * SECOND_US) + 1
             days_s = -(-least_s // 86_400) * 86_400
             step_s = next((step for step in CLOCK_STEPS_S if step >= least_s), days_s)
-            axes.set_xticks(range(0, span_us // SECOND_US + 1, step_s))
+            first_us = clock.timetable.time_on(clock.first) % (step_s * SECOND_US)
+            ticks_us = range(first_us, span_us + 1, step_s * SECOND_US)
+            axes.set_xticks([us / SECOND_US for us in ticks_us])
     else:
         axes.set_xlabel("seconds since the beginning")
     if len(runs) == 1:

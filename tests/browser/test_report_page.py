@@ -184,7 +184,8 @@ def test_axes_and_the_message_panel_show_clock_times_past_closed_days(
 ) -> None:
     from chainsim.report.page import page
 
-    scenario = load_text(HOLIDAY, overrides=["consensus.status_interval=10m"])
+    days = '[[workload]]\nkind = "days"\n'  # they open 500 ms after round virtual times
+    scenario = load_text(HOLIDAY + days, overrides=["consensus.status_interval=10m"])
     observed = observe(scenario, recorded(tmp_path, scenario))
     (tmp_path / "report.html").write_text(page(observed), encoding="utf-8")
     visit = Visit(tab.page.context.new_page(), f"file://{tmp_path}/report.html")

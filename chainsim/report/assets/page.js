@@ -28,9 +28,12 @@
   }
 
   function tick(index, ticks) {
-    const [date, at] = moment(ticks[index]);
+    // Days may open a moment after round virtual times. Labels ignore that until it is visible.
+    const opening = data.real ? data.days[0][0] : 0;
+    const shift = opening < (ticks[1] - ticks[0]) / 100 ? opening : 0;
+    const [date, at] = moment(ticks[index] + shift);
     const short = at.replace(/\.?0*( s)?$/, "$1").replace(/^(\d+:\d+):00$/, "$1");
-    return date && (index === 0 || moment(ticks[index - 1])[0] !== date) ? `${short}\n${date}` : short;
+    return date && (index === 0 || moment(ticks[index - 1] + shift)[0] !== date) ? `${short}\n${date}` : short;
   }
   window.runClock = {exact: time, tick};
 

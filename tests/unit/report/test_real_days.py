@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.report.observed import Observed, observe
 from scenarios.loader import load_text
@@ -75,3 +76,12 @@ def test_slides_label_time_with_dates_past_the_weekend(outage: Observed) -> None
     axis = slides.charts([slides.read_run(outage.folder, "")])[0].figure.axes[0].xaxis
     labels = [label.get_text() for label in axis.get_ticklabels()]
     assert (labels[1], labels[-1]) == ("06:00\n2027-03-26", "00:00\n2027-03-29")
+
+
+def test_slides_keep_round_times_when_days_open_half_a_second_late(outage: Observed) -> None:
+    from chainsim.report import slides
+
+    run = slides.read_run(outage.folder, "")
+    clock = replace(run.summary.clock, openings_us=(500_000,))
+    (chart, *_) = slides.charts([run._replace(summary=replace(run.summary, clock=clock))])
+    assert chart.figure.axes[0].get_xticklabels()[-1].get_text() == "00:00\n2027-03-29"
