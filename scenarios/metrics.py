@@ -280,7 +280,7 @@ METRICS: Final[dict[str, Metric]] = {
     "payments_missed_close": Metric(
         "count",
         "with `calendar.hours`: payments that settled after the first close that followed their "
-        "request, or that still wait after it; coupons and trades count as obligations instead",
+        "request, still wait after it or expired; coupons and trades count as obligations instead",
         label="payments that missed the close",
         row="market",
         short="missed the close",

@@ -12,6 +12,7 @@ from typing import Final
 from chainsim.report.names import city_name, first_few
 from chainsim.report.observed import Observed
 from chainsim.report.plain_words import listed, sentences, spelled
+from chainsim.results.changes.wording import KINDS
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service import tracker
 from chainsim.results.service.periods import Outage, Period
@@ -61,6 +62,16 @@ class Causes:
         reasons = (it.reason.split() for it in worst if it.reason)
         if failures := first_few(" ".join(map(self._names.party, words)) for words in reasons):
             yield f"why obligations failed: {'; '.join(failures)}"
+        receipts = self._summary.changes.receipts if self._summary.changes else ()
+        found = (it.cause for it in receipts if it.disturbed == "expired")
+        if causes := first_few(
+            f"the absence of {self._names.party(it.party)}"
+            if it.kind == "absent"
+            else KINDS[it.kind]
+            for it in found
+            if it.kind != "deadline"  # which is what "expired" says
+        ):
+            yield f"trades or payments expired because of {listed(causes)}"
 
     def _without_cause(self, outcome: Outcome) -> str:
         service, starts_us = self._summary.service, (it.from_us for it in self._faults[:MAX_FAULTS])

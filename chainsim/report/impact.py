@@ -21,7 +21,7 @@ from chainsim.text.quantities import long_duration, plural
 from scenarios.genesis import decimals_of, merged, unlisted
 from scenarios.timetable import CLOCK_DAY_US
 
-OWED: Final = "SELECT creditor, kind, currency, amount, {} FROM obligations WHERE {}"
+OWED: Final = "SELECT creditor, kind, currency, amount, {{tax}}, {} FROM obligations WHERE {}"
 BODIES: Final = (
     "SELECT digest, type, json_extract(body, '$.body.amount.asset'),"
     " json_extract(body, '$.body.amount.amount') FROM transactions"
@@ -111,7 +111,9 @@ class Impact:
         ]
         note = [plural(count, it) if count else it for it, count in nouns.most_common() if it]
         if longest_us := max(harm.delay_us for harm in harms):
-            note.append(("up to " if harms[1:] or not note else "") + long_duration(longest_us))
+            note.append(
+                ("up to " if nouns.total() > 1 or not note else "") + long_duration(longest_us)
+            )
         return amounts, ", ".join(note)
 
 
@@ -130,7 +132,8 @@ def _changes(observed: Observed) -> Iterator[Harm]:
 
 
 def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
-    """The obligations that were not met as planned, by the owner of the account that is owed."""
+    """The obligations that were not met as planned, by the owner of the account that is owed.
+    Amounts are after tax, which release 0.3.0 did not store."""
     owed, spec = observed.summary.obligations, merged(observed.scenario)
     queries = {}
     if owed.worst:
@@ -142,10 +145,14 @@ def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
         queries[Effect.DELAYED] = OWED.format("delay_us", longest)
     accounts = (*spec.accounts, *(it for crowd in spec.crowds for it in unlisted(crowd, spec)))
     owners = {it.id: it.owner for it in accounts} | dict(chain.execute(OPENED))
+    has_tax = any(it[1] == "tax" for it in chain.execute("PRAGMA table_info(obligations)"))
     for effect, query in queries.items():
-        for account, kind, currency, minor, delay_us in chain.execute(query):
-            amounts = {} if minor is None else {currency: int(minor)}
-            yield Harm(owners.get(account) or account, effect, kind, amounts, delay_us)
+        rows = chain.execute(query.format(tax="tax" if has_tax else 0))
+        for account, kind, currency, minor, tax, delay_us in rows:
+            amounts = {} if minor is None else {currency: int(minor) - int(tax)}
+            yield Harm(party := owners.get(account) or account, effect, kind, amounts, delay_us)
+            if tax:
+                yield Harm(party, effect, "after tax", {}, number=0)
 
 
 def _missed_close(observed: Observed) -> Iterator[Harm]:

@@ -118,7 +118,8 @@ def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         yield f"no service for {outage.length}, from {span}"
     counts = ((summary.obligations.count(it), wording.LABELS[it]) for it in BREACHES)
     yield listed([f"{plural(count, 'obligation')} {label}" for count, label in counts if count])
-    yield from wording.missed_days(summary.settlement.value_date, summary.clock)
+    yield from wording.missed_days(summary.settlement, summary.clock)
+    yield from wording.expired_trades(summary.settlement)
     if "dropped" in outcome.concerns:
         yield dropped(summary.transactions)
     if "held" in outcome.concerns:

@@ -23,7 +23,7 @@ from chainsim.results.obligations import totals
 from chainsim.results.obligations.clock import planned_openings
 from chainsim.results.obligations.planned import add_plan
 from chainsim.results.obligations.register import Register
-from chainsim.results.obligations.value_date import payments, value_date
+from chainsim.results.obligations.value_date import cut_offs, payments, value_date
 from chainsim.results.observers import Watchers
 from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
@@ -144,10 +144,12 @@ class Measurement:
 
     def _with_value_date(self, tables: Tables, ended: Ending) -> Tables:
         clock, at_us = self.obligations.clock(), tables.requests.end_us
-        paid = payments(tables.requests, self.obligations.queued, by_execution=self._plan is None)
+        queued = self.obligations.queued
+        paid = list(payments(tables.requests, queued, by_execution=self._plan is None))
         until_us = clock.end_of_day_at(at_us) if self._is_idle(ended) else at_us
         found = value_date(paid, tables.obligations, clock, until_us, self._tokens)
-        return replace(tables, value_date=found)
+        closes = cut_offs(paid, clock, until_us) if clock.hours else {}
+        return replace(tables, value_date=found, cut_offs=closes)
 
     def judge(
         self,

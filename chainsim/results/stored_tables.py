@@ -8,16 +8,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from chainsim.results.obligations.value_date import PAYMENTS
 from chainsim.results.obligations.values import Batch, business_minutes, net_of
-from chainsim.results.requests import Requests
 from chainsim.results.service.periods import Service
+from chainsim.results.tables import Tables
 from chainsim.text.moments import Clock
+from nodes.ledger.transactions import Money
+from scenarios.plan.order import body_of
+from scenarios.workload import Submission
 
 Row = tuple[object, ...]
 
 
-def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
+def request_rows(tables: Tables, clock: Clock) -> Iterator[Row]:
     """Every request by its due time, then the planned ones that were never due."""
+    requests = tables.requests
     parts = {
         (row.client, row.ticket): found
         for own in requests.by_client().values()
@@ -26,6 +31,7 @@ def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
     for row in requests.rows:
         plan, (held_us, *later_us) = row.plan, parts[row.client, row.ticket]
         ticket = None if row.offered_us is None else row.ticket
+        close_us, outcome, settled_us = tables.cut_offs.get((row.client, row.ticket), (None,) * 3)
         yield (
             *(row.client, plan and plan.party, ticket, row.number or None, row.type),
             *(
@@ -38,11 +44,20 @@ def request_rows(requests: Requests, clock: Clock) -> Iterator[Row]:
             *(requests.wait_us(row), *later_us),
             *(requests.outage_us(row), requests.uncounted_us(row), requests.finality_us(row)),
             *(clock.stamp(row.due_us), clock.stamp(row.final_us), held_us),
+            *(*_payment(plan), clock.stamp(close_us), outcome, clock.stamp(settled_us)),
         )
     for row in requests.planned:
         if row.plan and requests.outcome(row) == "not-due":
             head = row.client, row.plan.party, None, None, row.type, row.plan.path.rstrip(".")
-            yield (*head, "not-due", "", "", row.plan.at_us, *[None] * 17)
+            yield (*head, "not-due", "", "", row.plan.at_us, *[None] * 23)
+
+
+def _payment(plan: Submission | None) -> Row:
+    """The receiving account, the amount and the asset of a planned payment."""
+    body = body_of(plan) if plan and plan.type in PAYMENTS else None
+    if isinstance(money := getattr(body, "amount", None), Money):
+        return getattr(body, "target", None), money.amount, money.asset
+    return None, None, None
 
 
 def service_rows(service: Service, clock: Clock) -> Iterator[Row]:

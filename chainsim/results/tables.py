@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult
 from chainsim.checks.context import NodeStatus
+from chainsim.results.obligations.value_date import CutOffs
 from chainsim.results.obligations.values import Batch, ValueDate
 from chainsim.results.requests import Requests
 from chainsim.results.service.periods import Service
@@ -25,6 +26,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     requests: Requests
     obligations: Sequence[Batch] = ()
     value_date: ValueDate = ValueDate()
+    cut_offs: CutOffs = {}
+    """Only with ``calendar.hours``."""
     checks: Sequence[CheckResult] = ()
     height: int = 0
     dvp_settled: int = 0

@@ -54,7 +54,7 @@ def verdict(summary: RunSummary) -> str:
         *wording.breaches(summary.obligations),
         *(concerns(summary) if summary.exit_code else ()),
         *wording.delays(summary.obligations, summary.clock),
-        *wording.missed_days(summary.settlement.value_date, summary.clock),
+        *wording.missed_days(summary.settlement, summary.clock),
         *losses(summary),
         *summary.notes,
         *(fault.note for fault in summary.faults if fault.note),
@@ -154,8 +154,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
         yield f"the longest wait was {waited}: finality leaves out users' own downtime"
     if unsent := summary.figures.get("transactions_never_sent"):
         yield f"{plural(unsent, 'transaction')} could never be sent"
-    if expired := summary.settlement.dvp.get("expired"):
-        yield f"{plural(expired, 'trade')} expired"
+    yield from wording.expired_trades(summary.settlement)
     for auction in summary.settlement.auctions:
         if auction.unsold:
             unsold = amount(auction.unsold, auction.currency, decimals=summary.obligations.decimals)

@@ -184,7 +184,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     tables, path = result.measures.tables, folder / run_folder.CHAIN
     owed = obligation_rows(tables.obligations, scenario.calendar.day, result.clock)
     write_chain(path, result.chain, simulation.context.opening, meta, owed)
-    write_table(path, "requests", request_rows(tables.requests, result.clock))
+    write_table(path, "requests", request_rows(tables, result.clock))
     write_table(path, "service", service_rows(tables.service, result.clock))
     if result.log_delays is not None:
         write_table(path, "log", map(msgspec.structs.astuple, result.log_lines))

@@ -196,7 +196,7 @@ def _total(owed: Obligations, total: Total) -> str:
 
 def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
     yield from (note for note in summary.notes if note not in headline(summary))
-    yield from wording.missed_days(summary.settlement.value_date, summary.clock)
+    yield from wording.missed_days(summary.settlement, summary.clock)
     yield from losses(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
     yield from lag(summary.nodes, summary.faults, summary.observers)

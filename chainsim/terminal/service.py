@@ -8,12 +8,12 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.service.periods import LABELS, Service
+from chainsim.results.summary import MAX_CLIENTS
 from chainsim.terminal.layout import grid
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import plural, seconds
 
 PERIODS_SHOWN: Final = 6
-CLIENTS_SHOWN: Final = 3
 
 
 def service_table(service: Service, clock: Clock, dot: str) -> Table:
@@ -29,9 +29,8 @@ def service_table(service: Service, clock: Clock, dot: str) -> Table:
     if more:
         table.add_row("", f"and {plural(more, 'shorter period')}")
     if service.clients:
-        clients = [str(client) for client in service.clients[:CLIENTS_SHOWN]]
-        clients += ["and more"] * (len(service.clients) > CLIENTS_SHOWN)
-        table.add_row("clients", Text(gap.join(clients)))
+        label = "clients" if len(service.clients) < MAX_CLIENTS else f"worst {MAX_CLIENTS} clients"
+        table.add_row(label, Text("\n".join(map(str, service.clients))))
     table.columns[0].style = "dim"
     table.columns[0].no_wrap = True
     return table

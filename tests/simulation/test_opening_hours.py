@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import csv
 from collections import defaultdict
+from pathlib import Path
 
 import msgspec
 import pytest
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
+from chainsim.export.tables import write_tables
 from chainsim.planning.cost_figures import Idle
 from chainsim.planning.costs import Costs, Work, measure
 from chainsim.planning.horizon import horizon_of
@@ -17,7 +20,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
-from chainsim.runs.recorded import summarise
+from chainsim.runs.recorded import run_recorded, summarise
 from chainsim.terminal.layout import figure_rows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
@@ -128,6 +131,46 @@ def test_payments_that_never_settle_miss_the_close():
     )
     missed = summary.settlement.value_date.missed_close
     assert (missed.count, missed.unsettled) == (2, 2)
+
+
+def payment(at, shillings, deadline=None, sender="east"):
+    body = f'source = "{sender}/cash", target = "issuer/cash", amount = "{shillings}.00 KES"'
+    body += f", deadline = 2027-03-26T{deadline}:00" if deadline else ""
+    kind = "PAYMENT_QUEUE" if deadline else "TRANSFER"
+    return f'{{ at = 2027-03-26T{at}:00, from = "{sender}", tx = "{kind}", body = {{ {body} }} }}'
+
+
+def test_expired_payments_miss_the_close_but_other_refusals_do_not_and_each_is_listed(tmp_path):
+    steps = [
+        payment("09:10", 1),
+        payment("09:20", 2, deadline="09:00"),
+        payment("09:30", 3_000_000),
+        payment("09:40", 4_000_000, deadline="10:00", sender="west"),
+        payment("11:00", 5, deadline="12:00"),
+        payment("11:30", 6),
+    ]
+    script = f'{{ kind = "script", steps = [{", ".join(steps)}] }}'
+    scenario = market(DAYS, script, outage=("26T10:30", "26T16:00"))
+    summary = run_recorded(scenario, tmp_path, "milestones")
+    share = "3 of 6 payments (4,000,011.00 KES)"
+    never = ", of which 2 (4,000,005.00 KES) never settled"
+    assert f"{share} missed the close{never}" in verdict(summary)
+    assert figure_rows(summary, " ")["missed close"].startswith(share + never)
+    assert summary.figures["payments_missed_close"] == 3
+    assert summary.settlement.value_date.refused == 4
+    write_tables(Path(summary.run_dir) / "chain.sqlite", tmp_path)
+    rows = csv.DictReader((tmp_path / "requests.csv").read_text("utf-8").splitlines())
+    paid = [row for row in rows if row["cut_off_outcome"]]
+    assert [(it["amount_minor"], it["cut_off_outcome"], bool(it["settled_at"])) for it in paid] == [
+        ("100", "on-time", True),
+        ("200", "failed", False),
+        ("300000000", "failed", False),
+        ("400000000", "expired", False),
+        ("500", "expired", False),
+        ("600", "late", True),
+    ]
+    shared = {(it["payee"], it["asset"], it["cut_off_at"]) for it in paid}
+    assert shared == {("issuer/cash", "KES", "2027-03-26")}
 
 
 @pytest.mark.parametrize(("hours", "late"), [("09:00-15:00", 4), ("09:00-18:00", 0)])

@@ -93,7 +93,8 @@ def test_trades_that_an_outage_ends_before_they_are_agreed_are_in_the_closing_li
     ]
     scenario = load("explore-base", settings)
     summary = summarise(scenario, build(scenario).run(), 0)
-    assert "; 2 trades expired; the ledger refused 10 transactions" in verdict(summary)
+    assert "; 2 proposed trades expired before both sides had agreed; " in verdict(summary)
+    assert "; the ledger refused 10 transactions" in verdict(summary)
 
 
 def test_a_bound_on_finality_is_met_if_the_load_runs_until_the_end_and_all_is_served():

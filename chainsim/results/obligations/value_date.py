@@ -17,14 +17,20 @@ from msgspec import UNSET
 from chainsim.results.obligations.clock import BusinessClock
 from chainsim.results.obligations.totals import MAX_WORST
 from chainsim.results.obligations.values import Batch, MissedClose, Payer, ValueDate
+from chainsim.results.request_log import RequestRow, Ticket
 from chainsim.results.requests import Requests
 from consensus.types import Digest
 from nodes.ledger.references import REPEAT
-from nodes.ledger.transactions import Money, decode, types_with
+from nodes.ledger.transactions import Money, types_with
+from scenarios.plan.order import body_of
+from scenarios.plan.remedies import TOO_LATE
 from scenarios.units import CURRENCIES, NO_DECIMALS, Decimals
 from scenarios.workload import Submission
 
 PAYMENTS: Final = types_with("payment")
+
+CutOffs = Mapping[Ticket, tuple[int, str, int | None]]
+"""For each payment's request: the close by which it was due, its outcome, and when it settled."""
 
 
 class Payment(NamedTuple):
@@ -34,6 +40,9 @@ class Payment(NamedTuple):
     settled_us: int | None = None
     refused: bool = False
     plan: Submission | None = None
+    is_expired: bool = False
+    """Whether it was refused because its own deadline passed, before or in the queue."""
+    ticket: Ticket = ("", 0)
 
 
 def payments(
@@ -53,7 +62,16 @@ def payments(
             settled_us, refused = known_us, False
         else:
             settled_us, refused = None, not row.open or known_us is not None
-        yield Payment(row.due_us, settled_us, refused, measured.plan)
+        is_expired = batch.reason == "expired" if batch else _came_too_late(row, measured.plan)
+        ticket = measured.client, measured.ticket
+        yield Payment(row.due_us, settled_us, refused, measured.plan, is_expired, ticket)
+
+
+def _came_too_late(row: RequestRow, plan: Submission | None) -> bool:
+    """Whether a request was refused for a deadline that had not passed when it was due."""
+    if row.code not in TOO_LATE:
+        return False
+    return (getattr(plan and body_of(plan), "deadline_us", None) or row.due_us) >= row.due_us
 
 
 def value_date(
@@ -68,7 +86,7 @@ def value_date(
     missed = []
     for payment in paid:
         counts[outcome := _outcome(payment, clock, end_us)] += 1
-        if outcome in ("late", "unpaid"):
+        if outcome in ("late", "unpaid", "expired"):
             missed.append(payment)
     missed_close = _missed_close(missed, counts.total(), tokens) if clock.hours else UNSET
     for batch in batches:
@@ -77,7 +95,7 @@ def value_date(
     return ValueDate(
         on_time=counts["on-time"],
         late=counts["late"],
-        refused=counts["failed"],
+        refused=counts["failed"] + counts["expired"],
         unsettled=counts["unpaid"],
         day_us=clock.day_us,
         waiting=counts["waiting"],
@@ -85,34 +103,46 @@ def value_date(
     )
 
 
+def cut_offs(paid: Iterable[Payment], clock: BusinessClock, end_us: int) -> CutOffs:
+    """Judge each payment against its close, for the table of requests."""
+    return {
+        it.ticket: (clock.cut_off(it.offered_us), _outcome(it, clock, end_us), it.settled_us)
+        for it in paid
+    }
+
+
 def _outcome(payment: Payment, clock: BusinessClock, end_us: int) -> str:
     due_us = clock.cut_off(payment.offered_us)
+    if payment.refused:
+        return "expired" if payment.is_expired else "failed"
     if payment.settled_us is None:
-        return "failed" if payment.refused else "unpaid" if due_us <= end_us else "waiting"
+        return "unpaid" if due_us <= end_us else "waiting"
     is_late = payment.settled_us >= due_us and clock.has_cut_off(payment.offered_us)
     return "late" if is_late else "on-time"
 
 
 def money_of(plan: Submission) -> Money | None:
     """The amount that a planned transaction names; None if it has none."""
-    transaction = decode(plan.operation)
-    money = getattr(transaction.body, "amount", None) if transaction else None
+    money = getattr(body_of(plan), "amount", None)
     return money if isinstance(money, Money) else None
 
 
 def _missed_close(missed: Sequence[Payment], requested: int, tokens: Decimals) -> MissedClose:
     """Sum the payments that missed the close, in all and by the party that sent them."""
-    plans = [payment.plan for payment in missed if payment.plan]
     amounts: dict[str, Counter[str]] = defaultdict(Counter)
-    for plan in plans:
-        if (money := money_of(plan)) and (money.asset in CURRENCIES or money.asset in tokens):
-            amounts[plan.party][money.asset] += money.amount
-    counts = Counter(plan.party for plan in plans).most_common(MAX_WORST)
+    unsettled_amounts = Counter[str]()
+    for payment in missed:
+        money = money_of(payment.plan) if payment.plan else None
+        if payment.plan and money and (money.asset in CURRENCIES or money.asset in tokens):
+            amounts[payment.plan.party][money.asset] += money.amount
+            unsettled_amounts[money.asset] += money.amount if payment.settled_us is None else 0
+    counts = Counter(it.plan.party for it in missed if it.plan).most_common(MAX_WORST)
     return MissedClose(
         count=len(missed),
         requested=requested,
         unsettled=sum(payment.settled_us is None for payment in missed),
         amounts=dict(sum(amounts.values(), Counter[str]())),
+        unsettled_amounts=dict(+unsettled_amounts),
         payers=tuple(Payer(party=it, count=n, amounts=dict(amounts[it])) for it, n in counts),
         decimals=dict(tokens),
     )

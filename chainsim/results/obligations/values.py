@@ -184,14 +184,15 @@ class Payer(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class MissedClose(msgspec.Struct, frozen=True, kw_only=True):
-    """The payments that settled after their cut-off, or still wait after it."""
+    """The payments that settled after their cut-off, still wait after it, or expired."""
 
     count: int
     requested: int
-    """The number of all payments, including those that were on time or refused."""
+    """The number of all payments, including those that were on time or failed otherwise."""
     unsettled: int
-    """The part of ``count`` that still waits at the end."""
+    """The part of ``count`` that was never paid: it expired, or still waits at the end."""
     amounts: dict[str, int]
+    unsettled_amounts: dict[str, int] = {}
     payers: tuple[Payer, ...]
     """The parties with the most such payments."""
     decimals: dict[str, int]

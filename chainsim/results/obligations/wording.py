@@ -17,6 +17,7 @@ from chainsim.results.obligations.values import (
     Total,
     ValueDate,
 )
+from chainsim.results.settlement_values import Settlement
 from chainsim.text.amounts import OUNCES, amount
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import long_duration, plural, seconds
@@ -172,27 +173,47 @@ def value_date_causes(found: ValueDate) -> str:
     return words
 
 
-def missed_days(found: ValueDate, clock: Clock) -> Iterator[str]:
+def missed_days(settlement: Settlement, clock: Clock) -> Iterator[str]:
     """Says that payments missed the close or their value date. Compressed days are too short for
-    the latter to be news: a healthy chain settles some payments on the next one."""
+    the latter to be news: a healthy chain settles some payments on the next one. It leaves out
+    the late obligations, which have their own phrase."""
+    found, owed = settlement.value_date, settlement.obligations
     if missed := found.missed_close:
         if missed.count:
-            payments = f"{missed.count:,} of {plural(missed.requested, 'payment')}"
-            yield f"{payments}{_cash(missed, missed.amounts)} missed the close"
-    elif clock.is_real and found.late:
-        yield f"{plural(found.late, 'payment')} settled on a later business day"
+            yield _share(missed, " missed the close")
+    elif clock.is_real and (others := found.late - owed.count("late")) > 0:
+        noun = "other payment" if owed.count("late") else "payment"
+        yield f"{plural(others, noun)} settled on a later business day"
+
+
+def expired_trades(settlement: Settlement) -> Iterator[str]:
+    """Counts the proposals that expired; an agreed trade that expires is a failed obligation. If
+    the summary can't tell the two apart, it counts both."""
+    dvp, owed = settlement.dvp, settlement.obligations
+    failed = sum(it.count for it in owed.totals if (it.kind, it.outcome) == ("trade", "failed"))
+    is_unknown = not owed.day_us or (owed.count("failed") and owed.totals_left_out)
+    if (expired := dvp.get("expired", 0)) and (is_unknown or (failed and "cancelled" in dvp)):
+        yield f"{plural(expired, 'trade')} expired"
+    elif expired > failed:
+        yield f"{plural(expired - failed, 'proposed trade')} expired before both sides had agreed"
 
 
 def missed_close(missed: MissedClose) -> Iterator[str]:
     """The number and the cash of the payments that missed the close: in all, then by sender."""
-    total = f"{missed.count:,} of {plural(missed.requested, 'payment')}"
-    waiting = f", of which {missed.unsettled:,} never settled" if missed.unsettled else ""
-    yield total + _cash(missed, missed.amounts) + waiting
+    yield _share(missed)
     named = missed.payers[:MAX_PAYERS]
     for payer in named:
         yield f"{payer.count:,} from {payer.party}{_cash(missed, payer.amounts)}"
     if rest := missed.count - sum(payer.count for payer in named):
         yield f"{rest:,} from other parties"
+
+
+def _share(missed: MissedClose, verb: str = "") -> str:
+    total = f"{missed.count:,} of {plural(missed.requested, 'payment')}"
+    never = (
+        f", of which {missed.unsettled:,}{_cash(missed, missed.unsettled_amounts)} never settled"
+    )
+    return total + _cash(missed, missed.amounts) + verb + (never if missed.unsettled else "")
 
 
 def _cash(missed: MissedClose, by_currency: Mapping[str, int]) -> str:

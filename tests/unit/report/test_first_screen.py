@@ -2,15 +2,26 @@
 
 from __future__ import annotations
 
+import sqlite3
+from contextlib import closing
 from pathlib import Path
+from shutil import copytree
+from typing import cast
 
 import pytest
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.report.cause import cause
 from chainsim.report.impact import Effect, Impact
 from chainsim.report.names import city_name
+from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed, observe
+from chainsim.results.changes.values import Cause, ChangedReceipt, Changes
+from chainsim.results.service.periods import ClientDowntime
+from chainsim.results.summary import Baseline, Pace
+from chainsim.terminal.service import service_table
+from chainsim.text.moments import Clock
 from scenarios.loader import load_text
 from tests.unit.report.conftest import recorded
 from tests.unit.report.test_page import Reader
@@ -245,6 +256,69 @@ def test_what_the_faults_changed_is_listed_and_counts_for_each_party(tmp_path: P
         "Treasuryissuer9,000.00 KES8,550.00 KESCOUPON_PAY of Central Bank is unfinished" in listed
     )
     assert "TRANSFER of East <i>Bank</i> is unfinished" in listed
+
+
+def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Observed) -> None:
+    pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
+    numpy = pytest.importorskip("numpy")
+    document, _ = pages._document({"waits": pages.charts.waits(market)})
+    assert "market closed" in pages.embedded(document)
+    assert pages.embedded([numpy.float64(0.5)]) == "[0.5]"
+
+
+def test_a_holder_is_shown_what_it_received_after_tax(tmp_path: Path, market: Observed) -> None:
+    copytree(market.folder, folder := tmp_path / "run")
+    with closing(sqlite3.connect(folder / "chain.sqlite")) as chain, chain:
+        chain.execute("UPDATE obligations SET tax = amount / 10")
+    rows = dict(Impact(replace(market, folder=folder)).rows(3, [Effect.LATE]))
+    assert rows["west"][0]
+    amounts, note = rows["west"][0]
+    assert amounts == ["45.00 KES"]
+    assert note.startswith("1 coupon, after tax, ")
+    assert "up to" not in note
+
+
+def test_an_expiry_is_explained_by_the_comparison_with_the_run_without_faults(
+    market: Observed,
+) -> None:
+    owed = market.summary.obligations
+    failed = replace(owed.worst[0], kind="payment", outcome="failed", reason="expired")
+    settlement = replace(market.summary.settlement, obligations=replace(owed, worst=(failed,)))
+    summary = replace(market.summary, settlement=settlement)
+    assert cause(replace(market, summary=summary)).endswith("Why obligations failed: expired.")
+    queued = ChangedReceipt(
+        party="east",
+        type="PAYMENT_QUEUE",
+        source="",
+        planned_us=0,
+        undisturbed="settled",
+        disturbed="expired",
+        cause=Cause("absent", "cb", "TRANSFER"),
+    )
+    refused = replace(queued, disturbed="E_FUNDS", cause=Cause("race"))
+    changes = Changes(receipts=(queued, refused, replace(queued, cause=Cause("deadline"))))
+    pace = cast("Pace", None)  # no cause depends on it
+    beside = Baseline(disturbed=pace, undisturbed=pace, digest="", changes=changes)
+    words = cause(replace(market, summary=replace(summary, beside=beside)))
+    assert words.endswith("Trades or payments expired because of the absence of Central Bank.")
+
+
+def test_the_headline_counts_late_obligations_once_and_names_expired_proposals(
+    market: Observed,
+) -> None:
+    clock = replace(market.summary.clock, day_us=86_400_000_000)
+    found = replace(market.summary.settlement.value_date, missed_close=UNSET)
+    settlement = replace(market.summary.settlement, value_date=found, dvp={"expired": 1})
+    assert narrative(replace(market.summary, settlement=settlement, clock=clock)).happened == (
+        "3 obligations paid late. 1 other payment settled on a later business day. "
+        "1 proposed trade expired before both sides had agreed."
+    )
+
+
+def test_the_summary_names_each_client_that_was_down(market: Observed) -> None:
+    clients = tuple(ClientDowntime(f"bank-{n}", 1_000_000, 0) for n in range(5))
+    table = service_table(replace(market.summary.service, clients=clients), Clock(), "·")
+    assert "bank-4 down 1 s" in str([*table.columns[1].cells][-1])
 
 
 def test_the_chart_skips_the_night_unless_a_fault_begins_in_it(market: Observed) -> None:
