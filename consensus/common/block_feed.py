@@ -72,7 +72,8 @@ class BlockFeed:
         until_us = core.now_us + FEED_INTERVALS * core.parameters.status_interval_us
         feed = Feed(request.sender, executed, sent, ceiling, until_us)
         feed = self._send(feed, limits.blocks_per_resend)
-        if must_follow or before is not None or core.executed - executed > limits.heights_ahead:
+        buffered = core.catch_up.buffered_heights if request.signature else limits.heights_ahead
+        if must_follow or before is not None or core.executed - executed > buffered:
             self._feeds[asker] = feed
 
     def executed(self) -> None:

@@ -109,6 +109,11 @@ class CatchUp(ABC, Generic[C]):
     def compare(self, certificate: C) -> None:
         """Report conflicts between a valid certificate and the stored votes (rule 33)."""
 
+    @property
+    def buffered_heights(self) -> int:
+        """The lag up to which a member keeps the messages of agreement on later blocks."""
+        return self.core.parameters.window
+
     def shows_unknown_view(self, status: Status) -> bool:
         """Whether the sender of ``status`` may have a view-change message that is missing here."""
         return status.view > self.core.view

@@ -20,6 +20,10 @@ class CatchUp(catch_up.CatchUp[Seals]):
 
     core: Core
 
+    @property
+    def buffered_heights(self) -> int:
+        return self.core.limits.heights_ahead
+
     def agrees(self) -> bool:
         return self.core.view > 0 or self.core.agreement.current.proposal is not None
 

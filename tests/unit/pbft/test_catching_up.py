@@ -105,8 +105,11 @@ def test_rule_32_requests_for_the_same_blocks_are_answered_once_per_half_interva
     assert bench.sent["certified-batch"] == 1 + 4
 
 
-def test_rule_17_new_blocks_follow_those_that_were_resent_for_two_intervals() -> None:
-    bench = TransferBench(window=40)
+@pytest.mark.parametrize(("window", "sent"), [(8, 13), (40, 10)])
+def test_rule_17_new_blocks_follow_for_two_intervals_unless_the_peer_has_buffered_their_votes(
+    window: int, sent: int
+) -> None:
+    bench = TransferBench(checkpoint_interval=4, window=window)
     bench.without("r3")
     bench.blocks(1, 10)
     status = signed(
@@ -116,10 +119,10 @@ def test_rule_17_new_blocks_follow_those_that_were_resent_for_two_intervals() ->
         bench.run_for(SECOND)
         bench["r1"].receive(status)
     bench.blocks(11, 13)
-    assert bench.sent["certified-batch"] == 13
+    assert bench.sent["certified-batch"] == sent
     bench.run_for(2 * SECOND)
     bench.blocks(14, 15)
-    assert bench.sent["certified-batch"] == 13
+    assert bench.sent["certified-batch"] == sent
 
 
 @pytest.mark.parametrize(("delay_us", "depth"), [(0, FIRST_DEPTH + 4), (SECOND // 3, 2)])
