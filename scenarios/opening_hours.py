@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import count
 
 import msgspec
@@ -59,7 +59,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     def within(self, from_us: int, until_us: int) -> int:
         """The time for which the market is open between two times."""
-        return sum(end_us - start_us for start_us, end_us in self.periods(from_us, until_us))
+        return total_us(self.periods(from_us, until_us))
 
     @lazy
     def _times_us(self) -> tuple[int, int]:
@@ -68,3 +68,18 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
     @lazy
     def _days(self) -> DayGrid:
         return DayGrid(self.day_us, self.day_starts_us)
+
+
+def total_us(periods: Iterable[tuple[int, int]]) -> int:
+    """The total length of some periods."""
+    return sum(until_us - from_us for from_us, until_us in periods)
+
+
+def placed(offsets_us: Iterable[int], periods: Iterable[tuple[int, int]]) -> Iterator[int]:
+    """Convert ascending times on a clock that runs only during ``periods`` to times of the run."""
+    remaining, passed_us, until_us = iter(periods), 0, 0
+    for offset_us in offsets_us:
+        while offset_us >= passed_us:
+            from_us, until_us = next(remaining)
+            passed_us += until_us - from_us
+        yield until_us - (passed_us - offset_us)

@@ -96,6 +96,8 @@ class CheckResult(msgspec.Struct, frozen=True):
     """The events that a coverage check required and that never occurred."""
     omitted: int = 0
     """The number of breaches beyond ``findings``."""
+    doubt: str = ""
+    """A fact that leads the closing line although the check passes; empty if there is none."""
 
     def selection(self) -> list[Finding]:
         """The first ``FINDINGS_SHOWN`` distinct findings, in order. Those that repeat an earlier

@@ -19,7 +19,7 @@ from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES
 from chainsim.results.outcome import Outcome, idle_faults, outcome_of
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
-from chainsim.results.verdict import dropped, held
+from chainsim.results.verdict import dropped, held, short_outages
 from chainsim.text.quantities import plural, seconds
 
 SOUND: Final = "no money was misplaced"
@@ -116,6 +116,9 @@ def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     if outage and "outage" in outcome.concerns and not _has_forked(summary):
         span = summary.clock.span(outage.from_us, outage.until_us if outage.is_over else None)
         yield f"no service for {outage.length}, from {span}"
+    if "short-outages" in outcome.concerns:
+        yield short_outages(summary.service)
+    yield from (check.doubt for check in summary.checks)
     counts = ((summary.obligations.count(it), wording.LABELS[it]) for it in BREACHES)
     yield listed([f"{plural(count, 'obligation')} {label}" for count, label in counts if count])
     yield from wording.missed_days(summary.settlement, summary.clock)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, get_args
 
 from chainsim.exit_codes import ExitCode
 from chainsim.results.outcome_values import Concern, Failure, Outcome, Tone
+from chainsim.results.service.periods import OUTAGE_STATES
 
 if TYPE_CHECKING:
     from chainsim.checks import CheckResult
@@ -26,7 +27,7 @@ __all__ = [
 
 SAFETY_KINDS: Final = ("safety", "money")
 LONG_OUTAGE_US: Final = 10_000_000
-"""An outage of this length is a concern."""
+"""Downtime of this length is a concern, in one outage or in several."""
 
 
 def outcome_of(run: RunResult | RunSummary) -> Outcome:
@@ -39,8 +40,11 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     unasked = {line.subject for line in run.expectations if not line.asked}
     is_unjudged = any(check.name == "liveness" and not check.judged for check in checks)
     outage = run.service.longest_outage()
+    is_long = outage is not None and outage.length_us >= LONG_OUTAGE_US
     found = {
-        "outage": outage is not None and outage.length_us >= LONG_OUTAGE_US,
+        "outage": is_long,
+        "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
+        "doubt": any(check.doubt for check in checks),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
         "liveness-not-judged": is_unjudged,

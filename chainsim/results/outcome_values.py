@@ -7,7 +7,16 @@ import msgspec
 Tone = Literal["good", "warning", "bad"]
 """Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
 Concern = Literal[
-    "unpaid", "failed", "dropped", "outage", "held", "late", "liveness-not-judged", "idle-faults"
+    "unpaid",
+    "failed",
+    "dropped",
+    "outage",
+    "short-outages",
+    "held",
+    "late",
+    "doubt",
+    "liveness-not-judged",
+    "idle-faults",
 ]
 """A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
 and ``late`` are outcomes of obligations."""

@@ -151,6 +151,8 @@ class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
     """A bounded selection of the violations that prefers distinct ones."""
     findings_omitted: int = 0
     """The number of violations that ``findings`` leaves out."""
+    doubt: str = ""
+    """A fact that leads the closing line although the check passes."""
 
     @property
     def abstention(self) -> str:

@@ -9,7 +9,7 @@ from typing import Final
 from chainsim.results.obligations import wording
 from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
-from chainsim.results.service.periods import Service
+from chainsim.results.service.periods import OUTAGE_STATES, Service
 from chainsim.results.service.saturation import WINDOWS_FULL
 from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary, Transactions
 from chainsim.simulation.meter import ResourceUse
@@ -114,6 +114,10 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
             yield from (
                 f"liveness is not judged: {it.detail}" for it in run.checks if it.name == "liveness"
             )
+        elif concern == "short-outages":
+            yield short_outages(run.service)
+        elif concern == "doubt":
+            yield from filter(None, (check.doubt for check in run.checks))
         elif concern == "dropped":
             yield dropped(run.transactions)
         elif concern == "held":
@@ -123,6 +127,12 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
         elif with_obligations:
             count = run.obligations.count(concern)
             yield f"{plural(count, 'obligation')} {MISSED[concern][count != 1]}"
+
+
+def short_outages(service: Service) -> str:
+    """A phrase for the total of several outages."""
+    length = long_duration(service.time_us(*OUTAGE_STATES))
+    return f"no service for {length} in {len(service.outages()):,} short outages"
 
 
 def dropped(work: Transactions) -> str:

@@ -291,6 +291,7 @@ def _check_line(check: CheckResult) -> CheckLine:
         categories=tuple(dict.fromkeys(f.category for f in check.findings if f.category)),
         findings=listed,
         findings_omitted=len(check.findings) + check.omitted - len(listed),
+        doubt=check.doubt,
     )
 
 

@@ -14,6 +14,7 @@ from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
 from nodes.ledger.records import MAX_AMOUNT, Account, Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
+from scenarios.opening_hours import placed, total_us
 from scenarios.syntax.conversion import whole
 from scenarios.units import Duration, Money, Time, UnitError, parse_amount, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
@@ -84,24 +85,26 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         owners = (it.owner for it in context.genesis.accounts if it.id == series.issuer_account)
         issuer = next(owners, context.sender("mof"))
         yield Submission.of(self.start, issuer, opening, sbp)
-        quarter_us = (self.close - self.start) // 4
+        periods = list(context.hours.periods(self.start, self.close)) if context.hours else []
+        periods = periods or [(self.start, self.close)]
+        quarter_us, count = total_us(periods) // 4, len(accounts)
         if self.deposit is not None:
             deposit = parse_amount(self.deposit)
-            for index, account in enumerate(accounts):
+            times_us = placed((quarter_us * n // (2 * count) for n in range(count)), periods)
+            for at_us, account in zip(times_us, accounts, strict=True):
                 mint = tx.CashMint(
                     account=account.id, amount=tx.Money(deposit.asset, deposit.minor)
                 )
-                at_us = self.start + quarter_us * index // (2 * len(accounts))
                 yield Submission.of(at_us, self.minter or sbp, mint)
         stream, sizes = context.stream("orders"), self._sizes(series)
-        for index, account in enumerate(accounts):
+        times_us = placed((quarter_us + 2 * quarter_us * n // count for n in range(count)), periods)
+        for at_us, account in zip(times_us, accounts, strict=True):
             order = (tx.Tender if self.buyback else tx.Subscribe)(
                 offer=opening.id,
                 amount=tx.Money(series.id, stream.pick(sizes)),
                 cash_account=account.id,
                 securities_account=account.id,
             )
-            at_us = self.start + quarter_us + 2 * quarter_us * index // len(accounts)
             custodian = account.custodian if self.sent_by == "custodian" else ""
             yield Submission.of(at_us, custodian or account.owner, order)
         yield Submission.of(self.close, sbp, tx.OfferClose(offer=opening.id))

@@ -8,7 +8,7 @@ from typing import Final, Literal
 from msgspec.structs import replace
 
 from scenarios.errors import ScenarioError
-from scenarios.opening_hours import OpeningHours
+from scenarios.opening_hours import OpeningHours, placed, total_us
 from scenarios.units import Rate, Time, show_rate
 from scenarios.workload.base import HOUR_US, Context, Workload
 
@@ -57,8 +57,8 @@ class Steady(Workload, frozen=True, kw_only=True):
     def even_times(self, hours: OpeningHours | None = None) -> Iterator[int]:
         """Yield the times of evenly spaced arrivals."""
         periods = self.periods(hours)
-        count = -(-_length_us(periods) * self.rate // HOUR_US)
-        return _placed((index * HOUR_US // self.rate for index in range(count)), periods)
+        count = -(-total_us(periods) * self.rate // HOUR_US)
+        return placed((index * HOUR_US // self.rate for index in range(count)), periods)
 
     def arrival_times(self, context: Context) -> Iterable[int]:
         """The times of the arrivals, in order.
@@ -70,11 +70,11 @@ class Steady(Workload, frozen=True, kw_only=True):
         if self.arrivals != "random":
             return even
         stream, periods = context.stream("arrivals"), self.periods(context.hours)
-        length_us = _length_us(periods)
-        return _placed(sorted(stream.below(length_us) for _ in even), periods)
+        length_us = total_us(periods)
+        return placed(sorted(stream.below(length_us) for _ in even), periods)
 
     def steady_count(self, hours: OpeningHours | None = None) -> int:
-        return self.each * self.rate * _length_us(self.periods(hours)) // HOUR_US
+        return self.each * self.rate * total_us(self.periods(hours)) // HOUR_US
 
     def period_problems(self, context: Context) -> Iterator[ScenarioError]:
         """Report a period that is empty, outlasts the run or plans too many submissions."""
@@ -92,17 +92,3 @@ class Steady(Workload, frozen=True, kw_only=True):
             yield ScenarioError(
                 "rate", f"{planned}, wanted at most {MAX_SUBMISSIONS:,}: lower it, or stop earlier"
             )
-
-
-def _length_us(periods: Iterable[tuple[int, int]]) -> int:
-    return sum(until_us - from_us for from_us, until_us in periods)
-
-
-def _placed(offsets_us: Iterable[int], periods: Iterable[tuple[int, int]]) -> Iterator[int]:
-    """Convert ascending times on a clock that runs only during ``periods`` to times of the run."""
-    remaining, passed_us, until_us = iter(periods), 0, 0
-    for offset_us in offsets_us:
-        while offset_us >= passed_us:
-            from_us, until_us = next(remaining)
-            passed_us += until_us - from_us
-        yield until_us - (passed_us - offset_us)

@@ -117,6 +117,15 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
     assert f"; see {setting}" in stall.explanation
 
 
+def test_a_validator_whose_link_is_too_slow_to_vote_turns_the_run_amber() -> None:
+    slow = 'validators=[{id="v0"}, {id="v1"}, {id="v2"}, {id="v3", downlink="16kbit"}]'
+    summary = run(slow, "duration=31s", "workload[0].stop=30s", "workload[0].rate=5/s")
+    (doubt,) = (check.doubt for check in summary.checks if check.doubt)
+    assert doubt.startswith("v3 could reach a quorum, but did not keep up")
+    assert "the downlink of v3 was too slow for the load" in doubt
+    assert (summary.exit_code, summary.outcome.tone) == (0, "warning")
+
+
 def test_a_finding_describes_the_deadline_even_if_the_verdict_comes_after_the_recovery() -> None:
     crash = fault('kind="crash", node="v0", at="2s", for="60s"')
     summary = run(

@@ -13,7 +13,9 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from chainsim.checks.base import moment
+from msgspec.structs import replace
+
+from chainsim.checks.base import CheckResult, moment
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
 from chainsim.checks.liveness.causes import Wait
@@ -68,6 +70,9 @@ class Participation(ClusterCheck):
         """Each member's first absence, with the height of its last vote and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}
         """The first block of each member's last silence beyond the bound, however few followed."""
+        self._trailing: dict[NodeId, str] = {}
+        """The members that trailed the latest block by longer than a fast network allows, each
+        with the likely cause. Slow links or hardware extend the bound, so this is no violation."""
         self.cluster.before_block.append(self._on_block)
 
     def listen(self, recorder: Recorder) -> None:
@@ -120,6 +125,7 @@ class Participation(ClusterCheck):
             if self._voted.get(node, (0, 0))[0] < height:
                 self._missed.setdefault(node, (height, now_us))
         latest_us = now_us - REJOIN_INTERVALS * self.context.parameters.status_interval_us
+        self._note_trailing(now_us, latest_us)
         for node, (first, since_us) in self._missed.items():
             if since_us < latest_us and node not in self._absent:
                 absence = self._absence(node, since_us, with_leader=True)
@@ -128,6 +134,27 @@ class Participation(ClusterCheck):
                     if absence.since_us <= self._chances[0]:
                         seen = self._diagnosis.observe(Wait(node, 0, absence.since_us, now_us))
                         self._absent[node] = absence, self._voted.get(node, (0, 0))[0], seen
+
+    def _note_trailing(self, now_us: int, latest_us: int) -> None:
+        """Note the members that lack a block which they could have had since ``latest_us``."""
+        cluster, before, self._trailing = self.cluster, self._trailing, {}
+        for node in self._missed:
+            since_us = cluster.block_us.get(cluster.validators[node].height + 1, now_us)
+            able_us = self._able_since(node, with_leader=False) if since_us < latest_us else None
+            if able_us is not None and able_us < latest_us:
+                wait = Wait(node, 0, max(since_us, able_us), now_us)
+                known = before.get(node)
+                self._trailing[node] = known or self._diagnosis.observe(wait).cause.remark
+
+    def _doubt(self) -> str:
+        """Names a member that didn't keep up with the last blocks; empty if there is none."""
+        for node, remark in self._trailing.items():
+            return f"{node} could reach a quorum, but did not keep up with the chain{remark}"
+        return ""
+
+    def result(self) -> CheckResult:
+        found = super().result()
+        return replace(found, doubt=self.context.protocol.say(self._doubt())) if found.ok else found
 
     def _was_offered_to_all(self, record: Executed) -> bool:
         """Whether all validators were offered the block; a Byzantine proposer may skip some."""
@@ -239,6 +266,8 @@ class Participation(ClusterCheck):
         for node, (first, _) in self._missed.items():
             if self._first_missed.get(node) == first:
                 return f"{node} hasn't voted since block {first}, but too few followed to tell why"
+        if doubt := self._doubt():
+            return doubt
         voters = self._expected_voters()
         silent = [node for node in voters if self._voted.get(node, (0, -1))[1] < voters[node]]
         if silent:

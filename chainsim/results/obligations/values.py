@@ -226,5 +226,5 @@ def net_of(amount: int | None, tax: int) -> int | None:
 
 
 def business_minutes(us: int, day_us: int) -> int:
-    """A duration in minutes of business time, rounded up."""
-    return -(-us * MINUTES_PER_DAY // day_us)
+    """A duration in minutes of business time, rounded to the nearest; any delay is at least one."""
+    return max(int(us > 0), (2 * us * MINUTES_PER_DAY + day_us) // (2 * day_us))

@@ -13,8 +13,8 @@ from tests.simulation.market_day import pay, scenario, script, step, trade
 OVERLAP_US = 2_000_000
 
 
-def planned(workloads):
-    loaded = scenario(workloads, duration="30h")
+def planned(workloads, *settings):
+    loaded = scenario(workloads, duration="70h" if settings else "30h", settings=settings)
     keys = Keys(loaded.seed, "fast")
     genesis = make_genesis(loaded, keys)
     return list(submissions(loaded, genesis, keys)), genesis
@@ -70,3 +70,11 @@ def test_bulk_transfer_overlaps_unless_it_needs_a_recent_credit():
     ]
     overlaps = [it.overlap_us for it in places(plan, genesis, OVERLAP_US)]
     assert overlaps == [OVERLAP_US, 0, OVERLAP_US, OVERLAP_US]
+
+
+def test_orders_of_an_offer_are_spread_over_the_opening_hours():
+    offer = """{ kind = "offer", series = "B", amount = "900.00 EUR", min_order = "100.00 EUR", \
+accounts = ["a/main", "b/main", "c/main"], start = "9h", close = "39h" }"""
+    plan, _ = planned(offer, "calendar.hours=09:00-15:00")
+    # The offer is open for twelve hours, and orders come from the third to the ninth.
+    assert [it.at_us / 3_600_000_000 for it in plan if it.type == "SUBSCRIBE"] == [12, 14, 34]
