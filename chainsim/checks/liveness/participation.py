@@ -266,10 +266,10 @@ class Participation(ClusterCheck):
         for node, (first, _) in self._missed.items():
             if self._first_missed.get(node) == first:
                 return f"{node} hasn't voted since block {first}, but too few followed to tell why"
-        if doubt := self._doubt():
-            return doubt
         voters = self._expected_voters()
         silent = [node for node in voters if self._voted.get(node, (0, -1))[1] < voters[node]]
+        if not self._trailing.keys().isdisjoint(silent):
+            return self._doubt()
         if silent:
             more = f", nor had {len(silent) - 1} others" if silent[1:] else ""
             since = moment(self.context.clock, voters[silent[0]])
