@@ -105,7 +105,7 @@ class TransferStatus(msgspec.Struct, frozen=True):
     running_us: int
     """The time from its start to the replica's last event."""
     restarts: int
-    """How often it has changed its target."""
+    """The number of times that the transfer has changed its target."""
     pieces: int
     """The valid pieces that have arrived, for all targets."""
 

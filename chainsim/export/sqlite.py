@@ -63,7 +63,7 @@ RUN_TABLES: Final = {
     due_us INTEGER, sent_us INTEGER, executed_us INTEGER, final_us INTEGER, wait_us INTEGER,
     client_down_us INTEGER, window_us INTEGER, client_cpu_us INTEGER, pool_us INTEGER,
     consensus_us INTEGER, reply_us INTEGER, outage_us INTEGER, uncounted_us INTEGER,
-    finality_us INTEGER, due_at TEXT, final_at TEXT, held_us INTEGER, payee TEXT, amount_minor,
+    finality_us INTEGER, due_at TEXT, final_at TEXT, held_us INTEGER, payee TEXT, payment_minor,
     asset TEXT, cut_off_at TEXT, cut_off_outcome TEXT, settled_at TEXT""",
     "service": """
     state TEXT NOT NULL, from_us INTEGER NOT NULL, until_us INTEGER NOT NULL,

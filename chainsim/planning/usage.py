@@ -23,7 +23,7 @@ class Work(msgspec.Struct, kw_only=True):
     busy_us: int = 0
     sent_bytes: int = 0
     received_bytes: int = 0
-    """What other nodes and clients sent to it, including the messages that were lost."""
+    """The traffic that other nodes and clients sent to the validator, including lost messages."""
 
 
 def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work:

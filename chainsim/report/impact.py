@@ -54,7 +54,7 @@ class Harm(NamedTuple):
     amounts: Mapping[str, int]
     delay_us: int = 0
     number: int = 1
-    """How many of ``noun`` there are; 0 if it is a remark."""
+    """The number of items that ``noun`` names; 0 for a remark."""
 
 
 Cell = tuple[list[str], str]

@@ -203,7 +203,8 @@ def read_requests(
         if row.is_superseded and row.step is not None:
             row.plan = planned[row.step].plan
     due.sort(key=attrgetter("due_us"))
-    downtime = {client: log.history.downtime(client) for client in log.tickets}
+    clients = dict.fromkeys((*log.tickets, *(row.client for row in held.values())))
+    downtime = {client: log.history.downtime(client) for client in clients}
     return Requests(
         rows=due,
         end_us=end_us,

@@ -14,12 +14,11 @@ from chainsim.explore.generate.budget import Usage
 from chainsim.runs.settings import world_settings
 from chainsim.testing.generator_faults import HOUR, MS, SECOND, end_us, spread
 from chainsim.testing.generator_machines import MESSAGE_BITS
-from consensus.parameters import DEFAULT_LIMITS, Parameters, QbftOptions
+from consensus.parameters import DEFAULT_LIMITS
 from scenarios.faults import FAULTS
 from scenarios.genesis_spec import CrowdSpec
 from scenarios.rng import Stream
-from scenarios.schema import ConsensusLimits, Scenario
-from scenarios.syntax.settings import settings_of
+from scenarios.schema import ConsensusLimits, Scenario, conduct
 from scenarios.validation.rules import largest_round_trip_us
 from scenarios.workload.transfers import Transfers
 
@@ -31,7 +30,7 @@ LOAD_INTERVALS: Final = 20
 
 def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
     """Draw each addition independently. A cap on rounds is live only without them."""
-    if len(scenario.validators) < 4 or _rules(scenario).max_round_timeout_us:
+    if len(scenario.validators) < 4 or conduct(scenario).max_timeout_us:
         return scenario
     faulty = Usage(scenario).faulty
     ids = [it.id for it in scenario.validators]
@@ -39,10 +38,6 @@ def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
     if stream.chance(200_000):
         scenario = _distant(stream, scenario, node)
     return _steady_load(stream, scenario, node) if stream.chance(250_000) else scenario
-
-
-def _rules(scenario: Scenario) -> QbftOptions:
-    return settings_of(Parameters, scenario.consensus).qbft
 
 
 def _distant(stream: Stream, scenario: Scenario, node: str) -> Scenario:
@@ -62,7 +57,7 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     """Add many accounts and, after all else, a steady load during which ``node`` is away for more
     than a window of blocks."""
     n, consensus = len(scenario.validators), scenario.consensus
-    copies = n if _rules(scenario).gossip else 1
+    copies = n if conduct(scenario).relays else 1
     blocks = MAX_MESSAGES // (3 * n * n * copies)
     if blocks < 4 * LOAD_INTERVALS or Usage(scenario).quorum_margin < 1:
         return scenario
@@ -91,7 +86,7 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     away_us = period_us * stream.between(4 * interval, blocks // 2)
     stop = start + away_us + LOAD_INTERVALS * status_us
     rate = 10 * max(1, per_block * HOUR // period_us // 10)
-    forgets = not _rules(scenario).remember_round
+    forgets = not conduct(scenario).remembers_votes
     away: dict[str, Any] = {"node": node, "at": start, "for_": away_us}
     outage = FAULTS["isolate" if forgets else stream.pick(("crash", "isolate"))](**away)
     count = spread(stream, 100, 20_000)

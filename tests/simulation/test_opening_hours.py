@@ -161,7 +161,9 @@ def test_expired_payments_miss_the_close_but_other_refusals_do_not_and_each_is_l
     write_tables(Path(summary.run_dir) / "chain.sqlite", tmp_path)
     rows = csv.DictReader((tmp_path / "requests.csv").read_text("utf-8").splitlines())
     paid = [row for row in rows if row["cut_off_outcome"]]
-    assert [(it["amount_minor"], it["cut_off_outcome"], bool(it["settled_at"])) for it in paid] == [
+    assert [
+        (it["payment_minor"], it["cut_off_outcome"], bool(it["settled_at"])) for it in paid
+    ] == [
         ("100", "on-time", True),
         ("200", "failed", False),
         ("300000000", "failed", False),

@@ -71,7 +71,7 @@ def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, s
     assert set(result["messages"]) == {"sent", "delivered", "dropped", "by_type"}
     assert set(result["finality_us"]) == {"p50", "p99", "max", "mean"}
     fields = {"name", "kind", "ok", "detail", "judged", "categories", "applicable"}
-    assert set(result["checks"][0]) == fields | {"findings", "findings_omitted"}
+    assert set(result["checks"][0]) == fields | {"findings", "findings_omitted", "doubt"}
     assert set(result["expectations"][0]) == {
         "name",
         "ok",

@@ -70,7 +70,7 @@ def test_violations_found_before_an_exception_are_reported_with_it() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("number", "first", "check"), [(31, 76, "coupons"), (32, 0, "delivery-versus-payment")]
+    ("number", "first", "check"), [(31, 210, "coupons"), (32, 0, "delivery-versus-payment")]
 )
 def test_ledger_mutants_violate_a_money_check(number: int, first: int, check: str) -> None:
     base = load_scenario(MUTANTS[number].base)

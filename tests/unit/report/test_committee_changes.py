@@ -15,6 +15,7 @@ from scenarios.loader import load
 def changing(tmp_path_factory: pytest.TempPathFactory) -> Observed:
     """A run in which exchange-b joins, the leader v0 crashes, and its successor v1 is removed."""
     changes = ['faults[1].node="v0"', 'faults[2].node="v1"']
+    changes.append("faults[1].for=3s")  # v0 is back in time to learn that v1 leads
     scenario = load("add-and-remove-validator", changes)
     runs = tmp_path_factory.mktemp("runs")
     return observe(scenario, Path(run_recorded(scenario, runs, "off").run_dir))
