@@ -160,11 +160,13 @@ class Comparison:
         runs = (self.before, self.after)
         assets = {asset for run in runs for _, asset in run[one].moves}
         is_earlier = any(run[one].place <= run[other].place for run in runs)
-        return is_earlier and bool((self.names[one] | assets) & self.names[other])
+        is_global = one.type in ("PAUSE", "UNPAUSE")
+        return is_earlier and (is_global or bool((self.names[one] | assets) & self.names[other]))
 
     def _missed_deadline(self, key: Key) -> bool:
         old, new = self.before[key], self.after[key]
-        return any(old.time_us <= it < new.time_us < NEVER for it in old.deadlines)
+        old_us = 0 if old.outcome == NOT_SETTLED else old.time_us  # that run ended before it
+        return any(old_us <= it < new.time_us < NEVER for it in old.deadlines)
 
     def _was_absent(self, key: Key) -> bool:
         """Whether the network served while the step was due and its client was away."""

@@ -20,7 +20,7 @@ from tests.acceptance.command import Scale
 from tests.acceptance.journal import Journal, Step, Verdict
 from tests.acceptance.outage_causes import Comparison
 
-FIRST, DRAWS = 10_000, 500
+FIRST, DRAWS = 20_000, 500
 OWN: Final = sorted(Path(__file__).with_name("outage_scenarios").glob("*.toml"))
 SCENARIOS: Final = {path.stem: str(path) for path in OWN} | {
     name: name

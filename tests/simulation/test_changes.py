@@ -87,3 +87,10 @@ def test_trade_that_a_party_settles_without_faults_is_shown_as_settled():
 def test_step_that_waited_for_an_absent_seller_names_the_sellers_step():
     changes = run(script(*trade("9h", "10h", "12h")), down("a", "8h", "15h")).beside.changes
     assert {it.cause for it in changes.receipts} == {Cause("absent", "a", "DVP_PROPOSE")}
+
+
+def test_refusal_behind_a_payment_that_waited_for_an_absent_partys_money_names_that_party():
+    queued = step("10h", "b", "PAYMENT_QUEUE", leg("b", "c", "100.00 EUR"))
+    steps = script(pay("9h", "a", "b"), queued, pay("11h", "c", "a", "20100.00 EUR"))
+    changes = run(steps, down("a", "8h", "15h")).beside.changes
+    assert receipts(changes) == [("TRANSFER", "OK", "E_FREE_BAL", Cause("absent", "a", "TRANSFER"))]

@@ -67,7 +67,7 @@ class Causes:
                 keys = (*_provided(pair.step, pair.place), *pair.accounts())
                 self._changed.update(dict.fromkeys(keys, _Trace(order, cause)))
                 yield pair, cause
-            elif absence := self._absence(pair):
+            elif absence := (self._missing_money if pair.is_deal else self._absence)(pair):
                 trace = _Trace(order, absence, pair.disturbed.position)
                 for key in (*_provided(pair.step, pair.place), *pair.accounts()):
                     if key not in self._late or self._late[key].until < trace.until:
@@ -114,7 +114,7 @@ class Causes:
         return _cause("deadline", pair) if pair.disturbed.code in remedies.TOO_LATE else None
 
     def _missing_money(self, deal: Pair) -> Cause | None:
-        """The absence that kept from a deal, until it expired, money that it had without faults."""
+        """The absence that kept from a deal, until it ended, money that it had without faults."""
         for debit in (it for it in deal.undisturbed.postings if it.delta < 0):
             known = self._deferred_credits.get((debit.account, debit.asset), [])
             before = bisect_left(known, deal.undisturbed.position, key=attrgetter("position"))
