@@ -123,7 +123,7 @@ class Context(msgspec.Struct, frozen=True):
 HOUR_US: Final = 3_600_000_000
 
 Ordering = Literal["usual", "round", "overlapping", "none"]
-"""How the order of the plan (``scenarios.plan.order``) treats a step.
+"""The rule by which a step waits for earlier steps (see ``scenarios.plan.order``).
 
 - usual: by its type, as an operator's step or as business.
 - round: its instant is a round, whatever its type.
@@ -184,7 +184,7 @@ class Workload(
         raise NotImplementedError
 
     def ordering(self, context: Context) -> Ordering:
-        """How the order of the plan treats its steps, unless a step says otherwise."""
+        """The ordering rule for this workload's steps, except those that state their own."""
         return "usual"
 
     def steady_count(self, hours: OpeningHours | None = None) -> int:

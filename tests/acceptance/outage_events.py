@@ -35,7 +35,7 @@ class Key(NamedTuple):
 
 @dataclass
 class Event:
-    """What became of a step or a deal in one run."""
+    """The outcome of a step or a deal in one run, with its time and balance changes."""
 
     outcome: str
     time_us: float = NEVER

@@ -1,4 +1,4 @@
-"""What the faults changed: the receipts and balances that differ from the run without faults.
+"""Finds the receipts and balances that differ from the run without faults, and their causes.
 
 ``outcomes`` reads from a chain what became of each step of the plan. ``pairs`` matches the steps of
 two runs, and ``causes`` finds the reason for each pair that differs. ``totals`` turns them into the

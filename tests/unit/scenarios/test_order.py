@@ -1,4 +1,4 @@
-"""How the plan is cut into rounds, and which steps overlap."""
+"""Tests of the plan's rounds, and of the steps that may overlap within a round."""
 
 from msgspec.structs import replace
 
