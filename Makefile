@@ -115,7 +115,7 @@ pysyncobj: build/pysyncobj-$(PYSYNCOBJ)
 
 scenarios:
 	@$(INSTALL) test
-	@$(PY) -m tests.acceptance.scenarios --seeds $(SEEDS) $(ARGS)
+	@$(PY) -m tools.acceptance.scenarios --seeds $(SEEDS) $(ARGS)
 
 fuzz:
 	@$(INSTALL) test
@@ -124,7 +124,7 @@ fuzz:
 
 acceptance:
 	@$(INSTALL) test
-	@$(PY) -m tests.acceptance $(AREA) $(ARGS)
+	@$(PY) -m tools.acceptance $(AREA) $(ARGS)
 
 bench:
 	@$(INSTALL) run
@@ -154,4 +154,4 @@ lock:
 clean:
 	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .import_linter_cache .hypothesis build dist
 	rm -rf chainsim.egg-info
-	find consensus nodes scenarios chainsim tests -name __pycache__ -type d -prune -exec rm -rf {} +
+	find consensus nodes scenarios chainsim tests tools -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -54,7 +54,7 @@ def command(
         if everything or compare is not None:
             raise click.UsageError("--all and --compare don't apply to --growth")
         given = {"rows": rows, "save": save, "listing": listing, "as_json": as_json}
-        return run_from_checkout("bench --growth", "tests.growth.command", given)
+        return run_from_checkout("bench --growth", "tools.growth.command", given)
 
     from chainsim.selftest.bench import runner, table
     from chainsim.selftest.bench.catalogue import ENTRIES, default_rows

@@ -30,4 +30,4 @@ def command(**given: Any) -> int:
     Goals not measured here use the results saved in the checkout. Exits with 1 unless every goal
     is reached. Needs a clone of the repository.
     """
-    return run_from_checkout("goals", "tests.goals.command", given)
+    return run_from_checkout("goals", "tools.goals.command", given)

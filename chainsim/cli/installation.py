@@ -50,17 +50,20 @@ def misplaced(folders: dict[str, Path | None]) -> str:
 
 
 def run_from_checkout(command: str, module: str, options: dict[str, Any]) -> int:
-    """Calls ``run`` of a module in ``tests/``, which wheels lack. The clone is the one that holds
+    """Calls ``run`` of a module in ``tools/``, which wheels lack. The clone is the one that holds
     this code, or else the current folder. Raises ``Refused`` if neither has the module."""
-    file = f"{module.replace('.', '/')}.py"
-    roots = [it for it in (Path(__file__).resolve().parents[2], Path()) if (it / file).is_file()]
+    files = (f"{module.replace('.', '/')}.py", "chainsim/__init__.py", "tests/mutants")
+    places = (Path(__file__).resolve().parents[2], Path.cwd())
+    roots = [place for place in places if all((place / file).exists() for file in files)]
     advice = f"chainsim {command} is a tool for contributors: run it from the root of a clone"
     if not roots:
         raise Refused(advice)
-    if (root := str(roots[0].resolve())) not in sys.path:
-        sys.path.append(root)
+    if folder_of("tools") not in (None, roots[0] / "tools"):  # it would hide the clone's package
+        sys.path.insert(0, str(roots[0]))
+    elif str(roots[0]) not in sys.path:
+        sys.path.append(str(roots[0]))
     try:
         run = import_module(module).run
-    except ImportError as error:  # another package named tests, or a clone of another version
+    except ImportError as error:  # a clone of another version
         raise Refused(f"{advice}, as python -m chainsim {command} ({error})") from None
     return int(run(**options))

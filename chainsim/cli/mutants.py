@@ -60,4 +60,4 @@ def command(**given: Any) -> int:
     has its own range of seeds; the table gives the median number needed. --full keeps a journal and
     resumes from it. Exits with 1 if a mutant survives. Needs a clone of the repository.
     """
-    return run_from_checkout("mutants", "tests.campaigns.command", given)
+    return run_from_checkout("mutants", "tools.campaigns.command", given)

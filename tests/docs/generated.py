@@ -32,8 +32,6 @@ from scenarios.metrics import METRICS
 from scenarios.syntax.descriptions import descriptions
 from scenarios.workload import WORKLOADS
 from scenarios.workload.market.features import _SKIPPED_WITHOUT, FEATURES
-from tests.campaigns import report as bug_report
-from tests.campaigns.table import BugTable
 from tests.docs import (
     byzantine,
     consensus,
@@ -45,6 +43,8 @@ from tests.docs import (
 )
 from tests.docs.pages import library
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
+from tools.campaigns import report as bug_report
+from tools.campaigns.table import BugTable
 
 ROOT = Path(__file__).parents[2]
 

@@ -1,4 +1,4 @@
-"""The tables of the sampled mutants, from the file that ``python -m tests.mutation`` saved."""
+"""The tables of the sampled mutants, from the file that ``python -m tools.mutation`` saved."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tests.mutation.sites import AREAS, area_of
+from tools.mutation.sites import AREAS, area_of
 
 SAVED = Path(__file__).parents[1] / "measured/sampled.json"
 HARMS = ("harmful", "harmless", "equivalent")

@@ -8,7 +8,17 @@ from pathlib import Path
 
 from tests.docs.pages import ROOT
 
-FOLDERS = ("chainsim", "consensus", "docs", "nodes", "scenarios", "tests", "requirements", ".ci")
+FOLDERS = (
+    "chainsim",
+    "consensus",
+    "docs",
+    "nodes",
+    "scenarios",
+    "tests",
+    "tools",
+    "requirements",
+    ".ci",
+)
 SUFFIXES = {".py", ".md", ".toml", ".cfg", ".sh", ".html", ".js", ".css", ""}
 CITED = re.compile(r"(?<![\w/.-])(?:[\w.-]+/)*[\w-]+\.md\b")
 

@@ -26,7 +26,7 @@ SECOND_US = 1_000_000
 def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A coarse search with short runs; ``tests.acceptance.capacity`` has the full one."""
+    """A coarse search with short runs; ``tools.acceptance.capacity`` has the full one."""
     monkeypatch.setattr("chainsim.planning.variation.MAX_RUNS", 0)
     monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 500)
     monkeypatch.setattr("chainsim.planning.steady_load.MIN_BLOCKS", 20)

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load
-from tests.acceptance.ledger import SCENARIOS
 from tests.simulation.broken_guards import GUARDS, SLOW, Patch, forgetful_pages
+from tools.acceptance.ledger import SCENARIOS
 
 FAST = "consensus.signatures=fast"
 

@@ -18,7 +18,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
 from scenarios.plan.clients import FEW_PARTIES, MAX_NODES
 from scenarios.schema import Scenario
-from tests.growth import parts, rows
+from tools.growth import parts, rows
 
 
 def _loaded(files: parts.Files) -> Scenario:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from scenarios import loader
-from tests.acceptance.scenarios import FAST, play
 from tests.cases import slow_if
+from tools.acceptance.scenarios import FAST, play
 
 SEED = 4
 LONG = ("crash-while-paying-10000", "lossy-100-validators")

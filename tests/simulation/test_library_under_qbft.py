@@ -6,10 +6,10 @@ import pytest
 
 from chainsim.runs.build import build
 from scenarios import loader
-from tests.acceptance.scenarios import FAST
 from tests.cases import sized, slow_if
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
 from tests.simulation.test_library import NAMES, SLOW
+from tools.acceptance.scenarios import FAST
 
 SAMPLE = (
     "quick",

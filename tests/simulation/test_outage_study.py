@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from scenarios.workload import WORKLOADS
-from tests.acceptance.outages import Draw, measure
+from tools.acceptance.outages import Draw, measure
 
 
 def test_listed_changes_and_races_agree_with_the_tables() -> None:

@@ -1,4 +1,4 @@
-"""Validators keep working under overload. ``tests/acceptance/overload.py`` has the long runs."""
+"""Validators keep working under overload. ``tools/acceptance/overload.py`` has the long runs."""
 
 from __future__ import annotations
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.acceptance import published
-from tests.acceptance.command import ROOT
 from tests.cases import sized
+from tools.acceptance import published
+from tools.acceptance.command import ROOT
 
 
 def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None:

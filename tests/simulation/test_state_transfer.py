@@ -10,7 +10,7 @@ from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Record
 from scenarios.loader import load
-from tests.acceptance.catch_up import Point, measure
+from tools.acceptance.catch_up import Point, measure
 
 LAG = "checkpoint-lag-state-transfer"
 FORGED = "state-transfer-source-lies"

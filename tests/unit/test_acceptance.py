@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from scenarios.loader import load
-from tests.acceptance import __main__ as acceptance
-from tests.acceptance import explore, pbft, sweeps
-from tests.acceptance.command import Scale
-from tests.acceptance.journal import Journal, Step, Verdict
 from tests.mutants import MUTANTS
+from tools.acceptance import __main__ as acceptance
+from tools.acceptance import explore, pbft, sweeps
+from tools.acceptance.command import Scale
+from tools.acceptance.journal import Journal, Step, Verdict
 
 FULL = Scale()
 

@@ -11,10 +11,10 @@ from rich.console import Console
 
 from chainsim.explore.sweep.runner import Here
 from scenarios import loader
-from tests.acceptance import scenarios
-from tests.acceptance.command import Scale
-from tests.acceptance.journal import Journal
-from tests.acceptance.scenarios import Outcome, Row, complaints, play
+from tools.acceptance import scenarios
+from tools.acceptance.command import Scale
+from tools.acceptance.journal import Journal
+from tools.acceptance.scenarios import Outcome, Row, complaints, play
 
 GOOD: dict[str, Any] = {
     "exit_code": 0,

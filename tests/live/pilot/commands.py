@@ -18,7 +18,7 @@ from unittest import mock
 
 from chainsim import wall_clock
 from chainsim.cli import entry
-from tests.acceptance.command import ROOT
+from chainsim.selftest import ROOT
 
 PATIENCE_S = 120
 """Limit on any wait for something that must happen."""

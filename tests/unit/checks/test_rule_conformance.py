@@ -13,11 +13,11 @@ from chainsim.trace.records import Reached, Recovered
 from consensus.causes import Cause
 from nodes.ledger.issuance import series
 from nodes.ledger.records import FederalAsset
-from tests.mutation import measure
-from tests.mutation.sites import ASSIGNMENT, NEGATION, parse, sites_of
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.checks.story import Story
 from tests.unit.ledger.support import GENESIS, money
+from tools.mutation import measure
+from tools.mutation.sites import ASSIGNMENT, NEGATION, parse, sites_of
 
 MUTANTS = [
     ("consensus/qbft/requests.py", "self.core.view == 0", NEGATION, "liveness"),

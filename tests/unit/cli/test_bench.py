@@ -15,7 +15,7 @@ from chainsim.selftest.bench.catalogue import ENTRIES, default_rows
 from chainsim.selftest.bench.ledger import Alone
 from chainsim.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
 from nodes.ledger.state import State
-from tests.acceptance.speed import TARGETS
+from tools.acceptance.speed import TARGETS
 
 
 def test_explore_row_derives_its_rates_from_cpu_time() -> None:

@@ -12,10 +12,10 @@ from click.testing import CliRunner
 from chainsim.cli.bench import command
 from chainsim.exit_codes import Refused
 from scenarios.workload import WORKLOADS
-from tests.growth.command import line, misses_goal
-from tests.growth.measure import Cost, growth, run, write
-from tests.growth.parts import SCENARIO
-from tests.growth.rows import ROWS
+from tools.growth.command import line, misses_goal
+from tools.growth.measure import Cost, growth, run, write
+from tools.growth.parts import SCENARIO
+from tools.growth.rows import ROWS
 
 
 def test_every_kind_of_workload_has_a_growth_row() -> None:

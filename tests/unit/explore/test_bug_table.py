@@ -11,10 +11,12 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import BASE, Mutant
 from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.runner import Here
-from tests.campaigns.campaign import Base, HuntJournal, Line, Plan, hunt_all, table_of
-from tests.campaigns.report import numbers, rate_of, seeds_of, verdict
-from tests.campaigns.search import Hunt
-from tests.campaigns.table import (
+from tests.mutants import MUTANTS
+from tests.unit.explore.support import NETWORK_KINDS, quick_base
+from tools.campaigns.campaign import Base, HuntJournal, Line, Plan, hunt_all, table_of
+from tools.campaigns.report import numbers, rate_of, seeds_of, verdict
+from tools.campaigns.search import Hunt
+from tools.campaigns.table import (
     BugTable,
     Row,
     best_strategy,
@@ -24,8 +26,6 @@ from tests.campaigns.table import (
     row_of,
     shares,
 )
-from tests.mutants import MUTANTS
-from tests.unit.explore.support import NETWORK_KINDS, quick_base
 
 
 @pytest.mark.parametrize(

@@ -9,10 +9,10 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.passes import size_of
 from chainsim.explore.sweep.outcome import run_scenario
 from scenarios.loader import load_text
-from tests.campaigns.search import Hunt, shrunk
-from tests.goals.rating import MAX_SHRUNK_RATIO as WITHIN
 from tests.mutants.by_hand import BY_HAND
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
+from tools.campaigns.search import Hunt, shrunk
+from tools.goals.rating import MAX_SHRUNK_RATIO as WITHIN
 
 
 @pytest.mark.parametrize("number", sorted(BY_HAND))

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from chainsim.cli import installation
-from tests.campaigns import campaign as hunting
 from tests.unit.cli.conftest import Chainsim
+from tools.campaigns import campaign as hunting
 
 BOTH = ("--strategy", "random", "--strategy", "swarm")
 

@@ -1,4 +1,4 @@
-"""The mechanical mutants of ``tests.mutation``: their sites, probes and limits."""
+"""The mechanical mutants of ``tools.mutation``: their sites, probes and limits."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.mutation import measure, patching
-from tests.mutation.sites import ASSIGNMENT, BOUNDARY, GUARD, NEGATION, Site, parse, sites_of
+from tools.mutation import measure, patching
+from tools.mutation.sites import ASSIGNMENT, BOUNDARY, GUARD, NEGATION, Site, parse, sites_of
 
 SOURCE = """
 def check(amount):

@@ -11,9 +11,9 @@ import pytest
 from consensus.forensics import Findings
 from consensus.types import max_faulty
 from scenarios.loader import load
-from tests.acceptance import forks, measure
-from tests.goals.rating import GOALS, PARTLY, SHORT, rate
 from tests.unit.cli.conftest import Chainsim
+from tools.acceptance import forks, measure
+from tools.goals.rating import GOALS, PARTLY, SHORT, rate
 
 
 @pytest.mark.slow

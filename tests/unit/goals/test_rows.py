@@ -8,10 +8,11 @@ from typing import Any
 
 import pytest
 
-from tests.campaigns.search import Hunt
-from tests.campaigns.table import BugTable, Row, row_of
-from tests.goals import command
-from tests.goals.rating import (
+from tests.mutants import MUTANTS
+from tools.campaigns.search import Hunt
+from tools.campaigns.table import BugTable, Row, row_of
+from tools.goals import command
+from tools.goals.rating import (
     GOALS,
     MISSING,
     PARTLY,
@@ -21,7 +22,6 @@ from tests.goals.rating import (
     read_journals,
     read_table,
 )
-from tests.mutants import MUTANTS
 
 SAFETY, MEDIAN, LIVENESS, QUICK, FULL, CLEAN, SPEED, TWINS, TWICE = list(GOALS)[:9]
 SHRINK, EXHAUST, STATES, ACCEPTS, REJECTS, FORENSICS = list(GOALS)[9:]

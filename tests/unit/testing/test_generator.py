@@ -16,8 +16,8 @@ from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.rng import Stream
 from scenarios.schema import conduct
-from tests.acceptance import generated as sweep
 from tests.properties.generated import Run
+from tools.acceptance import generated as sweep
 
 
 @pytest.fixture(scope="module")

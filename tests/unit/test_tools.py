@@ -1,0 +1,105 @@
+"""The place of ``tools/``: its released paths, its imports, and other packages of that name."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from chainsim.cli import installation
+from chainsim.exit_codes import Refused
+
+ROOT = Path(__file__).parents[2]
+PROGRAMS = ("acceptance.generated", "acceptance.published", "acceptance.scenarios", "mutation")
+"""The manual of a release runs each of these as ``python -m tests.NAME``."""
+MODULES = (*PROGRAMS, "acceptance.tcp", "campaigns", "goals", "growth.rows")
+IMPORT = re.compile(r"^ *(?:from|import) ((?:tests|tools)[\w.]*)(?: import (\([^)]*\)|.*))?", re.M)
+
+
+def python(*arguments: str, cwd: Path = ROOT) -> subprocess.CompletedProcess[str]:
+    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+    command = [sys.executable, *arguments]
+    return subprocess.run(
+        command, cwd=cwd, env=environment, capture_output=True, text=True, check=False
+    )
+
+
+@cache
+def imports() -> dict[str, set[str]]:
+    """For each module of the clone, the names that it imports from ``tests`` and ``tools``."""
+    found = {}
+    for package in (*installation.PACKAGES, "tests", "tools"):
+        for path in (ROOT / package).rglob("*.py"):
+            name = ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__")
+            found[name] = {
+                f"{module}.{member}".rstrip(".")
+                for module, members in IMPORT.findall(path.read_text("utf-8"))
+                for member in ("", *re.findall(r"\w+", members))
+            }
+    return found
+
+
+def importers_of(package: str) -> set[str]:
+    return {name for name, used in imports().items() if any(it.startswith(package) for it in used)}
+
+
+@pytest.mark.parametrize("name", MODULES)
+def test_released_path_of_a_tool_imports_the_same_module(name: str) -> None:
+    assert import_module(f"tests.{name}") is import_module(f"tools.{name}")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_released_path_of_a_tool_runs_as_a_program(name: str) -> None:
+    done = python("-m", f"tests.{name}", "--help")
+    assert (done.returncode, done.stderr) == (0, "")
+    assert done.stdout.startswith("usage: ")
+
+
+def test_outside_the_suite_only_acceptance_imports_from_tests() -> None:
+    allowed = ("tests", "tools.acceptance")
+    assert {name for name in importers_of("tests") if not name.startswith(allowed)} == set()
+
+
+def test_only_test_files_and_the_tables_of_the_manual_import_tools() -> None:
+    allowed = re.compile(r"tools\b|tests\.docs\.|tests\.(\w+\.)*test_\w+$")
+    assert {name for name in importers_of("tools") if not allowed.match(name)} == set()
+
+
+def test_no_module_of_tests_that_a_tool_uses_imports_a_tool() -> None:
+    reached = {name for name in imports() if name.startswith("tools")}
+    while more := {it for name in reached for it in imports().get(name, ())} - reached:
+        reached |= more
+    assert "tests.mutants" in reached
+    assert {name for name in reached & importers_of("tools") if name.startswith("tests")} == set()
+
+
+@pytest.fixture
+def project(tmp_path: Path) -> Path:
+    """A user's project with a package named ``tools``, which fails when it is imported."""
+    (tmp_path / "tools/growth").mkdir(parents=True)
+    for file in ("__init__.py", "growth/command.py"):
+        (tmp_path / "tools" / file).write_text("raise SystemExit('the wrong tools')\n")
+    return tmp_path
+
+
+@pytest.mark.slow
+def test_a_users_package_named_tools_does_not_hide_the_tools_of_the_clone(project: Path) -> None:
+    done = python("-m", "chainsim", "bench", "--growth", "freezes=2", cwd=project)
+    assert "the wrong tools" not in done.stderr
+    assert "\nfreezes " in done.stdout
+
+
+def test_an_installed_chainsim_does_not_take_a_users_project_for_a_clone(
+    project: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(installation, "__file__", str(project / "lib/chainsim/cli/installation.py"))
+    monkeypatch.chdir(project)
+    with pytest.raises(Refused, match=r"run it from the root of a clone$"):
+        installation.run_from_checkout("bench --growth", "tools.growth.command", {})

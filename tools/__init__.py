@@ -1,0 +1,1 @@
+"""The contributors' measuring tools, which wheels lack. ``tools/README.md`` lists them."""

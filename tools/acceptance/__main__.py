@@ -1,0 +1,128 @@
+"""Runs the long acceptance measurements of one area: ``make acceptance AREA=foundation``.
+
+An area is a list of named measurements. Results go to a journal, so an interrupted run resumes;
+``--fresh`` discards it. ``--only sweep/`` runs and prints the measurements with that prefix.
+``--sample N`` runs a small part, with its own journal. A complete area prints a table, and exits 1
+if a figure misses its target.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections.abc import Callable
+
+from rich.console import Console
+from rich.progress import track
+from rich.table import Table
+
+from tools.acceptance import (
+    bugs,
+    capacity,
+    etcd,
+    explore,
+    foundation,
+    harness,
+    ledger,
+    market,
+    operators,
+    outages,
+    overload,
+    pbft,
+    qbft,
+    real,
+    scenarios,
+    service,
+    speed,
+    suite,
+    tcp,
+    verdicts,
+)
+from tools.acceptance.command import ROOT, Scale
+from tools.acceptance.journal import Journal, Step, Verdict
+
+Area = tuple[Callable[[Scale], list[Step]], Callable[[Journal, Scale], list[Verdict]]]
+
+AREAS: dict[str, Area] = {
+    "foundation": (foundation.steps, foundation.verdicts),
+    "ledger": (ledger.steps, ledger.verdicts),
+    "market": (market.steps, market.verdicts),
+    "outages": (outages.steps, outages.verdicts),
+    "explore": (explore.steps, explore.verdicts),
+    "pbft": (pbft.steps, pbft.verdicts),
+    "qbft": (qbft.steps, qbft.verdicts),
+    "etcd": (etcd.steps, etcd.verdicts),
+    "bugs": (bugs.steps, bugs.verdicts),
+    "harness": (harness.steps, harness.verdicts),
+    "scenarios": (scenarios.steps, scenarios.verdicts),
+    "speed": (speed.steps, speed.verdicts),
+    "verdicts": (verdicts.steps, verdicts.verdicts),
+    "service": (service.steps, service.verdicts),
+    "capacity": (capacity.steps, capacity.verdicts),
+    "overload": (overload.steps, overload.verdicts),
+    "operators": (operators.steps, operators.verdicts),
+    "real": (real.steps, real.verdicts),
+    "tcp": (tcp.steps, tcp.verdicts),
+    "suite": (suite.steps, suite.verdicts),
+}
+
+
+def journal_of(area: str, scale: Scale, *, fresh: bool = False) -> Journal:
+    """Open an area's journal; each sample size has its own."""
+    part = "" if scale.sample is None else f"-sample-{scale.sample}"
+    return Journal(ROOT / ".acceptance" / f"{area}{part}.jsonl", fresh=fresh)
+
+
+def _positive(text: str) -> int:
+    if not text.isdecimal() or not int(text):
+        raise argparse.ArgumentTypeError(f"wanted a number above 0, not {text!r}")
+    return int(text)
+
+
+def main() -> int:
+    """Run the measurements missing from the journal, and compare the results with the targets."""
+    parser = argparse.ArgumentParser(prog="make acceptance", description=__doc__)
+    parser.add_argument("area", choices=sorted(AREAS))
+    parser.add_argument("--fresh", action="store_true", help="forget earlier results")
+    parser.add_argument(
+        "--only",
+        metavar="PREFIX",
+        default="",
+        help="measurements with this prefix, like sweep/ or forensics",
+    )
+    parser.add_argument("--sample", type=_positive, metavar="N", help="at most N of each thing")
+    arguments = parser.parse_args()
+    steps, verdicts = AREAS[arguments.area]
+    scale = Scale(arguments.sample)
+    every = steps(scale)
+    wanted = [step for step in every if step.name.startswith(arguments.only)]
+    if not wanted:
+        parser.error(f"no measurement of {arguments.area} begins with {arguments.only!r}")
+    if arguments.fresh and arguments.only:
+        parser.error("--fresh forgets all of an area: leave out --only")
+    journal = journal_of(arguments.area, scale, fresh=arguments.fresh)
+    console = Console(stderr=True)
+    missing = [step for step in wanted if step.name not in journal]
+    try:
+        for step in track(missing, description=arguments.area, console=console):
+            journal.add(step.name, step.run())
+    except KeyboardInterrupt:
+        console.print(f"interrupted; {len(journal)} results are kept in {journal.path}")
+        return 130
+    if any(step.name not in journal for step in every):
+        for step in wanted:
+            print(json.dumps([step.name, journal[step.name]]))
+        console.print(f"{len(journal)} of {len(every)} are measured: all of them will be judged")
+        return 0
+    table = Table("figure", "wanted", "got", "", title=journal.path.stem)
+    results = verdicts(journal, scale)
+    for verdict in results:
+        table.add_row(verdict.figure, verdict.wanted, verdict.got, "✓" if verdict.ok else "✗")
+    Console().print(table)
+    print(json.dumps({verdict.figure: verdict.got for verdict in results}))
+    return 0 if all(verdict.ok for verdict in results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,143 @@
+"""Acceptance of generated market activity: how much of the ledger ``explore-money`` reaches.
+
+Each seed is drawn and run as by ``chainsim explore``, alternating with the same seed of
+``explore-base``, and the CPU time of both is taken. The agreed blocks are then executed again under
+a line tracer, so that neither planning nor checks count towards coverage. A step is valid if it
+succeeds when the same plan runs on one ledger without a network.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+from chainsim import wall_clock
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.generate.strategies import drawn
+from chainsim.explore.sweep.outcome import judges, run_scenario
+from chainsim.runs.build import Simulation
+from chainsim.trace.records import Executed
+from nodes.block import Block
+from nodes.ledger.codes import OK
+from nodes.ledger.execution import Ledger
+from nodes.ledger.receipts import Receipt
+from scenarios.loader import load
+from scenarios.schema import Scenario
+from scenarios.workload.market.features import GENERATORS
+from tests.unit.scenarios.bare_market import receipts_of
+from tools.acceptance.command import Scale
+from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.ledger_coverage import lines_run, reachable
+
+SEEDS = 300
+CHUNK = 25
+STRATEGY = "swarm"
+MIN_STATEMENTS_PERCENT = 90
+MIN_REFUSALS_PERCENT = 75
+MIN_SURVIVING_PERCENT = 80
+MAX_COST = 3
+
+
+def steps(scale: Scale) -> list[Step]:
+    """One measurement for each chunk of seeds."""
+    seeds = range(scale.of(SEEDS))
+    return [
+        Step(f"seeds/{first}", partial(_measure, seeds[first : first + CHUNK]))
+        for first in seeds[::CHUNK]
+    ]
+
+
+class _Run:
+    """One seed of a base: its CPU time, its outcome, the agreed blocks and an empty ledger."""
+
+    def __init__(self, base: Scenario, seed: int) -> None:
+        self.blocks: dict[int, Block] = {}
+        start_ns = wall_clock.cpu_ns()
+        self.scenario = drawn(base, STRATEGY, model_of(base), seed)
+        self.outcome = run_scenario(
+            self.scenario, memoise=True, further=judges(base), begin=self._begin
+        )
+        self.cpu_ns = wall_clock.cpu_ns() - start_ns
+
+    def _begin(self, simulation: Simulation) -> None:
+        self.ledger = Ledger(
+            simulation.genesis, None, simulation.verifier, simulation.spec.declared
+        )
+        self._honest = simulation.context.honest
+        simulation.recorder.subscribe(Executed, self._keep)
+
+    def _keep(self, record: Executed) -> None:
+        if record.block is not None and record.node in self._honest:
+            self.blocks.setdefault(record.sequence, record.block)
+
+
+def _execute(runs: list[_Run]) -> None:
+    for run in runs:
+        time_us = 0
+        for height, block in sorted(run.blocks.items()):
+            outcome = run.ledger.execute_block(height, time_us, block.batch)
+            assert outcome.state_root == block.header.state_root, "it repeats the run's execution"
+            time_us = outcome.time_us
+
+
+def _accepted(receipts: list[Receipt]) -> set[tuple[str, int]]:
+    """(party, request number) of the successful steps, without those that every day has."""
+    daily = ("DAY_OPEN", "FX_FIX")
+    return {(r.client, r.number) for r in receipts if r.code == OK and r.type not in daily}
+
+
+def _measure(seeds: range) -> dict[str, Any]:
+    base, money = load("explore-base"), load("explore-money")
+    base_ns = valid = survived = 0
+    runs: list[_Run] = []
+    succeeded: set[str] = set()
+    for seed in seeds:
+        base_ns += _Run(base, seed).cpu_ns
+        runs.append(_Run(money, seed))
+    for run in runs:
+        receipts = [receipt for block in run.blocks.values() for receipt in block.receipts]
+        succeeded |= {receipt.type for receipt in receipts if receipt.code == OK}
+        undisturbed = _accepted(receipts_of(run.scenario))
+        valid += len(undisturbed)
+        survived += len(undisturbed & _accepted(receipts))
+    outcomes = [run.outcome for run in runs]
+    return {
+        "base_ns": base_ns,
+        "money_ns": sum(run.cpu_ns for run in runs),
+        "valid": valid,
+        "survived": survived,
+        "lines": sorted(lines_run(partial(_execute, runs))),
+        "succeeded": sorted(succeeded),
+        "alarms": [f"{found.check} at seed {o.seed}" for o in outcomes for found in o.found],
+    }
+
+
+def _share(figure: str, part: int, whole: int, percent: int) -> Verdict:
+    got = f"{part} of {whole} ({part / whole:.1%})"
+    return Verdict(figure, f"≥ {percent} %", got, 100 * part >= percent * whole)
+
+
+def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
+    """Compare the kinds executed, coverage, cost and alarms with their targets."""
+    chunks = journal.matching("seeds/").values()
+    lines = {(file, line) for chunk in chunks for file, line in chunk["lines"]}
+    missing = sorted(GENERATORS.keys() - {kind for chunk in chunks for kind in chunk["succeeded"]})
+    kinds = " ".join([str(len(GENERATORS) - len(missing)), *(f"-{kind}" for kind in missing)])
+    cost = sum(chunk["money_ns"] for chunk in chunks) / sum(chunk["base_ns"] for chunk in chunks)
+    alarms = [alarm for chunk in chunks for alarm in chunk["alarms"]]
+    statements = [statement.ran(lines) for statement in reachable()]
+    refusals = [statement.ran(lines) for statement in reachable() if statement.is_refusal]
+    valid, survived = (sum(chunk[name] for chunk in chunks) for name in ("valid", "survived"))
+    return [
+        Verdict("transaction kinds that succeed", str(len(GENERATORS)), kinds, not missing),
+        _share(
+            "reachable ledger statements run",
+            sum(statements),
+            len(statements),
+            MIN_STATEMENTS_PERCENT,
+        ),
+        _share("refusals reached", sum(refusals), len(refusals), MIN_REFUSALS_PERCENT),
+        _share("valid steps that survive the faults", survived, valid, MIN_SURVIVING_PERCENT),
+        Verdict("CPU time, over explore-base's", f"≤ {MAX_COST}", f"{cost:.2f}", cost <= MAX_COST),
+        Verdict("alarms", "none", ", ".join(alarms[:5]) or "none", not alarms),
+    ]

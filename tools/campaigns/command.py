@@ -1,0 +1,164 @@
+"""The body of ``chainsim mutants``."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from chainsim.api.sweep_plan import known_names
+from chainsim.checks import CHECKS, ON_REQUEST
+from chainsim.cli import output
+from chainsim.cli.explore import STRATEGIES, seed_range
+from chainsim.cli.mutants import BEST
+from chainsim.cli.scenario_argument import load
+from chainsim.cli.sweeping import watching_sweep
+from chainsim.exit_codes import ExitCode, Refused
+from chainsim.explore import mutants as planting
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.mutants import Mutant
+from chainsim.explore.sweep.outcome import BROKEN
+from chainsim.explore.sweep.runner import executor_for
+from chainsim.external.commands import require_internal
+from chainsim.text.json_input import decode_json
+from tools.campaigns.campaign import (
+    NAME,
+    Base,
+    HuntJournal,
+    Plan,
+    folder_of,
+    hunt_all,
+    shrink_all,
+    table_of,
+)
+from tools.campaigns.report import render, size_of
+from tools.campaigns.search import Hunt
+from tools.campaigns.table import BugTable, encoded
+from tools.commit import commit
+
+QUICK: Final = (2_000, 1)
+"""Default (seeds per sweep, sweeps); takes minutes."""
+FULL: Final = (10_000, 5)
+"""(Seeds per sweep, sweeps) with ``--full``; takes hours."""
+
+
+def run(
+    *,
+    full: bool,
+    seeds: str | None,
+    sweeps: int | None,
+    jobs: int,
+    only: str | None,
+    strategies: tuple[str, ...],
+    without: str | None,
+    module: str,
+    overrides: tuple[str, ...],
+    shrink: bool | None,
+    fresh: bool,
+    source: Path | None,
+    save: Path | None,
+    as_json: bool,
+    out: Path,
+) -> int:
+    """Takes the options of the command, and returns its exit code."""
+    off = _checks(without)
+    if source is not None:
+        return _show(_saved(source).without(off), as_json=as_json, texts=bool(shrink))
+    module = module or planting.MODULE
+    mutants = planting.load(module)
+    # Load every mutant's base, so that --only doesn't change the journal's identity.
+    bases = {name: load(name, overrides) for name in sorted({m.base for m in mutants.values()})}
+    for base in bases.values():
+        require_internal(base.consensus.protocol, "mutants")
+    default_seeds, default_sweeps = FULL if full else QUICK
+    first, last = (0, default_seeds) if seeds is None else seed_range(seeds)
+    plan = Plan(
+        bases={name: Base(base, model_of(base)) for name, base in bases.items()},
+        module=module,
+        strategies=tuple(dict.fromkeys(strategies or (STRATEGIES if full else (BEST,)))),
+        first=first,
+        seeds=last - first,
+        sweeps=sweeps or default_sweeps,
+        shrink=full if shrink is None else shrink,
+        jobs=jobs,
+        commit=commit(),
+    )
+    chosen = _chosen(mutants, only)
+    journal = HuntJournal(folder_of(out, plan) / NAME if full else None, fresh=fresh)
+    interrupted = _search(plan, chosen, journal)
+    if plan.shrink and not interrupted:
+        _shrink(plan, chosen, journal)
+    table = table_of(plan, chosen, journal)
+    if save is not None:
+        with output.writing(save):
+            save.write_bytes(encoded(table))
+    code = _show(table.without(off), as_json=as_json, texts=bool(shrink))
+    return ExitCode.INTERRUPTED if interrupted else code
+
+
+def _chosen(mutants: dict[int, Mutant], only: str | None) -> list[Mutant]:
+    if only is None:
+        return list(mutants.values())
+    chosen: dict[int, Mutant] = {}
+    for text in only.split(","):
+        if not text.strip().isdecimal() or int(text) not in mutants:
+            known = f"{min(mutants)} to {max(mutants)}"
+            raise Refused(f'--only: there is no mutant "{text}"; there are {known}')
+        chosen[int(text)] = mutants[int(text)]
+    return list(chosen.values())
+
+
+def _checks(text: str | None) -> frozenset[str]:
+    """Parse ``--without`` into the names of disabled checks."""
+    if text is None:
+        return frozenset()
+
+    return frozenset(known_names("--without", text, (*CHECKS, *ON_REQUEST, BROKEN)))
+
+
+def _search(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> bool:
+    """Try to detect each chosen mutant (deliberate bug); return True if interrupted."""
+
+    watch = partial(watching_sweep, finds=False)
+    with executor_for(plan.jobs) as executor:
+        for mutant, found in hunt_all(plan, chosen, journal, executor, watch):
+            output.note(f"{mutant.number:>2} {mutant.name}: {_line(found)}")
+            if found.interrupted:
+                return True
+    return False
+
+
+def _line(found: Hunt) -> str:
+    if found.seed is None:
+        return f"{found.strategy} not in {found.runs}"
+    return f"{found.strategy} {', '.join(found.violated)} after {found.runs}"
+
+
+def _shrink(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> None:
+
+    for mutant, small in shrink_all(plan, chosen, journal):
+        sizes = f"size {small.sizes[0]} -> {small.sizes[1]} in {small.wall_s} s"
+        output.note(f"{mutant.number:>2} {mutant.name}: {sizes}")
+
+
+def _saved(source: Path) -> BugTable:
+
+    try:
+        return decode_json(source.read_bytes(), BugTable)
+    except (msgspec.DecodeError, OSError) as error:
+        raise Refused(f"{source} isn't a table of mutants: {error}") from None
+
+
+def _show(table: BugTable, *, as_json: bool, texts: bool) -> ExitCode:
+    """Prints the table of mutants; the exit code says whether every one was detected."""
+
+    if as_json:
+        output.write_json(table)
+    else:
+        output.console().print(render(table))
+        for row in table.mutants if texts else ():
+            if row.shrunk:
+                output.write(f"\n# {row.number} {row.name}, size {size_of(row)}\n{row.shrunk}")
+    return ExitCode.OK if all(row.found for row in table.applicable) else ExitCode.EXPECTATION

@@ -1,0 +1,71 @@
+"""The body of ``chainsim goals``."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.cli import output
+from chainsim.exit_codes import ExitCode, Refused
+from chainsim.selftest import ROOT
+from tools.commit import commit
+from tools.goals import rating
+
+SAMPLE_SEEDS: Final = 32
+
+
+def run(
+    *,
+    measure: str | None,
+    jobs: int,
+    journals: Path | None,
+    bugs: Path | None,
+    save: Path | None,
+    as_json: bool,
+) -> int:
+    """Takes the options of the command, and returns its exit code."""
+    if bugs is not None and not bugs.exists():
+        raise Refused(f"{bugs} does not exist")
+    if journals is not None and not journals.is_dir():
+        raise Refused(f"{journals} is not a folder")
+    results = _sample(jobs) if measure else rating.read_journals(journals or ROOT / ".acceptance")
+    saved = {} if journals or measure else rating.read_saved(ROOT / "tests/measured/goals.json")
+    table = rating.read_table(bugs or ROOT / "tests/measured/mutants.json")
+    lines = [
+        saved.get(line.goal, line) if line.state == rating.MISSING else line
+        for line in rating.rate(results, table).values()
+    ]
+    if save is not None:
+        kept = [
+            msgspec.structs.replace(line, commit=line.commit or commit())
+            for line in lines
+            if line.state != rating.MISSING and line.how != rating.TABLE
+        ]
+        try:
+            save.write_bytes(msgspec.json.format(msgspec.json.encode(kept), indent=1) + b"\n")
+        except OSError as error:
+            raise Refused(f"--save {save}: {error.strerror or error}") from None
+    reached = sum(line.state == rating.REACHED for line in lines)
+    if as_json:
+        output.write_json({"goals": lines})
+    else:
+        for line in lines:
+            got = (line.got or line.how) + (f" ({line.commit})" if line.commit else "")
+            output.write(f"{line.state:17}{line.area}: {line.goal}\n{'':17}  {got}\n")
+        output.write(f"{reached} of {len(lines)} goals reached\n")
+    return ExitCode.OK if reached == len(lines) else ExitCode.EXPECTATION
+
+
+def _sample(jobs: int) -> dict[str, Any]:
+    """Runs a small sample of each acceptance measurement. Needs the test dependencies."""
+    results = {}
+    try:
+        for name, run in import_module("tools.acceptance.measure").samples(SAMPLE_SEEDS, jobs):
+            output.note(f"measuring {name} …")
+            results[name] = run()
+    except ImportError as error:
+        raise Refused(f"samples need the dependencies of `make test`: {error}") from None
+    return results

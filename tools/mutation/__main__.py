@@ -1,0 +1,95 @@
+"""Measure a sample of mutants: ``python -m tools.mutation --sample-seed N --save FILE``.
+
+A run resumes until the source changes. In the saved file, give each survivor a ``harm`` (harmful,
+harmless or equivalent) and a ``reason``; a survivor without one counts as harmful.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import re
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from hashlib import sha256
+from pathlib import Path
+
+from tools.acceptance.journal import Journal
+from tools.mutation.measure import SWEEPS_OF, Result, explore, isolated, probe, turns
+from tools.mutation.sites import ROOT, Site, area_of, population, sample
+
+
+def _source_digest() -> str:
+    digest = sha256()
+    for package in ("chainsim", "consensus", "nodes", "scenarios"):
+        for path in sorted((ROOT / package).rglob("*")):
+            if path.suffix in (".py", ".toml", ".csv"):
+                digest.update(path.read_bytes())
+    return digest.hexdigest()[:12]
+
+
+def _probes(sites: list[Site], first: int, limit_s: float, journal: Journal) -> dict[str, Result]:
+    """Probe each sweep that a mutant needs, for the longest time that one gives it."""
+    shares: dict[str, float] = {}
+    for sweeps in {SWEEPS_OF[area_of(site.file)] for site in sites}:
+        shares |= {it: max(shares.get(it, 0), limit_s / len(sweeps)) for it in sweeps}
+    for sweep, share_s in sorted(shares.items()):
+        if f"probe/{sweep}" not in journal:
+            result = isolated(partial(probe, sites, sweep, first, share_s))
+            if "stopped" in result:
+                raise SystemExit(f"unmodified code was stopped: {result['stopped']}")
+            journal.add(f"probe/{sweep}", result)
+    return {sweep: journal[f"probe/{sweep}"] for sweep in shares}
+
+
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python -m tools.mutation", description=__doc__)
+    parser.add_argument("--sample-seed", type=int, required=True, help="selects the mutants")
+    parser.add_argument("--mutants", type=int, default=80, help="size of the sample")
+    parser.add_argument("--only", default="", help="sample the mutants whose name matches this")
+    parser.add_argument("--cpu", type=float, default=60, help="CPU seconds for each mutant")
+    parser.add_argument("--first", type=int, default=0, help="the first seed to explore")
+    parser.add_argument("--jobs", type=int, default=1, help="mutants to explore at a time")
+    parser.add_argument("--unreached", action="store_true", help="list those that no seed changes")
+    parser.add_argument("--save", type=Path, help="write the results to this JSON file")
+    return parser.parse_args()
+
+
+def main() -> None:
+    options, source = _options(), _source_digest()
+    everything = [site for site in population() if re.search(options.only, site.name)]
+    sites = sample(everything, options.sample_seed, min(options.mutants, len(everything)))
+    key = sha256(repr((sites, options.cpu, options.first)).encode()).hexdigest()[:12]
+    journal = Journal(ROOT / ".acceptance" / f"mutation-{source}-{key}.jsonl")
+    probes = _probes(sites, options.first, options.cpu, journal)
+    seeds = {site: turns(site, probes, options.cpu) for site in sites}
+    changed = {site: sum(turn.changed for turn in seeds[site]) for site in sites}
+    if options.unreached:
+        print(*(f"{it.name}: {it.code}" for it in sorted(sites) if not changed[it]), sep="\n")
+        return
+
+    def result_of(site: Site) -> Result:
+        if site.name in journal or not changed[site]:
+            return journal[site.name] if changed[site] else {}
+        return isolated(partial(explore, site, seeds[site], options.cpu))
+
+    rows = []
+    with ThreadPoolExecutor(options.jobs) as pool:
+        for site, result in zip(sites, pool.map(result_of, sites), strict=True):
+            if site.name not in journal:
+                journal.add(site.name, result)
+            rows.append({**site._asdict(), "seeds_changed": changed[site], **result})
+            survives = f"survives; changes {changed[site]} seeds: {site.code}"
+            print(f"{site.name}: {result or survives}", flush=True)
+    alarms = [alarm for each in probes.values() for alarm in each["alarms"]]
+    print(f"found {sum('found_by' in row for row in rows)} of {len(rows)}")
+    print(f"alarms on unmodified code: {'; '.join(alarms) or 'none'}")
+    if options.save:
+        summary = {"source": source, "population": len(everything), "alarms": alarms}
+        summary |= {"sample_seed": options.sample_seed, "first_seed": options.first}
+        summary |= {"cpu_s": options.cpu, "mutants": rows}
+        options.save.write_text(json.dumps(summary, indent=1) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
