@@ -131,7 +131,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``."""
     opaque: bool = False
-    """Whether votes and certificates are hidden, so that checks judge decisions only."""
+    """Whether the types of messages, votes, certificates, checkpoints and the rules of timers are
+    hidden, so that checks judge decisions only."""
     progress_us: int = 0
     """The longest time to decide a request once a quorum is connected; 0: derived from the
     scenario's time-outs."""
@@ -140,24 +141,11 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     types named in faults are translated too."""
 
     @property
-    def shows_messages(self) -> bool:
-        """Whether faults and Byzantine behaviours can tell messages apart, and change them."""
-        return not self.opaque
-
-    @property
     def shows_votes(self) -> bool:
-        """Whether the trace has proposals, votes, certificates and the evidence made of them."""
+        """The opposite of ``opaque``, under the four names that 0.4.0 gave it."""
         return not self.opaque
 
-    @property
-    def shows_timers(self) -> bool:
-        """Whether views change by known rules and time-outs; if not, ``progress_us`` applies."""
-        return not self.opaque
-
-    @property
-    def shows_checkpoints(self) -> bool:
-        """Whether it certifies checkpoints, as observers, state transfer and epochs need."""
-        return not self.opaque
+    shows_messages = shows_timers = shows_checkpoints = shows_votes
 
     @property
     def elects(self) -> bool:

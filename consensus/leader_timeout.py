@@ -27,6 +27,6 @@ def leader_timeout(protocol: Declaration, parameters: Parameters) -> LeaderTimeo
     """The time-out of a protocol. Elections start after half of ``view_change_timeout`` or more."""
     request = LeaderTimeout(parameters.request_timeout_us, "consensus.request_timeout")
     change = LeaderTimeout(parameters.view_change_timeout_us, "consensus.view_change_timeout")
-    if not protocol.shows_timers:
+    if protocol.opaque:
         return change._replace(length_us=change.length_us // 2)
     return request if protocol.rounds else min(request, change)

@@ -154,7 +154,7 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
     if costs.failed:
         yield "refused", f"{plural(costs.failed, 'transaction')}, which add nothing to the state"
     yield from _storage(costs)
-    if not declared(scenario).shows_checkpoints:
+    if declared(scenario).opaque:
         unpruned = "this protocol keeps every block when simulated, as the archive does"
         yield "disk", f"assumes PBFT's pruning and the vote log of this run; {unpruned}"
     is_fast = scenario.consensus.signatures == "fast"

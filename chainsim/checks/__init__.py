@@ -167,9 +167,9 @@ class CheckSuite:
 
     def _create(self, factory: Callable[..., Check], context: CheckContext) -> Check:
         if isinstance(factory, type) and issubclass(factory, Check):
-            if factory.needs and not context.protocol.shows_votes:
+            if factory.needs and context.protocol.opaque:
                 return NotApplicable(context, factory)
-            if factory is Liveness and not context.protocol.shows_timers:
+            if factory is Liveness and context.protocol.opaque:
                 factory = OpaqueLiveness
         shares = isinstance(factory, type) and issubclass(factory, ClusterCheck)
         return factory(context, self.cluster) if shares else factory(context)

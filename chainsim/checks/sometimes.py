@@ -142,7 +142,7 @@ class Sometimes(Check):
 
 def hidden_events(names: Iterable[str], protocol: Declaration) -> list[str]:
     """The events among ``names`` that ``protocol`` doesn't show."""
-    return [name for name in names if name in HIDDEN and not protocol.shows_votes]
+    return [name for name in names if name in HIDDEN and protocol.opaque]
 
 
 def _own_name(record: Record) -> str:

@@ -82,7 +82,7 @@ def behaviours_for(protocol: Declaration) -> tuple[LiveFault, ...]:
     if protocol.fault_model == "crash":
         return ()
     entries = zip(SOLO_BEHAVIOURS, LIVE_BEHAVIOURS, strict=False)
-    return tuple(entry for name, entry in entries if name in ON_OPAQUE or protocol.shows_messages)
+    return tuple(entry for name, entry in entries if name in ON_OPAQUE or not protocol.opaque)
 
 
 CUTTING: Final = tuple(fault for fault in FAULTS.values() if fault.CUTS_LINKS)

@@ -88,7 +88,7 @@ def bound_of(
 ) -> Bound:
     """Build the bound from a scenario's validators and faults. Raises ``NotExplorable``."""
     names = tuple(validator.id for validator in scenario.validators)
-    explorable = [name for name in PROTOCOLS if declaration_of(name).shows_votes]
+    explorable = [name for name in PROTOCOLS if not declaration_of(name).opaque]
     if scenario.consensus.protocol not in explorable:
         raise NotExplorable(
             f'only {" and ".join(explorable)} can be explored, not "{scenario.consensus.protocol}"'

@@ -126,9 +126,7 @@ class History:
         subscribe(Reached, self._on_election, (LEADER_ELECTED,))
         if self.protocol.elects:  # followers report no election: their decisions show the term
             subscribe(Reached, self._on_term, ("committed", LEADER_ELECTED))
-        if (
-            not self.protocol.shows_votes
-        ):  # nor does a candidate, but its messages have the new term
+        if self.protocol.opaque:  # nor does a candidate, but its messages have the new term
             subscribe(Signed, self._on_message)
 
     # Queries

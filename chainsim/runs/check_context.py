@@ -81,7 +81,7 @@ def check_context(
         within_us=scenario.expect.within,
         lossless=is_simulated,
         delay_us=setup.world.network.longest_us(),
-        loss_ppm=0 if is_simulated and setup.spec.declared.shows_timers else scenario.network.loss,
+        loss_ppm=0 if is_simulated and not setup.spec.declared.opaque else scenario.network.loss,
         link_recovery_us=setup.world.network.recovery_us(),
         fsync_us=max(2 * it.disk.fsync for it in machines) if is_simulated else REAL_FSYNC_US,
         cpu_us=max(it.cpu.sign + committee.n * it.cpu.verify + it.cpu.execute for it in machines),

@@ -142,7 +142,7 @@ class FaultDraws:
         # A long triggered fault could outlast the run, and would then count as permanent.
         if length_us < 30 * SECOND and stream.chance(150_000):
             steps = ("prepared", "committed", "executed", "view-change-started")
-            event = stream.pick(steps if self._protocol.shows_votes else tuple(OPAQUE_TRIGGERS))
+            event = stream.pick(tuple(OPAQUE_TRIGGERS) if self._protocol.opaque else steps)
             return [_fault(kind, when=When(event=event, count=spread(stream, 1, 4 * n)), **fields)]
         return [_fault(kind, at=self._moment_us(), **fields)]
 

@@ -27,7 +27,7 @@ class DelayProposals(Behaviour):
         super().__init__(attacker)
         default_us = attacker.parameters.request_timeout_us * 3 // 4
         self._proposals: tuple[type[Message], ...] = (Proposal, *attacker.protocol.changes[1:])
-        if not attacker.protocol.shows_messages:  # any message may be a proposal
+        if attacker.protocol.opaque:  # any message may be a proposal
             self._proposals = attacker.protocol.messages
         self._delay_us = attacker.options.delay_us or default_us
         self._kept: deque[tuple[int, Send | Broadcast]] = deque()

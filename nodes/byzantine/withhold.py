@@ -16,7 +16,7 @@ class Withhold(Rewriter):
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         options, protocol = self.attacker.options, self.attacker.protocol
-        votes = protocol.votes if protocol.shows_messages else protocol.messages
+        votes = protocol.messages if protocol.opaque else protocol.votes
         types = options.types or [kind.TYPE for kind in votes]
         concerned = not options.receivers or to in options.receivers
         return [] if concerned and message.is_of(types) else [message]

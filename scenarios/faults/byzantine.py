@@ -129,7 +129,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         return self if own == self.types else msgspec.structs.replace(self, types=own)
 
     def check_messages(self, protocol: Declaration) -> None:
-        if not protocol.shows_messages and self.behaviour not in ON_OPAQUE:
+        if protocol.opaque and self.behaviour not in ON_OPAQUE:
             raise ValueError(
                 f"{self.behaviour} must read messages, and this protocol's are opaque; "
                 f"use one of {', '.join(ON_OPAQUE)}"

@@ -44,7 +44,7 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report observers and membership changes, which an opaque protocol can't prove."""
-    if declared(scenario).shows_checkpoints:
+    if not declared(scenario).opaque:
         return
     reason = "needs certified checkpoints, which an opaque protocol lacks; remove it"
     if scenario.observers:

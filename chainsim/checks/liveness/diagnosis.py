@@ -139,7 +139,7 @@ class Diagnosis:
 
     def _of_client(self, wait: Wait) -> Observation:
         attempts = sum(at_us >= wait.since_us for at_us in self._views.values())
-        if not self._context.protocol.shows_timers:  # a term without a winner leaves no record
+        if self._context.protocol.opaque:  # a term without a winner leaves no record
             terms = (it.view for node, it in wait.statuses.items() if node in self._context.honest)
             attempts = max(attempts, max(terms, default=0) - self._block_view)
         wait = wait._replace(attempts=attempts)

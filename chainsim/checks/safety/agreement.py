@@ -97,7 +97,7 @@ class Agreement(Check):
             fork = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
             fork += f"{short(first)}{_in(before)}: a fork"
             why = _HEADERS if what == "header" else _violated_rules(before, view)
-            if not self.context.protocol.shows_votes and what == "batch":
+            if self.context.protocol.opaque and what == "batch":
                 why = "; it contradicts its own earlier decision" if who == record.node else ""
             self.fail_at(record, fork + why, category=what)
 

@@ -129,14 +129,14 @@ class ChainIntegrity(Check):
 
     def _certificate_problem(self, header: Header, certificate: Certificate) -> str:
         committee = self._epochs.at(header.height)
-        if committee.epoch and not header.epoch and not self.context.protocol.shows_checkpoints:
+        if committee.epoch and not header.epoch and self.context.protocol.opaque:
             self._ignored_change = self._ignored_change or (
                 f"the ledger changed the validator set at height {header.height}, but this "
                 "protocol has a fixed set: the original validators went on deciding"
             )
         elif header.epoch != committee.epoch:
             return f"is of epoch {header.epoch}, but epoch {committee.epoch} decides that height"
-        if not self.context.protocol.shows_votes:
+        if self.context.protocol.opaque:
             return ""
         if (certificate.sequence, certificate.digest) != (header.height, header.batch_digest):
             return f"its certificate is for {certificate.sequence} {short(certificate.digest)}"
@@ -183,6 +183,6 @@ class ChainIntegrity(Check):
         return "" if self._height else "no block was executed"
 
     def held(self) -> str:
-        if not self.context.protocol.shows_votes:
+        if self.context.protocol.opaque:
             return f"{self._height} blocks link up; the protocol shows no certificates"
         return f"{self._height} blocks link up; {self._certificates} certificates verify"

@@ -16,7 +16,7 @@ from consensus.types import Committee
 def slots(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the votes of the pending and most recently decided sequence numbers."""
     model = scene.model
-    if not scene.info.protocol.shows_votes:
+    if scene.info.protocol.opaque:
         return [row(span("  this protocol shows no votes", "dim"))]
     top = max(model.slots, default=0)
     shown = [s for s in range(max(1, top - height + 2), top + 1) if s in model.slots]
@@ -110,7 +110,7 @@ def views(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws each view change with its cause, newest first."""
     changes = scene.model.view_changes
     if not changes:
-        since = ": view 0 since the start" if scene.info.protocol.shows_timers else ""
+        since = "" if scene.info.protocol.opaque else ": view 0 since the start"
         return [row(span(f" none{since}", "dim"))]
     return [one for change in reversed(changes[-height:]) for one in _view(scene, change, width)]
 

@@ -74,7 +74,7 @@ def help_rows(
 
 def _votes(protocol: Declaration) -> str:
     """A help sentence naming the vote quorums that the protocol needs for a block."""
-    if not protocol.shows_votes:
+    if protocol.opaque:
         return "The protocol reports its decisions, and shows no votes."
     *first, last = (f"{vote.TYPE.upper()}s" for vote in protocol.votes)
     counts = " (one less, the proposal counts)" if protocol.proposal_votes else ""

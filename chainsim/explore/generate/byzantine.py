@@ -130,7 +130,7 @@ def _options(draw: Draw, behaviour: str, id_: str) -> dict[str, Any]:
         fields["groups"] = _groups(draw, others, both=behaviour == "equivocate")
     if behaviour == "withhold" and stream.chance(700_000):
         fields["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
-    has_types = draw.cast.protocol.shows_messages
+    has_types = not draw.cast.protocol.opaque
     if behaviour in ("withhold", "silent") and has_types and stream.chance(600_000):
         fields["types"] = tuple(
             sorted(stream.sample(message_types(draw.cast.protocol), 1 + stream.below(3)))

@@ -71,7 +71,7 @@ def mutable_fields(protocol: Declaration) -> dict[str, tuple[str, ...]]:
 def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw one to six faults, each confined to one protocol round of the first views."""
     protocol = declared(base)
-    if not protocol.shows_messages and protocol.fault_model == "byzantine":
+    if protocol.opaque and protocol.fault_model == "byzantine":
         return schedule(base, replace(model, behaviours=(ALTER, "silent"), byzantine=PPM), seed)
     if reason := excluded_kinds(protocol).get("mangle"):
         raise CantDraw(f"byzzfuzz drops single types of a protocol's messages, but {reason}")

@@ -22,7 +22,7 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
     picking = [kind for kind, fault in FAULTS.items() if fault.PICKS_MESSAGES]
     if protocol.links == "ordered":
         excluded |= dict.fromkeys(picking, "its links are ordered")
-    if not protocol.shows_messages:
+    if protocol.opaque:
         excluded |= dict.fromkeys((*picking, *LASTING), "its messages are opaque")
     if protocol.fault_model == "crash":
         excluded |= dict.fromkeys(LASTING, "the ledger's membership rules assume 3f+1 validators")

@@ -98,7 +98,7 @@ class Draw:
     def trigger(self, fields: dict[str, Any]) -> When:
         """Pick a protocol event that starts a fault, often at the validator that the fault hits."""
         stream, protocol = self.stream, self.cast.protocol
-        triggers = TRIGGERS if protocol.shows_votes else OPAQUE_TRIGGERS
+        triggers = OPAQUE_TRIGGERS if protocol.opaque else TRIGGERS
         triggers = triggers | dict.fromkeys(protocol.milestones, MAX_MILESTONE_COUNT)
         if protocol.elects:
             triggers |= ELECTION_TRIGGERS

@@ -26,7 +26,7 @@ def message_types(protocol: Declaration) -> tuple[str, ...]:
 def link_changes(protocol: Declaration) -> tuple[str, ...]:
     """Return the fields of a ``link`` fault that the protocol must withstand."""
     disorder = () if protocol.links == "ordered" else ("duplicate", "reorder")
-    trusts_messages = not protocol.shows_messages or protocol.fault_model == "crash"
+    trusts_messages = protocol.opaque or protocol.fault_model == "crash"
     return ("loss", "latency", *disorder, *(() if trusts_messages else ("corrupt",)))
 
 

@@ -40,7 +40,7 @@ def draw_lost_leader(draw: Draw) -> list[Fault]:
     """
     stream, cast = draw.stream, draw.cast
     kinds = [kind for kind in ("crash", "isolate") if kind in drawn_kinds(draw.model)]
-    if cast.protocol.shows_timers or not (kinds and cast.f and stream.chance(LOSS_CHANCE)):
+    if not cast.protocol.opaque or not (kinds and cast.f and stream.chance(LOSS_CHANCE)):
         return []
     faults, at_us = [], draw.moment_us()
     for _ in range(stream.between(1, cast.f)):

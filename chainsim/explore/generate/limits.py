@@ -40,7 +40,7 @@ def with_small_limits(scenario: Scenario, model: FaultModel) -> Scenario:
     that the scenario's ``[consensus.limits]`` sets stay."""
     stream = Stream(scenario.seed, "explore/limits")
     chance = CHANCE if model.small_limits is None else model.small_limits
-    if not declared(scenario).shows_checkpoints or not stream.chance(chance):
+    if declared(scenario).opaque or not stream.chance(chance):
         return scenario
     if may_shrink_windows(scenario):
         scenario = _with_small_windows(scenario, stream)

@@ -70,7 +70,7 @@ def model_of(scenario: Scenario) -> FaultModel:
     model, protocol = scenario.explore or shipped, declared(scenario)
     if protocol.fault_model == "crash" and model.sizes and model.sizes == shipped.sizes:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
-    if not protocol.shows_timers and model.slow_network == shipped.slow_network:
+    if protocol.opaque and model.slow_network == shipped.slow_network:
         model = msgspec.structs.replace(model, slow_network=0)  # its time-outs needn't grow
     if not has_assets(scenario):
         tolerant = tuple(n for n in model.sizes if max_faulty(n, protocol.fault_model))
@@ -88,7 +88,7 @@ def behaviours_of(model: FaultModel) -> tuple[str, ...]:
 
 def possible(names: tuple[str, ...], protocol: Declaration) -> tuple[str, ...]:
     """Keep the behaviours whose required message types exist in the protocol."""
-    if not protocol.shows_messages:
+    if protocol.opaque:
         names = tuple(name for name in names if name in ON_OPAQUE)
     return tuple(
         name

@@ -73,7 +73,7 @@ def _takes_observers(base: Scenario) -> bool:
     """Whether observers may be added. None of the base's own faults may take them in for good."""
     taken = {*client_parties(base), *(node.id for node in (*base.validators, *base.observers))}
     return (
-        declared(base).shows_checkpoints
+        not declared(base).opaque
         and taken.isdisjoint((FULL, LIGHT))
         and not any(fault.is_outage() and fault.length_us() is None for fault in base.faults)
         and not any(

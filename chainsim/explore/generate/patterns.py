@@ -51,7 +51,7 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
     two, and another after the next boot; timed faults hardly ever hit those moments.
     """
     known = drawn_kinds(model)
-    is_possible = {"power-loss", "torn-write"} <= set(known) and cast.protocol.shows_checkpoints
+    is_possible = {"power-loss", "torn-write"} <= set(known) and not cast.protocol.opaque
     if not is_possible or not stream.chance(OUTAGE_CHANCE):
         return []
     lasts_us = last_beginning_us(cast, model) + _TIMEOUTS * cast.timeout_us

@@ -32,7 +32,7 @@ _CHECKPOINTS: Final = 3
 def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
     """Occasionally draw crashes around log compaction, state transfer or a membership change. The
     returned scenario then has half the checkpoint interval and window, so short runs get there."""
-    kinds = set(drawn_kinds(draw.model)) if draw.cast.protocol.shows_checkpoints else set()
+    kinds = set() if draw.cast.protocol.opaque else set(drawn_kinds(draw.model))
     patterns = [pattern for pattern, needs in _PATTERNS if needs <= kinds]
     if not patterns or len(draw.cast.ids) < 2 or not draw.stream.chance(CHANCE):
         return draw_transfer(draw, scenario)

@@ -31,7 +31,7 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     overtaken by blocks. The returned scenario then has a window of two blocks."""
     stream, cast, kinds = draw.stream, draw.cast, set(drawn_kinds(draw.model))
     honest = [id_ for id_ in cast.ids if id_ not in draw.hostile]
-    if not cast.protocol.shows_checkpoints or not {"isolate", "mangle"} <= kinds:
+    if cast.protocol.opaque or not {"isolate", "mangle"} <= kinds:
         return scenario, []
     if not cast.f or not honest or not stream.chance(CHANCE) or not may_shrink_windows(scenario):
         return scenario, []

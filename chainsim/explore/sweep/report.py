@@ -139,7 +139,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         not_judged=tuple(name for name, judged in required.items() if not judged),
         undecided_seeds=tuple(found.undecided),
         excluded_features=_excluded_features(job.base),
-        opaque=not declared(job.base).shows_messages,
+        opaque=declared(job.base).opaque,
         unjudged_by_kind=dict(sorted(found.unjudged.items())),
         ledger_runs=found.ledger_runs,
         stage_runs=found.stage_runs,
@@ -194,14 +194,14 @@ def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
 def _wanted_faults(job: Job) -> tuple[str, ...]:
     protocol = declared(job.base)
     excluded = excluded_in(job.base)
-    is_staged = job.strategy == "byzzfuzz" and not protocol.shows_messages
+    is_staged = job.strategy == "byzzfuzz" and protocol.opaque
     drawn = kinds_of("stages" if is_staged else job.strategy, job.model)
     kinds = tuple(kind for kind in drawn if kind not in excluded)
     faults = [f"fault:{kind}" for kind in kinds]
     spared = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),
         *(("crash", "restart") if job.strategy in ("twins", "byzzfuzz") else ()),
-        *(() if protocol.shows_votes else set(WANTED) - {"crash", "restart"}),
+        *(set(WANTED) - {"crash", "restart"} if protocol.opaque else ()),
     }
     wanted = [name for name in WANTED if name not in spared]
     return (*wanted, *faults, *node_kinds_of(job.strategy, job.base, job.model))

@@ -75,7 +75,7 @@ def deploy(
 def deployable(scenario: Scenario) -> Scenario:
     """The scenario without the parts that only a simulation has. Raises ``Unusable``."""
     name = scenario.consensus.protocol
-    if name in PROTOCOLS and not declaration_of(name).shows_checkpoints:
+    if name in PROTOCOLS and declaration_of(name).opaque:
         raise Unusable(
             f'"{name}" can\'t be deployed: it has no signed blocks or checkpoints, which proofs, '
             "changes of members and recovery need. Choose pbft or qbft, or try it with run --real"

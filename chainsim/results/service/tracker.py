@@ -91,7 +91,7 @@ class ServiceTracker:
         self._gap_us: int | None = None
         self._due_us = 0
         """When the block that should end the current gap was due."""
-        self._parent_us: int | None = 0 if self._context.protocol.shows_votes else None
+        self._parent_us: int | None = None if self._context.protocol.opaque else 0
         """When the last block was proposed, if the protocol shows that."""
         self._gap_cause = ""
         """Why the leader is being changed in the current gap; empty if it isn't."""

@@ -9,25 +9,28 @@ from msgspec.structs import replace
 
 from chainsim.runs.build import build
 from consensus.conduct import Conduct, configured
+from consensus.declaration import Declaration
 from consensus.parameters import Parameters
 from consensus.qbft.replica import Replica
 from scenarios.loader import load
 from scenarios.schema import conduct
 from tests.unit.test_source_rules import ROOT, SOURCES
 
-PRIVATE = re.compile(r"(?<=[\w)])(?<!consensus)(?:(?<!settings)\.qbft|\.opaque)\b")
-"""Reads of either attribute, except of the table ``[consensus.qbft]`` and ``consensus.opaque``."""
-ALLOWED = {"chainsim/explore/sweep/report.py": [".opaque"]}
-"""A sweep report has a field of that name."""
+QBFT_OPTIONS = re.compile(r"(?<=[\w)])(?<!consensus)(?<!settings)\.qbft\b")
+"""Reads of ``Parameters.qbft``, but not of the scenario's table ``[consensus.qbft]``."""
 
 
-def test_no_code_above_consensus_reads_qbft_options_or_opaque() -> None:
-    found = {}
-    for path in (*SOURCES, *(ROOT / "chainsim").rglob("*.html")):
-        name = path.relative_to(ROOT).as_posix()
-        if not name.startswith("consensus/") and (uses := PRIVATE.findall(path.read_text("utf-8"))):
-            found[name] = uses
-    assert found == ALLOWED, "ask the Declaration: its conduct, or what it shows"
+def test_no_code_above_consensus_reads_qbft_options() -> None:
+    paths = (*SOURCES, *(ROOT / "chainsim").rglob("*.html"))
+    above = [path for path in paths if ROOT / "consensus" not in path.parents]
+    found = [path for path in above if QBFT_OPTIONS.search(path.read_text("utf-8"))]
+    assert found == [], "ask the Declaration for its conduct"
+
+
+@pytest.mark.parametrize("what", ["messages", "votes", "timers", "checkpoints"])
+def test_the_released_names_for_the_opposite_of_opaque_still_work(what: str) -> None:
+    assert getattr(Declaration(), f"shows_{what}") is True
+    assert getattr(Declaration(opaque=True), f"shows_{what}") is False
 
 
 def test_default_settings_give_the_default_conduct() -> None:
