@@ -223,7 +223,7 @@ METRICS: Final[dict[str, Metric]] = {
     "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),
     "uptime_ppm": Metric(
         "share",
-        "share of the service timeline, or of its opening hours, that is not `time_down`",
+        "share of the service periods' time, or of its opening hours, that is not `time_down`",
         label="uptime",
         row="service",
         short="up",
@@ -257,7 +257,7 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "availability_ppm": Metric(
         "share",
-        "share of the service timeline in the state `serving`: neither down nor slow",
+        "share of the service periods' time in the state `serving`: neither down nor slow",
         label="neither down nor slow",
         field="settlement.market.availability_ppm",
     ),

@@ -124,7 +124,7 @@ class Run(Outcome):
 
     @cached_property
     def service(self) -> Table:
-        """The periods of the service timeline, each with its state and cause."""
+        """The service periods, each with its state and cause."""
         return self._ledger.table("service")
 
     @cached_property
@@ -147,7 +147,7 @@ class Run(Outcome):
     def outages(self) -> Table:
         """The times without service; the length of one that isn't over is a lower bound."""
         if not self.summary.service.periods and self.summary.virtual_time_us:
-            raise not_recorded("service timeline")
+            raise not_recorded("service periods")
         return Table.of(
             ("from_us", "until_us", "length_us", "is_over", "state", "cause"),
             (

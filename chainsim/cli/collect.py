@@ -41,7 +41,7 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
     show(summary, as_json=as_json)
     if found.cut:
         output.note(
-            f"The journals of {', '.join(found.cut)} have lost their ends, as in a power cut. "
+            f"The traces of {', '.join(found.cut)} have lost their ends, as in a power cut. "
             "Blocks and balances are complete, from the archives; checks that need every record "
             "are not judged."
         )
@@ -49,7 +49,7 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
         output.note(f"Not judged, for lack of a complete trace: {', '.join(found.absent)}.")
     if found.cut_clients:
         output.note(
-            f"The journals of {', '.join(found.cut_clients)} break off, as after a power cut or a "
+            f"The traces of {', '.join(found.cut_clients)} break off, as after a power cut or a "
             "kill. The export has all their executed requests; the summary counts only recorded "
             "requests and results."
         )

@@ -91,7 +91,7 @@ MAX_SEED: Final = 2**63 - 1
 )
 @options.as_json
 @options.junit
-@options.out("Where failing runs and the journal go.")
+@options.out("Folder for failing runs, and for the journal that --resume reads.")
 @options.external
 def command(
     scenario: str,

@@ -28,7 +28,7 @@ FORMATS = ("beancount", "goaml", "csv", "xlsx")
     "format_",
     type=click.Choice(FORMATS),
     required=True,
-    help="A double-entry journal, reports for the Financial Monitoring Unit, or tables: csv for "
+    help="Double-entry books, reports for the Financial Monitoring Unit, or tables: csv for "
     "programs, xlsx for spreadsheets. Tables give amounts in minor units, such as cents.",
 )
 @click.option(

@@ -15,7 +15,7 @@ GROUPS: Final[dict[str, dict[str, str]]] = {
         "run": "Run a scenario and print a summary.",
         "list": "List the shipped scenarios.",
         "new": "Write a commented scenario to start from.",
-        "show": "Show a scenario's participants, timeline and expectations.",
+        "show": "Show a scenario's participants, load, faults and expectations.",
         "validate": "Check scenario files and list every error.",
         "schema": "Print the JSON Schema of scenario files.",
     },
@@ -98,7 +98,7 @@ class LazyGroup(click.RichGroup):
     __version__, message="chainsim %(version)s", help="Print the version and exit."
 )
 def cli() -> None:
-    """Simulate a permissioned blockchain of tokenised sovereign assets, ordered by PBFT.
+    """Simulate a permissioned blockchain of tokenised sovereign assets under PBFT, QBFT or Raft.
 
     The same scenario, seed and version give the same run on every machine.
 

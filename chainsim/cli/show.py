@@ -14,7 +14,7 @@ from chainsim.cli.scenario_argument import complete, load
 @click.option("--toml", is_flag=True, help="Print the scenario file instead, with all defaults.")
 @options.external
 def command(scenario: str, overrides: tuple[str, ...], toml: bool) -> None:
-    """Show a scenario's participants, timeline, and the coalitions that can halt or fork it."""
+    """Show a scenario's participants, load and faults, and who can halt or fork its network."""
     loaded = load(scenario, overrides, files=output.note if toml else output.line)
     if toml:
         from scenarios.loader import resolved_toml

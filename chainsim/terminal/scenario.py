@@ -55,7 +55,7 @@ class ScenarioView:
         yield section("Participants", _participants(scenario))
         yield section("Who can halt or fork it", Group(*_coalitions(scenario)))
         drawn = timeline(scenario, options.max_width - 2, plain=options.ascii_only)
-        yield section("Timeline", drawn)
+        yield section("Load and faults over time", drawn)
         yield section("Expected", Text("\n".join(_expected(scenario))))
         if self._simulated_only:
             faults = Text("\n".join(self._simulated_only))

@@ -15,22 +15,14 @@ from typing import Any, get_args, get_type_hints
 import click
 import msgspec
 
-MODULES = (
-    "chainsim",
-    "chainsim.testing",
-    "chainsim.testing.strategies",
-    "chainsim.pytest_plugin",
-    "consensus.protocol",
-    "consensus.effects",
-    "consensus.events",
-    "consensus.messages",
-    "consensus.types",
-    "consensus.crypto",
-    "consensus.certificates",
-    "consensus.records",
-    "consensus.pbft.replica",
-)
-"""The modules of the Python API, the test kit and the protocol interface."""
+PAGE = Path(__file__).parents[2] / "docs/reference/public-api.md"
+MODULES = {
+    module: re.findall(r"`(\w+)`", main_names)
+    for module, main_names in re.findall(
+        r"^\| `([\w.]+)` \|.*\| (.*) \|$", PAGE.read_text("utf-8"), re.MULTILINE
+    )
+}
+"""The public modules, each with the names that the page gives as examples."""
 
 TABLES = {
     "fault": ("scenarios.faults", "FAULTS"),

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.stored.contract import names
+from tests.stored.contract import MODULES, names
 from tests.stored.documented import resolves
 from tests.stored.outputs import fields
 from tests.stored.releases import STORED, releases_with
@@ -23,6 +23,12 @@ def test_released_commands_fields_and_signatures_still_exist(release: Path) -> N
     released = (release / "names.txt").read_text("utf-8").splitlines()
     assert len(released) > 1000
     assert sorted(set(released) - set(names())) == []
+
+
+def test_public_api_page_shows_only_public_names() -> None:
+    shown = {f"{module}.{name}" for module, main_names in MODULES.items() for name in main_names}
+    assert "chainsim.run" in shown
+    assert sorted(shown - set(names())) == []
 
 
 @pytest.mark.parametrize("commit", releases_with("documented.txt"))

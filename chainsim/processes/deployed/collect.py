@@ -136,7 +136,7 @@ class Collection:
             *(CheckResult(name, "liveness", True, why, judged=False) for name in UNKNOWN),
         ]
         if self.cut:
-            why = f"the journals of {', '.join(self.cut)} have lost records"
+            why = f"the traces of {', '.join(self.cut)} have lost records"
             instead = [
                 replace(each, ok=True, detail=why, findings=(), judged=False)
                 if each.name in NEED_ALL_RECORDS

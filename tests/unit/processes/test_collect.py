@@ -305,7 +305,7 @@ def test_a_cut_party_journal_raises_no_alarm(copies: Path, tmp_path: Path, lost,
     assert (broken(result), result.measures.transactions.open) == ([], 0)
     assert (result.value_date.on_time, result.value_date.unsettled) == (8 - (lost is Submitted), 0)
     text = collected(tmp_path, root)
-    assert "journals of dealer-a break off" in text
+    assert "traces of dealer-a break off" in text
     assert "elsewhere" not in text
 
 

@@ -120,7 +120,7 @@ def chart(text: str) -> dict[str, str]:
     console = Console(file=io.StringIO(), width=100, color_system=None)
     with console.capture() as captured:
         console.print(ScenarioView(load_text(BASE + text)))
-    drawn = captured.get().partition("Timeline")[2].partition("Expected")[0]
+    drawn = captured.get().partition("faults over time")[2].partition("Expected")[0]
     return {words[0]: words[1] for line in drawn.splitlines() if len(words := line.split()) > 1}
 
 
