@@ -9,12 +9,9 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
 import msgspec
-import rich_click as click
 
 from chainsim.checks import CHECKS, ELECTIONS
-from chainsim.cli.group import cli
 from chainsim.dashboard.app import KEYS
-from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.explore.mutants import load as load_mutants
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
@@ -25,8 +22,6 @@ from consensus.records import HaltedRecord
 from nodes import durable, wal
 from nodes.byzantine import BEHAVIOURS, Attacker, Twins
 from nodes.hostile_clients import ClientAttacker
-from nodes.ledger import access
-from nodes.ledger.transactions import BODIES
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 from scenarios.syntax.descriptions import descriptions
@@ -38,7 +33,6 @@ from tests.docs import (
     faults,
     sampled,
     settings,
-    transaction_fields,
     transaction_reference,
 )
 from tests.docs.pages import library
@@ -65,21 +59,6 @@ def pbft_only_expectations() -> str:
     return table(("scenario", "expectation", "why not"), rows)
 
 
-def commands() -> str:
-    """Tabulates the usage and summary of each visible command."""
-    rows = []
-    context = click.Context(cli, info_name="chainsim")
-    for name in cli.list_commands(context):
-        command = cli.get_command(context, name)
-        assert command is not None
-        if command.hidden:
-            continue
-        pieces = command.collect_usage_pieces(click.Context(command, info_name=name))
-        called = " ".join([name, *(piece for piece in pieces if piece != "[OPTIONS]")])
-        rows.append((f"`{called}`".replace("|", "\\|"), command.get_short_help_str(200)))
-    return table(("command", "does"), rows)
-
-
 def shipped() -> str:
     """Tabulates the shipped scenarios with their titles."""
     scenarios = library()
@@ -100,15 +79,6 @@ def summary(kind: type) -> str:
     """The first sentence of a class's docstring."""
     text = " ".join((kind.__doc__ or "").split())
     return re.sub("``", "`", re.split(r"(?<=\.)\s", text, maxsplit=1)[0])
-
-
-def transactions() -> str:
-    """Tabulates the transaction types, and notes any that exist only in ``roles.csv``."""
-    says = {name: (body.__doc__ or "").splitlines()[0] for name, body in BODIES.items()}
-    rows = [(f"`{name}`", text.replace("``", "`")) for name, text in says.items()]
-    later = sorted({row.transaction for row in access.ROWS} - set(BODIES))
-    note = f"\nIn `roles.csv` but not executed yet: {', '.join(f'`{name}`' for name in later)}.\n"
-    return table(("transaction", "what it does"), rows) + (note if later else "")
 
 
 def market_features() -> str:
@@ -222,13 +192,6 @@ def keys() -> str:
     )
 
 
-def live_faults() -> str:
-    """Tabulates the faults in the dashboard's menus."""
-    rows = [(f"`f` `{p.key}`", p.label) for p in LIVE_FAULTS]
-    rows += [(f"`b` `{p.key}`", p.label) for p in LIVE_BEHAVIOURS]
-    return table(("keys", "what happens to the selected validator"), rows)
-
-
 GIVEN = {
     "id": "its node's name",
     "party": "its name on the ledger",
@@ -313,10 +276,8 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 GENERATED: dict[str, Callable[[], str]] = {
-    "commands": commands,
     "headlines": headlines,
     "keys": keys,
-    "live_faults": live_faults,
     "scenarios": shipped,
     "expected-in-vain": pbft_only_expectations,
     "metrics": lambda: table(
@@ -336,10 +297,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     ),
     "protocols": lambda: table(*consensus.compared()),
     "faults": lambda: registry_table(FAULTS, "fault"),
-    "transactions": transactions,
-    "transaction-fields": lambda: table(
-        ("transaction", "sent by", "fields"), transaction_fields.rows()
-    ),
     "transaction-reference": lambda: "".join(
         f"\n## {name}\n\n{summary}\n\n"
         + (table(("field", "type", "default", "remark"), rows) if rows else "No fields.\n")

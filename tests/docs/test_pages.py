@@ -47,7 +47,6 @@ SLOW = {
     "docs/guides/scenarios.md",
     "docs/guides/tutorial.md",
     "docs/guides/which-consensus.md",
-    "docs/reference/outputs.md",
     "docs/reference/protocols.md",
     "docs/reference/settings.md",
 }

@@ -10,19 +10,17 @@ from typing import Any
 import msgspec
 from msgspec import inspect
 
+from nodes.ledger import access
 from nodes.ledger.records import OPEN_ENDED
 from nodes.ledger.terms import Terms
 from nodes.ledger.transactions import BODIES, Money
-from scenarios.genesis_spec import TermsSpec
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.workload.bodies import KEY_OWNERS, _core, _fields_of, _is_amount
 
 E4_UNITS = {
     "coupon": "percent a year",
-    "spread": "percentage points",
     "rate": "percent",
     "price": "per 100 of face value",
-    "issue_price": "per 100 of face value",
     "OFFER_OPEN.price": "per 100 of face value, or per fine ounce of metal",
     "cutoff": "per 100 of face value, or percent if bids are rates",
     "FX_FIX.rate": "units per US dollar",
@@ -32,16 +30,21 @@ E4_UNITS = {
 
 
 def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
-    """Each transaction's name, summary and rows of (field, type, default, remark)."""
+    """Each transaction's name, description and rows of (field, type, default, remark)."""
     for name, body in BODIES.items():
         summary = as_text((body.__doc__ or "").split("\n\n")[0])
         since = f" Needs rules version {body.SINCE}." if body.SINCE > 1 else ""
-        yield name, summary + since, list(_rows(name, body, ""))
+        senders = "; ".join(_senders(row) for row in access.ROWS if row.transaction == name)
+        yield name, f"{summary}{since} Sent by {senders}.", list(_rows(name, body, ""))
+
+
+def _senders(row: access.Row) -> str:
+    return ", ".join(row.initiators) + (f" + {row.co_signers}" if row.co_signers else "")
 
 
 def _rows(transaction: str, cls: type, prefix: str) -> Iterator[tuple[str, ...]]:
     known, short = _fields_of(cls)
-    remarks = descriptions(TermsSpec if cls is Terms else cls)
+    remarks = descriptions(cls)
     for name, ledger_name in short.items():
         field = known[ledger_name]
         core = _core(field.type)
@@ -50,7 +53,7 @@ def _rows(transaction: str, cls: type, prefix: str) -> Iterator[tuple[str, ...]]
         kind = kind if item is core else f"list, each: {kind}"
         remark = _remark(remarks.get(ledger_name) or remarks.get(name, ""))
         yield f"`{prefix}{name}`", kind, _default(transaction, name, field), remark
-        if isinstance(item, inspect.StructType) and item.cls is not Money:
+        if isinstance(item, inspect.StructType) and item.cls not in (Money, Terms):
             yield from _rows(
                 transaction, item.cls, f"{prefix}{name}{'.' if item is core else '[].'}"
             )
