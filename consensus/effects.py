@@ -1,8 +1,8 @@
 """Effects: the actions that a node asks its host to perform, in order.
 
 A host keeps one FIFO of effects per node across calls. ``Persist`` and ``Compact`` append at
-once; one fsync covers all that was appended when it starts; ``Send`` and ``Broadcast`` wait
-until every ``Persist`` queued before them is durable; timers act at once; input goes on being
+once; one fsync covers all that was appended when it starts; ``Send``, ``Broadcast`` and ``Claim``
+wait until every ``Persist`` queued before them is durable; timers act at once; input goes on being
 handled meanwhile. A crash may cut between any two effects and loses what was not synced.
 
 ``Deliver``, ``SupplyBlocks``, ``Settle`` and ``Install`` are consumed by the validator and never
@@ -15,6 +15,8 @@ from typing import Any, Literal
 
 import msgspec
 
+from consensus.claims import RULES, SCOPES, Rule, Scope, frozen
+from consensus.errors import InvalidClaim
 from consensus.messages import Batch, Certificate, CertifiedState, Message
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Digest, NodeId, Sequence, View
@@ -134,6 +136,30 @@ class Milestone(Effect, frozen=True):
     sequence: Sequence = 0
     digest: Digest = b""
     cause: str = ""
+
+
+class Claim(Effect, frozen=True):
+    """State an invariant for the check ``claims``; nothing else depends on it.
+
+    A claim takes effect when a message in its place would leave, and never if the node crashes
+    first. ``value`` is a ``consensus.claims.Value``. Raises ``InvalidClaim``.
+    """
+
+    key: str
+    value: Any
+    rule: Rule = "same"
+    scope: Scope = "node"
+    waits_for_disk: bool = True
+    """False beside a message whose ``WAITS_FOR_DISK`` is false: the claim then counts at once."""
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.key, str):
+            raise InvalidClaim(f"the key {self.key!r} is no string. Join its parts, as in vote/4")
+        if self.rule not in RULES:
+            raise InvalidClaim(f"unknown rule {self.rule!r}. Use one of {', '.join(RULES)}")
+        if self.scope not in SCOPES:
+            raise InvalidClaim(f"unknown scope {self.scope!r}. Use {' or '.join(SCOPES)}")
+        msgspec.structs.force_setattr(self, "value", frozen(self.value))
 
 
 class Report(Effect, frozen=True):

@@ -9,3 +9,11 @@ class ConsensusError(Exception):
 
 class ConfigurationError(ConsensusError):
     """An invalid protocol name or parameter."""
+
+
+class InvalidClaim(ConsensusError):
+    """A claim with an unknown rule or scope, or with a key or value of the wrong type."""
+
+
+class IncomparableClaims(ConsensusError):
+    """Two claims about one key whose values have no order, such as a number and a string."""

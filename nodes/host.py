@@ -10,7 +10,7 @@ driver, simulated or real, does it. This is a driver's loop:
             match effect:
                 case Persist() | Compact():
                     disk.append(effect)
-                case Send() | Broadcast():
+                case Send() | Broadcast() | Claim():  # a claim goes to the checks instead
                     network.send(effect)
                 case _ if not host.withhold(effect):  # only for the record
                     trace.write(effect)
@@ -46,6 +46,7 @@ from consensus.effects import (
     AwaitSync,
     Broadcast,
     CancelTimer,
+    Claim,
     Compact,
     Compute,
     Effect,
@@ -130,8 +131,8 @@ class Host:
     def __init__(self, disk: Disk, timers: Timers | None = None) -> None:
         self._disk: Final = disk
         self.timers: Final = Timers() if timers is None else timers
-        self._messages: Final[deque[tuple[int, Send | Broadcast]]] = deque()
-        """Delayed sends, each with the number of writes that must be durable first."""
+        self._messages: Final[deque[tuple[int, Send | Broadcast | Claim]]] = deque()
+        """Delayed sends and claims, each with the number of writes that must be durable first."""
         self._withheld: Final[deque[tuple[int, Any]]] = deque()
         """Delayed trace records, each with the number of writes that must be durable first."""
         self._awaited: Final[deque[tuple[int, AwaitSync]]] = deque()
@@ -160,6 +161,11 @@ class Host:
                 continue
             elif kind is Compute:
                 continue
+            elif kind is Claim:
+                is_behind = disk.appended != disk.synced or self._messages
+                if is_behind and effect.waits_for_disk:  # type: ignore[attr-defined]
+                    self._messages.append((disk.appended, effect))  # type: ignore[arg-type]
+                    continue
             yield effect
 
     def sync(self) -> int:
@@ -169,8 +175,8 @@ class Host:
             return disk.start()
         return 0
 
-    def release(self) -> Iterator[Send | Broadcast]:
-        """Yield the queued messages whose preceding writes are now durable."""
+    def release(self) -> Iterator[Send | Broadcast | Claim]:
+        """Yield the queued messages and claims whose preceding writes are now durable."""
         messages, disk = self._messages, self._disk
         while messages and messages[0][0] <= disk.synced:
             yield messages.popleft()[1]

@@ -47,6 +47,7 @@ from chainsim.checks.safety.accused import Accusations
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.bounded_memory import BoundedMemory
 from chainsim.checks.safety.chain_integrity import ChainIntegrity
+from chainsim.checks.safety.claims import Claims
 from chainsim.checks.safety.client_history import ClientHistory
 from chainsim.checks.safety.durability import Durability
 from chainsim.checks.safety.elections import OneLeader
@@ -88,6 +89,7 @@ __all__ = [
 RANKS: Final[dict[type[Check], int]] = {
     Agreement: 1,
     OneLeader: 8,
+    Claims: 8,
     OnePrepared: 8,
     OneSigned: 8,
     Validity: 3,
@@ -222,4 +224,4 @@ class CheckSuite:
 
     def finish(self, end: RunEnd) -> tuple[CheckResult, ...]:
         """Return the verdict of each check. Call once, when the run is over."""
-        return tuple(check.finish(end) for check in self.checks)
+        return tuple(check.finish(end) for check in self.checks if check.is_listed())

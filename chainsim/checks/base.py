@@ -13,7 +13,7 @@ from chainsim.text.amounts import amount
 from chainsim.text.moments import Clock
 from chainsim.text.names import shown_node
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Installed, Proven, Reached, Record, Signed
+from chainsim.trace.records import Claimed, Executed, Installed, Proven, Reached, Record, Signed
 from consensus.types import NodeId, Sequence
 
 Kind = Literal["safety", "liveness", "coverage", "money"]
@@ -67,6 +67,8 @@ class Finding(msgspec.Struct, frozen=True):
     """``at_us`` on the run's clock; empty for plain seconds."""
     stall: Stall | None = None
     """The parts of ``what``, if the finding is about missing progress."""
+    claims: tuple[Claimed, ...] = ()
+    """The earlier and the later claim, if the finding is about two that contradict each other."""
 
     def __str__(self) -> str:
         place = f"at {self.when or seconds(self.at_us)}"
@@ -176,6 +178,10 @@ class Check:
 
     def forget(self, last: Sequence) -> None:
         """Frees state for heights up to ``last``, which all honest validators have left behind."""
+
+    def is_listed(self) -> bool:
+        """Whether the run's results include this check."""
+        return True
 
     def held(self) -> str:
         """The detail line of a passed check, describing what was examined."""

@@ -30,10 +30,11 @@ def allow_local_imports() -> None:
 def error_message(error: Exception) -> str:
     """A message attributing ``error`` to the loaded custom protocol; empty if none is loaded."""
     from chainsim.external import ChildFailure
+    from consensus.errors import IncomparableClaims
     from consensus.external import command_of
 
     name = LOADED.get()
-    if isinstance(error, ChildFailure):
+    if isinstance(error, ChildFailure | IncomparableClaims):
         return str(error)
     if command_of(name) is not None:
         return ""

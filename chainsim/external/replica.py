@@ -8,17 +8,19 @@ milestone's cause is the protocol's own digest of the block, if it gave one.
 from __future__ import annotations
 
 from collections import deque
-from typing import Final
+from typing import Final, cast
 
-from msgspec import Raw
+from msgspec import DecodeError, Raw, json
 
 from chainsim.external import wire
 from chainsim.external.session import Session
 from chainsim.text.foreign import harmless
 from consensus import effects as do
 from consensus import events
+from consensus.claims import Rule, Scope
 from consensus.common.submitter import Submitter
 from consensus.declaration import LEADER_ELECTED
+from consensus.errors import InvalidClaim
 from consensus.external import INVALID_DECISION, DiskRecord, Packet
 from consensus.messages import NULL_BATCH, Batch, Request, signed
 from consensus.opaque import Decision
@@ -214,6 +216,8 @@ class ExternalReplica:
                 effects = self._leader(effect)
             case wire.Note(text):
                 effects = self._session.note(self._env.id, now_us, self.view, harmless(text))
+            case wire.Claim() if self._env.id not in self._session.hostile:
+                effects = self._claim(effect)
             case wire.Panic(text):
                 effects = self._fail("panic", f"panicked: {text[:2000]}")
         return effects
@@ -235,6 +239,18 @@ class ExternalReplica:
             if missing := self._session.missing_fields(packet):
                 return self._fail("misuse", f'declared "{missing}" mutable, but its data lacks it')
         return [effect, do.Compute(signatures=1)] if self._signs else [effect]
+
+    def _claim(self, claim: wire.Claim) -> Effects:
+        """Like a packet, a claim waits for no write: the child itself waits for ``synced``."""
+        rule, scope = cast(Rule, claim.rule), cast(Scope, claim.scope)
+        problem = f"its value has more than {wire.MAX_CLAIM_BYTES:,} bytes. Claim a hash of it"
+        if len(claim.value) <= wire.MAX_CLAIM_BYTES:
+            try:
+                value = json.decode(claim.value)
+                return [do.Claim(claim.key, value, rule, scope, waits_for_disk=False)]
+            except (InvalidClaim, DecodeError, ValueError, RecursionError) as error:
+                problem = str(error)
+        return self._fail("misuse", f'made an invalid claim about "{claim.key}": {problem}')
 
     def _write(self, write: do.Persist | do.Compact) -> Effects:
         self._unsynced.append(write)

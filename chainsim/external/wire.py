@@ -7,8 +7,11 @@ from typing import Annotated, Any, Final, Literal
 import msgspec
 from msgspec import Meta, Raw
 
+from consensus.claims import RULES, SCOPES
+
 VERSION: Final = 1
 MAX_LINE_BYTES: Final = 1 << 23
+MAX_CLAIM_BYTES: Final = 4096
 
 Count = Annotated[int, Meta(ge=0, lt=1 << 53)]
 """An integer that JavaScript represents exactly."""
@@ -167,6 +170,15 @@ class Note(Line, frozen=True, tag="note"):
     text: Annotated[str, Meta(max_length=1000)]
 
 
+class Claim(Line, frozen=True, tag="claim"):
+    """State an invariant: how this value compares with the earlier ones of the key."""
+
+    key: Name
+    value: Raw
+    rule: Annotated[Name, Meta(extra_json_schema={"enum": list(RULES)})] = "same"
+    scope: Annotated[Name, Meta(extra_json_schema={"enum": list(SCOPES)})] = "node"
+
+
 class Panic(Line, frozen=True, tag="panic"):
     """An assertion of the protocol failed."""
 
@@ -175,7 +187,18 @@ class Panic(Line, frozen=True, tag="panic"):
 
 AnyEvent = Hello | Reset | Boot | Receive | Timer | Submit | Synced | Link | Stop
 Effect = (
-    Send | SetTimer | Cancel | Write | Replace | Sync | Decide | Snapshot | Leader | Note | Panic
+    Send
+    | SetTimer
+    | Cancel
+    | Write
+    | Replace
+    | Sync
+    | Decide
+    | Snapshot
+    | Leader
+    | Note
+    | Claim
+    | Panic
 )
 
 ENCODER: Final = msgspec.json.Encoder()

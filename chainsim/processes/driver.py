@@ -25,7 +25,7 @@ from chainsim.simulation.processor import OF_CLIENTS
 from chainsim.simulation.user import Answer, User
 from chainsim.trace.records import NodeChanged, Persisted, Reached, Record
 from consensus.crypto import Signer
-from consensus.effects import Broadcast, Compact, Effect, Persist, Send, TimerKey
+from consensus.effects import Broadcast, Claim, Compact, Effect, Persist, Send, TimerKey
 from consensus.encoding import encode
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.limits import MAX_MESSAGE_BYTES
@@ -229,12 +229,21 @@ class Driver:
             match effect:
                 case Persist() | Compact():
                     self._write(effect)
-                case Send() | Broadcast():
-                    self._send(effect)
+                case Send() | Broadcast() | Claim():
+                    self._release(effect)
                 case RequestFinal() | SubmissionRefused():  # a crash can't undo a result
                     self._emit(effect)
                 case _:
                     self._emit_when_durable(effect)
+
+    def _release(self, effect: Send | Broadcast | Claim) -> None:
+        if isinstance(effect, Claim):
+            self._claim(effect)
+        else:
+            self._send(effect)
+
+    def _claim(self, claim: Claim) -> None:
+        """Hook for subclasses whose claims are checked. A deployment's traces may have gaps."""
 
     def _send(self, effect: Send | Broadcast) -> None:
         message, party = effect.message, self._party
@@ -290,8 +299,8 @@ class Driver:
                 await self._sync(flush)
                 self._syncs = None
                 self._complete(mark, flush)
-                for message in self._host.release():
-                    self._send(message)
+                for effect in self._host.release():
+                    self._release(effect)
                 if self._host.arm_synced(self.now_us()):
                     self.wake()
                 await self.publish()

@@ -21,6 +21,7 @@ from chainsim.trace.records import (
     Accused,
     AnyRecord,
     CertificatesShown,
+    Claimed,
     Executed,
     Installed,
     Proposed,
@@ -199,7 +200,9 @@ class Reader:
         """Whether an entry had a wrong checksum, which is tolerated only at the end."""
         self._frames: Final = Frames(MAX_ENTRY_BYTES)
         self._entries: Final = msgspec.msgpack.Decoder(_Packed | Note)
-        self._records: Final = msgspec.msgpack.Decoder(AnyRecord | CertificatesShown | _Proposed)
+        self._records: Final = msgspec.msgpack.Decoder(
+            AnyRecord | CertificatesShown | Claimed | _Proposed
+        )
         certificate: Any = protocol.certificate
         message: Any = protocol.message
         self._shared: Final[dict[type[Record], msgspec.msgpack.Decoder[Any]]] = {

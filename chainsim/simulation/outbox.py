@@ -13,7 +13,7 @@ import nodes.host
 from chainsim.simulation.environment import STEPPED, Environment
 from chainsim.simulation.place import HostBase
 from chainsim.simulation.scheduler import DISK
-from chainsim.trace.records import Persisted, Sent, Withheld
+from chainsim.trace.records import Claimed, Persisted, Sent, Withheld
 from consensus import effects as do
 
 Action = Callable[[int, Any, Any], None]
@@ -61,6 +61,7 @@ class Outbox:
             **world.emitter.effects,
             do.Send: self._send,
             do.Broadcast: self._send,
+            do.Claim: self._claim,
             do.Persist: write,
             do.Compact: write,
             do.Buffer: self._buffer,
@@ -99,7 +100,7 @@ class Outbox:
     def release(self, now_us: int) -> None:
         """Release messages whose writes are durable now; start an fsync for later writes."""
         for effect in self._queue.release():
-            self._send(now_us, self._host, effect)
+            self._table[type(effect)](now_us, self._host, effect)
         self._queue.arm_synced(now_us)
         if self._disk.appended != self._disk.started:
             self._sync(now_us)
@@ -132,6 +133,9 @@ class Outbox:
             world.network.unicast(now_us, host, effect.to, message)
         else:
             world.network.broadcast(now_us, host, effect.to, message)  # type: ignore[arg-type]
+
+    def _claim(self, now_us: int, host: HostBase, effect: do.Claim) -> None:
+        self._world.recorder.detail(Claimed(now_us, host.id, effect))
 
     # The disk
 

@@ -9,7 +9,7 @@ from typing import Any, Literal, get_args
 
 import msgspec
 
-from consensus.effects import Effect
+from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import Message, Proposal
 from consensus.misbehaviour import Misbehaviour
@@ -226,6 +226,12 @@ class Inconsistent(Record, frozen=True, tag="inconsistent"):
     """A replica breaks one of its protocol's invariants. For subscribers only."""
 
     what: str
+
+
+class Claimed(Record, frozen=True, tag="claimed"):
+    """A claim of the node's protocol took effect. For subscribers only."""
+
+    claim: Claim
 
 
 class Accused(Record, frozen=True, tag="accused"):

@@ -15,8 +15,8 @@ from chainsim.processes.driver import Driver, Role
 from chainsim.processes.files import Flush
 from chainsim.processes.journal import DiskFaultTriggered, Journal, Synced
 from chainsim.processes.local.conditions import Conditions
-from chainsim.trace.records import Proposed
-from consensus.effects import Effect
+from chainsim.trace.records import Claimed, Proposed
+from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import Message, Proposal
 from consensus.types import NodeId
@@ -64,6 +64,9 @@ class FaultyDriver(Driver):
         conditions = self._conditions
         conditions.network.unicast(self.now_us(), conditions.sites[sender], self.id, message)
         self._scheduled()
+
+    def _claim(self, claim: Claim) -> None:
+        self._record(Claimed(self.now_us(), self.id, claim))
 
     def _announce(self, now_us: int, message: Message) -> None:
         super()._announce(now_us, message)

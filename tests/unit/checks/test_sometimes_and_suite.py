@@ -7,6 +7,7 @@ import pytest
 from chainsim.checks import CHECKS, COVERAGE, CheckSuite
 from chainsim.trace.records import (
     Accused,
+    Claimed,
     Executed,
     FaultChanged,
     FaultTouched,
@@ -18,7 +19,7 @@ from chainsim.trace.records import (
     TimerExpired,
     Violation,
 )
-from consensus.effects import Milestone
+from consensus.effects import Claim, Milestone
 from consensus.messages import MESSAGE_TYPES
 from tests.unit.checks.story import Act, Story, executed, hear, judge, tampered
 
@@ -92,6 +93,7 @@ def three_blocks() -> Story:
         block = story.block(height * 1000, [act])
         story.decide(height * 1000, block)
         story.final(height * 1000 + 100, act, block)
+    story.add(Claimed(8000, "v0", Claim("vote/0", "v0")))
     return story
 
 

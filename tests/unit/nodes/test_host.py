@@ -11,6 +11,7 @@ from consensus.effects import (
     AwaitSync,
     Broadcast,
     CancelTimer,
+    Claim,
     Compact,
     Compute,
     Effect,
@@ -41,7 +42,7 @@ class Driver:
             if isinstance(effect, Persist | Compact):
                 self.disk.append(effect)
                 self.written.append(effect)
-            elif isinstance(effect, Send | Broadcast):
+            elif isinstance(effect, Send | Broadcast | Claim):
                 self.left.append((effect, self.disk.synced))
             elif not self.host.withhold(effect):
                 self.told.append((effect, self.disk.synced))
@@ -56,6 +57,22 @@ class Driver:
 
 def send(number: int) -> Send:
     return Send("b", ping("a", number))
+
+
+def test_claim_takes_effect_when_a_message_in_its_place_would_leave() -> None:
+    driver = Driver()
+    early, late, eager = Claim("a", 1), Claim("b", 1), Claim("c", 1, waits_for_disk=False)
+    driver.work([early, Persist("log", 1), late, send(1), eager])
+    driver.fsync_ends()
+    assert driver.left == [(early, 0), (eager, 0), (late, 1), (send(1), 1)]
+
+
+def test_crash_drops_a_waiting_claim_even_if_its_write_survives() -> None:
+    driver = Driver()
+    driver.work([Persist("log", 1), Claim("vote", "a")])
+    assert driver.host.end(outlives=1) == []
+    driver.fsync_ends()
+    assert driver.left == []
 
 
 def test_messages_wait_for_earlier_writes_but_timers_and_writes_do_not() -> None:

@@ -1,0 +1,52 @@
+"""The rules and values of claims (``effects.Claim``): invariants that a protocol states itself."""
+
+from __future__ import annotations
+
+from math import isnan
+from typing import Final, Literal, TypeAlias, get_args
+
+from consensus.errors import InvalidClaim
+
+Rule = Literal["same", "grows", "at-least", "at-most"]
+"""How a value must compare with the one that is stored for its key.
+
+``same`` forbids another value and ``grows`` a smaller one; both store theirs. ``at-least`` forbids
+a smaller value and ``at-most`` a larger one; they store nothing.
+"""
+Scope = Literal["node", "cluster"]
+"""Whether each node has a key to itself, or all nodes share it."""
+Value: TypeAlias = "int | float | str | bytes | tuple[Value, ...] | None"
+
+RULES: Final = get_args(Rule)
+SCOPES: Final = get_args(Scope)
+MAX_DEPTH: Final = 8
+"""The deepest nesting of lists in a value."""
+
+
+def frozen(value: object, depth: int = 0) -> Value:
+    """``value`` with tuples in place of its lists. Raises ``InvalidClaim``."""
+    if value is None or isinstance(value, (int, str, bytes)):
+        return value
+    if isinstance(value, float) and not isnan(value):
+        return value
+    if not isinstance(value, (tuple, list)):
+        what = "NaN" if isinstance(value, float) else f"a value of type {type(value).__name__}"
+        raise InvalidClaim(f"{what} has no order. Claim a number, a string, null or a list of them")
+    if depth == MAX_DEPTH:
+        raise InvalidClaim(f"its lists are nested more than {MAX_DEPTH} deep. Claim a flat list")
+    return tuple([frozen(item, depth + 1) for item in value])
+
+
+def is_below(one: Value, other: Value) -> bool:
+    """Whether ``one`` is the smaller value. Raises ``TypeError`` if their types differ.
+
+    None is below all other values. Tuples compare by their first difference, and else by length.
+    """
+    if one is None or other is None:
+        return other is not None
+    if isinstance(one, tuple) and isinstance(other, tuple):
+        for mine, theirs in zip(one, other, strict=False):
+            if mine != theirs:
+                return is_below(mine, theirs)
+        return len(one) < len(other)
+    return one < other  # type: ignore[operator]

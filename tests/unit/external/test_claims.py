@@ -1,0 +1,85 @@
+"""Claims of a protocol behind the pipe."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from chainsim.explore.sweep.outcome import Outcome, run_scenario
+from chainsim.external import commands, setting
+from scenarios.loader import load
+
+# At 100 ms each node writes a promise. It claims that promise in the answer to the given event.
+CHILD = """
+import json, sys
+when, extra = sys.argv[1], json.loads(sys.argv[2])
+for event in map(json.loads, sys.stdin):
+    claim = lambda value, rule: {"type": "claim", "key": "promised", "value": value, "rule": rule}
+    answer = []
+    if event["type"] == "hello":
+        answer = dict(version=1, fault_model="crash", links="datagram")
+    elif event["type"] == "boot":
+        answer = [{"type": "timer", "name": "promise", "after_us": 100_000}]
+        answer += [claim(len(event["disk"]), "at-least")] if when else []
+    elif event["type"] == "timer":
+        answer = [{"type": "write", "data": 1}, {"type": "sync"}]
+    if event["type"] == when:
+        answer += [claim(1, "grows") | extra]
+    print(json.dumps(answer), flush=True)
+"""
+SCENARIO = """
+schema = 2
+name = "claims"
+duration = "400ms"
+validators = 3
+disk = { fsync = "50ms" }
+faults = [{ kind = "crash", node = "v0", at = "120ms", for = "10ms" }]
+"""
+
+Run = Callable[..., Outcome]
+
+
+@pytest.fixture
+def run(tmp_path: Path) -> Iterator[Run]:
+    child = tmp_path / "child.py"
+    child.write_text(CHILD, "utf-8")
+    (tmp_path / "claims.toml").write_text(SCENARIO, "utf-8")
+
+    def run(when: str, **extra: object) -> Outcome:
+        command = shlex.join([sys.executable, "-S", str(child), when, json.dumps(extra)])
+        return run_scenario(load(str(tmp_path / "claims.toml"), overrides=[setting(command)]))
+
+    yield run
+    commands.revoke()
+
+
+def test_claim_before_the_sync_is_contradicted_by_the_next_boot(run: Run) -> None:
+    [found] = run("timer").found
+    assert (found.check, found.category) == ("claims", "promised")
+    assert 'node v0: claimed "promised" = 0, but at 0.1 s v0 claimed 1.' in found.detail
+
+
+def test_claim_after_the_sync_passes_and_leaves_the_digest_alone(run: Run) -> None:
+    with_claims, without = run("synced"), run("")
+    assert with_claims.found == ()
+    assert with_claims.digest == without.digest
+
+
+@pytest.mark.parametrize(
+    ("extra", "remedy"),
+    [
+        ({"rule": "rises"}, "unknown rule 'rises'. Use one of same, grows, at-least, at-most"),
+        ({"value": {"a": 1}}, "Claim a number, a string, null or a list of them"),
+        ({"value": "x" * 5000}, "more than 4,096 bytes. Claim a hash of it"),
+    ],
+)
+def test_malformed_claim_is_a_misuse(run: Run, extra: dict[str, object], remedy: str) -> None:
+    [found] = run("timer", **extra).found
+    assert (found.check, found.category) == ("child-failure", "misuse")
+    assert 'made an invalid claim about "promised"' in found.detail
+    assert remedy in found.detail
