@@ -18,6 +18,7 @@ from consensus.types import Digest, Sequence
 from nodes.block import Block
 from nodes.chain_spec import padding
 from nodes.ledger.execution import Ledger
+from nodes.ledger.kinds import PARTY
 from nodes.ledger.replies import PASSED
 from nodes.proof_server import QUESTIONS, ProofServer
 
@@ -91,7 +92,7 @@ class Responder:
 
     def _prove_committees(self, question: FetchProof, now_us: int) -> list[Effect]:
         """Answer a party's or observer's FETCH-PROOF with the chain of committees (rule 29)."""
-        party = self._ledger.get("party", question.sender)
+        party = self._ledger.get(PARTY, question.sender)
         if question.chain != self._chain:
             return []
         to, verifications = question.reply_to, 1

@@ -18,18 +18,9 @@ from consensus.cycles import break_cycles
 from consensus.effects import Compute, Deliver, Effect, Install, Send, Settle, SupplyBlocks
 from consensus.events import Boot, Event, Executed, Installed, Receive
 from consensus.idle import Idle, Skip
-from consensus.messages import (
-    Batch,
-    Certificate,
-    CertifiedBatch,
-    Request,
-)
+from consensus.messages import Batch, Certificate, CertifiedBatch, Request
 from consensus.parameters import DEFAULT_LIMITS
-from consensus.protocol import (
-    Environment,
-    completed,
-    find_protocol,
-)
+from consensus.protocol import Environment, completed, find_protocol
 from consensus.records import ExecutedBlock
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.block import Block, block_of
@@ -37,6 +28,7 @@ from nodes.chain import Chain
 from nodes.chain_spec import ChainSpec
 from nodes.effects import BlockExecuted, StateInstalled
 from nodes.ledger.execution import Ledger
+from nodes.ledger.kinds import PARTY
 from nodes.ledger.memo import Memo
 from nodes.ledger.receipts import BlockOutcome
 from nodes.mempool import Mempool
@@ -196,7 +188,7 @@ class Validator:
 
     def _acceptable(self, request: Request) -> bool:
         """Whether ``request`` has a known sender, that sender's key, and a usable number."""
-        party = self.ledger.get("party", request.sender)
+        party = self.ledger.get(PARTY, request.sender)
         return (
             party is not None
             and party.public_key == request.public_key

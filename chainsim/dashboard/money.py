@@ -19,9 +19,9 @@ from chainsim.text.amounts import OUNCES, unit_of
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.market_records import Upcoming
+from nodes.ledger.kinds import DAY, PARTY, PROGRAMME, SERIES, UPCOMING
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Party, Series
+from nodes.ledger.records import Series
 from scenarios.units import places_of
 
 
@@ -130,9 +130,9 @@ def ledger_status(
     """Reads the ledger's business day, cap, licences and bonds; ``before`` if no block is new."""
     if ledger is None or (before.cap_cents and ledger.height == before.height):
         return before
-    day = ledger.get("day")
-    programme = ledger.get("programme")
-    parties: list[Party | None] = [ledger.get("party", p.id) for p in ledger.genesis.parties]
+    day = ledger.get(*DAY)
+    programme = ledger.get(*PROGRAMME)
+    parties = [ledger.get(PARTY, p.id) for p in ledger.genesis.parties]
     return LedgerStatus(
         height=ledger.height,
         day=None if day is None else day.date,
@@ -142,14 +142,14 @@ def ledger_status(
         licences=tuple((p.id, p.licence) for p in parties if p is not None and p.role == "vasp"),
         series=tuple(
             _series(ledger, series)
-            for series in (ledger.get("series", asset) for asset in sorted(assets))
+            for series in (ledger.get(SERIES, asset) for asset in sorted(assets))
             if series is not None
         ),
     )
 
 
 def _series(ledger: Ledger, series: Series) -> SeriesStatus:
-    upcoming: Upcoming | None = ledger.get("upcoming", series.id)
+    upcoming = ledger.get(UPCOMING, series.id)
     if upcoming is None:
         return SeriesStatus(series.id, series.maturity_date, 0, None, unit_of(series))
     pays = _payment_date(series, ledger.closed, upcoming.number)

@@ -23,6 +23,7 @@ from consensus.messages import CertifiedState
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
+from nodes.ledger.kinds import PARTY
 from nodes.observer import Observer
 from nodes.validator import Validator
 from scenarios.schema import client_id
@@ -123,7 +124,7 @@ class Gate:
         node = self._node
         if not self.has_right(peer.id):
             name = peer.id.partition(".")[0]
-            party = node.ledger.get("party", name) if isinstance(node, Validator) else None
+            party = node.ledger.get(PARTY, name) if isinstance(node, Validator) else None
             # A party that joined later may have a validator that is not admitted yet.
             own = () if name in self._first_parties else (name,)
             ids = client_id(name, self._ledger_nodes), client_id(name, own)

@@ -3,6 +3,7 @@
 ``request_execution`` checks ``access``, then calls the transaction's handler. Each type's body
 and handler share a module in one of five subjects, and ``transactions`` collects the bodies. Each
 subject uses only those after it: ``issuance``, ``servicing``, ``settlement``, ``compliance`` and
-``governance``. Handlers reach the ``state`` through a ``context.TxContext``. Below them are values
-and pure functions: ``bodies``, ``records``, ``genesis`` and ``instruments``.
+``governance``. Handlers reach the ``state``, whose entries ``kinds`` lists, through a
+``context.TxContext``. Below them are values and pure functions: ``bodies``, ``records``,
+``genesis`` and ``instruments``.
 """

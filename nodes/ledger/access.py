@@ -19,7 +19,7 @@ from nodes.ledger.codes import E_KEY, E_LICENCE, E_PAUSED, E_ROLE, Refused
 from nodes.ledger.compliance.conditions import licence_holder
 from nodes.ledger.context import TxContext
 from nodes.ledger.governance import validators
-from nodes.ledger.state import PAUSED
+from nodes.ledger.kinds import MINTER, PAUSED
 from nodes.ledger.transactions import Body, CashBurn, KeyRotate
 from nodes.ledger.versions import RULES_V1
 
@@ -79,7 +79,7 @@ def check(ctx: TxContext, type_name: str, body: Body) -> None:
     row = row_for(type_name, sender.role)
     if row is None and validators.is_member(ctx, sender.id):
         row = row_for(type_name, "validator")
-    if row is None and ctx.get(("minter", sender.id)) is not None:
+    if row is None and ctx.get((MINTER, sender.id)) is not None:
         row = row_for(type_name, "minter")
     if row is None or row.since > ctx.rules_version:
         raise Refused(E_ROLE, f"{sender.role} may not send {type_name}")

@@ -13,7 +13,8 @@ from typing import Any, Final, TypeAlias
 
 from sortedcontainers import SortedList
 
-from nodes.ledger.indexes import Key, groups_of
+from nodes.ledger.indexes import groups_of
+from nodes.ledger.kinds import BALANCE, DVP, PAYMENT, Key
 from nodes.ledger.market_records import Instruction, Payment
 from nodes.ledger.payment_lines import PaymentLines
 from nodes.ledger.records import Balance, Day
@@ -47,13 +48,13 @@ class Agenda:
     def __len__(self) -> int:
         return len(self._items)
 
-    def update(self, keys: Iterable[Key], get: Callable[[Key], Any]) -> None:
+    def update(self, keys: Iterable[Key], get: Callable[[Any], Any]) -> None:
         """Take in the current values of ``keys``, and wake what waits for them."""
         for key in keys:
             value = get(key)
-            if key[0] == "balance":
+            if key[0] == BALANCE:
                 self.payments.fund((key[1], key[2]), level(value))
-            elif key[0] in ("payment", "dvp") and value != self._items.get(key):
+            elif key[0] in (PAYMENT, DVP) and value != self._items.get(key):
                 self._remove(key)
                 if value is not None and value.status in ("QUEUED", "MATCHED"):
                     self._add(key, value, get)
@@ -85,10 +86,10 @@ class Agenda:
         for blocker, wanted in blockers.items():
             insort(self._sleepers.setdefault(blocker, []), (wanted, key))
 
-    def _add(self, key: Key, item: Payment | Instruction, get: Callable[[Key], Any]) -> None:
+    def _add(self, key: Key, item: Payment | Instruction, get: Callable[[Any], Any]) -> None:
         self._items[key] = item
         if isinstance(item, Payment):
-            self.payments.add(item, level(get(("balance", item.lot.source, item.lot.asset))))
+            self.payments.add(item, level(get((BALANCE, item.lot.source, item.lot.asset))))
             if item.clock_us is not None:
                 self._deadlines.add((item.clock_us, key))
         else:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from consensus.encoding import digest_of
 from nodes.ledger.codes import E_DUP, E_KEY, E_LATE, Refused
 from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import APPROVED
 from nodes.ledger.transactions import KeyRotate, Transaction
 
 
@@ -28,7 +29,7 @@ def with_approvers(ctx: TxContext, transaction: Transaction) -> TxContext:
     if not approvals:
         return ctx
     digest = approved_digest(block.genesis.hash, ctx.sender.id, transaction)
-    if height := ctx.get(("approved", digest.hex())):
+    if height := ctx.get((APPROVED, digest.hex())):
         raise Refused(E_DUP, f"it took effect in block {height}")
     if block.time_us > approvals.deadline_us:
         raise Refused(E_LATE, "the approvals have expired")
@@ -46,5 +47,5 @@ def with_approvers(ctx: TxContext, transaction: Transaction) -> TxContext:
             raise Refused(E_KEY, f"the approval of {party.id} has an invalid signature")
         signers[party.id] = party
     approved = TxContext(block, ctx.sender, tuple(signers.values()))
-    approved.put(("approved", digest.hex()), str(block.height))
+    approved.put((APPROVED, digest.hex()), str(block.height))
     return approved

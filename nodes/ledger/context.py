@@ -10,42 +10,25 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from datetime import date
 from heapq import merge
-from typing import Any, Final, Literal, TypeAlias, cast
+from typing import Final, Literal, TypeAlias, cast
 
 import msgspec
 
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
+from nodes.ledger import kinds
 from nodes.ledger.codes import E_CAP, E_DATE, Refused
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.indexes import Key, Written
+from nodes.ledger.indexes import Written
 from nodes.ledger.instruments.schedule import recorded_by
-from nodes.ledger.market_records import IncomeNote, Recorded, Upcoming
+from nodes.ledger.kinds import Entries, Key, KeyOf, Parts, Value
+from nodes.ledger.market_records import IncomeNote, Recorded
 from nodes.ledger.receipts import Posting
-from nodes.ledger.records import (
-    MAX_SUPPLY,
-    NO_BALANCE,
-    Account,
-    Balance,
-    Day,
-    Party,
-    Series,
-    Supply,
-)
-from nodes.ledger.state import (
-    DAY,
-    HOLIDAYS,
-    RULES_VERSION,
-    STOPPED,
-    State,
-    closed_days,
-    stopped_us,
-)
+from nodes.ledger.records import MAX_SUPPLY, NO_BALANCE, Account, Balance, Party, Series, Supply
+from nodes.ledger.state import State, closed_days, stopped_us
 from nodes.ledger.versions import RULES_V1
 
 Partition: TypeAlias = Literal["free", "reserved", "frozen"]
-
-_MISSING: Final = object()
 
 
 class BlockScope:
@@ -79,18 +62,17 @@ class BlockScope:
         self.values: Final = state.values
         self.verifier: Final = verifier
         self.protocol: Final = protocol
-        self.changes: Final[dict[Key, Any]] = {}
+        self.changes: Final = Entries()
         self.written: Final = Written(self.changes)
 
-    def get(self, key: Key) -> Any:
+    def get(self, key: KeyOf[Value, *Parts]) -> Value | None:
         """The value at this point of the block, or None."""
-        value = self.changes.get(key, _MISSING)
-        return self.values.get(key) if value is _MISSING else value
+        return self.changes[key] if key in self.changes else self.values.get(key)
 
     @property
     def rules_version(self) -> int:
         """The version of the rules in force at this point of the block."""
-        return self.get(RULES_VERSION) or RULES_V1
+        return self.get(kinds.RULES_VERSION) or RULES_V1
 
 
 class TxContext:
@@ -111,7 +93,7 @@ class TxContext:
         self, block: BlockScope, sender: Party | None, cosigners: tuple[Party, ...] = ()
     ) -> None:
         self.block: Final = block
-        self._changes: Final[dict[Key, Any]] = {}
+        self._changes: Final = Entries()
         self._written: Written | None = None
         self.cosigners: Final = cosigners
         self.postings: Final[list[Posting]] = []
@@ -131,7 +113,7 @@ class TxContext:
 
     # Reading and writing
 
-    def get(self, key: Key) -> Any:
+    def get(self, key: KeyOf[Value, *Parts]) -> Value | None:
         """The value at this point of the transaction, or None."""
         # Each look-up hashes the key again, so empty overlays are skipped.
         if self._changes and key in self._changes:
@@ -141,7 +123,13 @@ class TxContext:
             return block.changes[key]
         return block.values.get(key)
 
-    def put(self, key: Key, value: Any) -> None:
+    def existing(self, key: KeyOf[Value, *Parts]) -> Value:
+        """The value of an entry that must exist, for example because an index lists it."""
+        value = self.get(key)
+        assert value is not None, f"the state has no entry {key}"
+        return value
+
+    def put(self, key: KeyOf[Value, *Parts], value: Value | None) -> None:
         """Set a value; None removes it."""
         self._changes[key] = value
 
@@ -161,32 +149,29 @@ class TxContext:
     @property
     def closed(self) -> frozenset[date]:
         """The holidays in force. ``genesis.closed`` lacks those added since."""
-        return closed_days(self.block.genesis, self.get(HOLIDAYS))
+        return closed_days(self.block.genesis, self.get(kinds.HOLIDAYS))
 
     def party(self, id_: str) -> Party | None:
-        party: Party | None = self.get(("party", id_))
-        return party
+        return self.get((kinds.PARTY, id_))
 
     def account(self, id_: str) -> Account | None:
-        account: Account | None = self.get(("account", id_))
-        return account
+        return self.get((kinds.ACCOUNT, id_))
 
     def series(self, id_: str) -> Series | None:
-        series: Series | None = self.get(("series", id_))
-        return series
+        return self.get((kinds.SERIES, id_))
 
     def balance(self, account: str, asset: str) -> Balance:
         """All partitions of a holding; zeros if it doesn't exist."""
-        return self.get(("balance", account, asset)) or NO_BALANCE
+        return self.get((kinds.BALANCE, account, asset)) or NO_BALANCE
 
     def outstanding(self, asset: str) -> int:
         """The issued amount of an asset less the redeemed amount."""
-        supply: Supply = self.get(("supply", asset)) or Supply()
+        supply = self.get((kinds.SUPPLY, asset)) or Supply()
         return supply.issued - supply.redeemed
 
     def today(self) -> date:
         """The business date in force. Refuses with E_DATE before the first DAY_OPEN."""
-        day: Day | None = self.get(DAY)
+        day = self.get(kinds.DAY)
         if day is None:
             raise Refused(E_DATE, "no business day is open")
         return day.date
@@ -194,7 +179,7 @@ class TxContext:
     @property
     def stopped_us(self) -> int:
         """Total time by which pauses have extended deadlines; 0 if policy lets deadlines run."""
-        return stopped_us(self.get(STOPPED), self.block.time_us)
+        return stopped_us(self.get(kinds.STOPPED), self.block.time_us)
 
     def has_passed(self, deadline_us: int, before_us: int | msgspec.UnsetType) -> bool:
         """Whether a deadline has passed; ``before_us`` is the value of ``stopped_us`` when it was
@@ -215,8 +200,8 @@ class TxContext:
     ) -> None:
         """Change one balance by ``delta``, and its share of the issuance cap by US ``cents``. The
         caller has checked that the balance suffices."""
-        key = ("balance", account, asset)
-        old: Balance = self.get(key) or NO_BALANCE
+        key = (kinds.BALANCE, account, asset)
+        old = self.get(key) or NO_BALANCE
         self.note_holding(account, asset)
         locked = old.locked_cents + cents
         if partition == "free":
@@ -235,21 +220,20 @@ class TxContext:
     def note_holding(self, account: str, asset: str) -> None:
         """Keep a copy of a holding, and of the orders on it, as of past record dates. Call this
         before any change of either. Only the first change after a record date makes a copy."""
-        upcoming: Upcoming | None = self.get(("upcoming", asset))
+        upcoming = self.get((kinds.UPCOMING, asset))
         if upcoming is None:
             return
-        day: Day | None = self.get(DAY)
+        day = self.get(kinds.DAY)
         if day is None or day.date <= upcoming.record_date:
             return
-        series, held = self.series(asset), self.balance(account, asset)
-        assert series is not None, "only a series has coupons"
+        series, held = self.existing((kinds.SERIES, asset)), self.balance(account, asset)
         for coupon in recorded_by(series, self.closed, upcoming.number, day.date):
             place = (asset, str(coupon.number), account)
-            if self.get(("recorded", *place)) is None:
-                self.put(("recorded", *place), Recorded(held.total))
+            if self.get((kinds.RECORDED, *place)) is None:
+                self.put((kinds.RECORDED, *place), Recorded(held.total))
                 if held.frozen:
-                    orders = self.get(("freeze", account, asset)).orders
-                    self.put(("income", *place), IncomeNote(orders))
+                    orders = self.existing((kinds.FREEZE, account, asset)).orders
+                    self.put((kinds.INCOME, *place), IncomeNote(orders))
 
     def move(
         self,
@@ -277,30 +261,30 @@ class TxContext:
     def add_discount(self, account: str, asset: str, change: int) -> None:
         """Change the discount at which a holding of a taxed bill was issued."""
         if change:
-            key = ("discount", account, asset)
+            key = (kinds.DISCOUNT, account, asset)
             self.put(key, (self.get(key) or 0) + change or None)
 
     def _take_discount(self, account: str, asset: str, amount: int) -> int:
         """Remove and return the discount of ``amount`` of a holding, as ``share_of_lock`` does."""
-        discount: int = self.get(("discount", account, asset)) or 0
+        discount = self.get((kinds.DISCOUNT, account, asset)) or 0
         share = discount and discount * amount // self.balance(account, asset).total
         self.add_discount(account, asset, -share)
         return share
 
     def mint(self, account: str, asset: str, amount: int, cents: int = 0) -> None:
         """Create ``amount`` in the free partition. Refuses with E_CAP beyond ``MAX_SUPPLY``."""
-        supply: Supply = self.get(("supply", asset)) or Supply()
+        supply = self.get((kinds.SUPPLY, asset)) or Supply()
         if supply.issued + amount > MAX_SUPPLY:
             raise Refused(E_CAP, f"more {asset} than the ledger can count")
-        self.put(("supply", asset), Supply(supply.issued + amount, supply.redeemed))
+        self.put((kinds.SUPPLY, asset), Supply(supply.issued + amount, supply.redeemed))
         self.post(account, asset, "free", amount, cents)
         self.minted[asset] = self.minted.get(asset, 0) + amount
 
     def burn(self, account: str, asset: str, amount: int, partition: Partition = "free") -> int:
         """Destroy ``amount``, which the account must hold. Return the US cents that it counted
         against the cap on total issuance, for the caller to release."""
-        supply: Supply = self.get(("supply", asset)) or Supply()
-        self.put(("supply", asset), Supply(supply.issued, supply.redeemed + amount))
+        supply = self.get((kinds.SUPPLY, asset)) or Supply()
+        self.put((kinds.SUPPLY, asset), Supply(supply.issued, supply.redeemed + amount))
         cents = self.share_of_lock(account, asset, amount)
         self._take_discount(account, asset, amount)
         self.post(account, asset, partition, -amount, -cents)
@@ -315,10 +299,10 @@ class Probe(TxContext):
 
     def __init__(self, block: BlockScope) -> None:
         super().__init__(block, None)
-        self.read: Final = {RULES_VERSION}
+        self.read: Final[set[Key]] = {kinds.RULES_VERSION}
 
-    def get(self, key: Key) -> Any:
-        self.read.add(key)
+    def get(self, key: KeyOf[Value, *Parts]) -> Value | None:
+        self.read.add(cast("Key", key))
         return super().get(key)
 
     def group(self, *name: str, after: str = "") -> Iterator[str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
@@ -17,12 +17,13 @@ from consensus.messages import Batch
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import Digest
 from nodes import merkle
+from nodes.ledger import kinds
 from nodes.ledger.audit import audit
 from nodes.ledger.codes import OK
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance import validators
-from nodes.ledger.kinds import entry_of
+from nodes.ledger.kinds import Key, KeyOf, Kind, Parts, Value, entry_of
 from nodes.ledger.memo import Execution, Memo
 from nodes.ledger.receipts import (
     DVP_EXPIRE,
@@ -36,7 +37,7 @@ from nodes.ledger.records import NO_BALANCE, Balance, Configuration
 from nodes.ledger.replies import ReplyTable
 from nodes.ledger.request_execution import execute
 from nodes.ledger.settlement import dvp, queue_cycle
-from nodes.ledger.state import CONFIGURATION, HOLIDAYS, State, closed_days
+from nodes.ledger.state import State, closed_days, of_kind
 from nodes.ledger.succession import first_state
 from nodes.state_tree import Proof, StateTree
 
@@ -117,13 +118,12 @@ class Ledger:
     @property
     def configuration(self) -> Configuration:
         """The validator set for the next block, and any scheduled change."""
-        configuration: Configuration = self._state.values[CONFIGURATION]
-        return configuration
+        return self._state.values[kinds.CONFIGURATION]
 
     @property
     def closed(self) -> frozenset[date]:
         """The holidays in force."""
-        return closed_days(self.genesis, self._state.values.get(HOLIDAYS))
+        return closed_days(self.genesis, self._state.values.get(kinds.HOLIDAYS))
 
     def install(self, height: int, time_us: int, entries: StateTree, replies: StateTree) -> None:
         """Replace the state with a snapshot taken after block ``height`` (rule 22).
@@ -159,34 +159,34 @@ class Ledger:
         return self._replies.is_stale(self._numbers_of(party), number)
 
     def _numbers_of(self, party: str) -> str:
-        return str(self._state.values.get(("numbers", party), party))
+        return self._state.values.get((kinds.NUMBERS, party)) or party
 
-    def get(self, *key: str) -> Any:
-        """A value of the state, as ``get("party", "sbp")``; None if absent."""
+    def get(self, *key: *KeyOf[Value, *Parts]) -> Value | None:
+        """A value of the state, as ``get(kinds.PARTY, "sbp")``; None if absent."""
         return self._state.values.get(key)
 
-    def values(self, kind: str) -> list[Any]:
-        """All values of a kind, in key order (``"bid"``, ``"dvp"``, …). Reads everything."""
-        return [value for _, value in self._state.of_kind(kind)]
+    def values(self, kind: Kind[Value, *Parts]) -> list[Value]:
+        """All values of a kind, in key order. Reads everything."""
+        return [value for _, value in of_kind(self._state.values, kind)]
 
     @property
     def size(self) -> int:
         """The number of entries in the state."""
         return len(self._state.values)
 
-    def entries(self) -> dict[tuple[str, ...], Any]:
+    def entries(self) -> dict[Key, object]:
         """A copy of the whole state, by key."""
-        return dict(self._state.values)
+        return self._state.values.copy()
 
     def balance(self, account: str, asset: str, partition: str = "free") -> int:
         """Minor units in a partition (free, reserved, frozen); 0 for what doesn't exist."""
-        held: Balance = self._state.values.get(("balance", account, asset), NO_BALANCE)
+        held = self._state.values.get((kinds.BALANCE, account, asset)) or NO_BALANCE
         return {"free": held.free, "reserved": held.reserved, "frozen": held.frozen}[partition]
 
     def holdings(self) -> Iterator[tuple[str, str, Balance]]:
         """Yield (account, asset, balance) for every holding. Scans the whole state."""
         for key, value in self._state.values.items():
-            if key[0] == "balance":
+            if isinstance(value, Balance):
                 yield key[1], key[2], value
 
     def prove(self, *key: str) -> tuple[bytes | None, Proof]:

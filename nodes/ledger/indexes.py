@@ -3,18 +3,26 @@
 from __future__ import annotations
 
 from itertools import islice
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
+from nodes.ledger import kinds
+from nodes.ledger.kinds import Key
 from nodes.ledger.market_records import Instruction, Payment
 from nodes.ledger.records import NO_BALANCE, Balance
 
-Key: TypeAlias = tuple[str, ...]
-
 GROUPED: Final = frozenset(
-    {"account", "balance", "live-offer", "market-claims", "placement", "recorded", "upcoming"}
+    {
+        kinds.ACCOUNT,
+        kinds.BALANCE,
+        kinds.LIVE_OFFER,
+        kinds.MARKET_CLAIMS,
+        kinds.PLACEMENT,
+        kinds.RECORDED,
+        kinds.UPCOMING,
+    }
 )
 """Kinds whose entries are indexed for as long as they exist."""
-TRACKED: Final = frozenset({"dvp", "payment"})
+TRACKED: Final = frozenset({kinds.DVP, kinds.PAYMENT})
 """Kinds whose entries are indexed according to their status."""
 
 LIVE: Final = ("PROPOSED", "ACCEPTED", "MATCHED")
@@ -38,17 +46,17 @@ def groups_of(key: Key, value: Any) -> tuple[tuple[Key, str], ...]:
     Live trades are listed by series, by source account, and together (series, ``SEPARATOR``, id).
     """
     kind = key[0]
-    if kind == "balance":
+    if kind == kinds.BALANCE:
         return ((("holders", key[2]), key[1]),)
-    if kind == "recorded":
+    if kind == kinds.RECORDED:
         return ((("recorded", key[1], key[2]), key[3]),)
-    if kind == "placement":
+    if kind == kinds.PLACEMENT:
         return ((("placements", key[1]), key[2]), (("placed", key[2]), key[1]))
-    if kind == "live-offer":
+    if kind == kinds.LIVE_OFFER:
         return ((("offers",), key[1]),)
-    if kind == "account":
+    if kind == kinds.ACCOUNT:
         return ((("accounts", value.owner), key[1]),)
-    if kind == "dvp":
+    if kind == kinds.DVP:
         return (
             (("live", value.series), key[1]),
             (("gives", value.delivery.source), key[1]),
@@ -56,11 +64,11 @@ def groups_of(key: Key, value: Any) -> tuple[tuple[Key, str], ...]:
             (("trades",), f"{value.series}{SEPARATOR}{key[1]}"),
             *([(("matched",), key[1])] if value.arrival else ()),
         )
-    if kind == "payment":
+    if kind == kinds.PAYMENT:
         return ((("queued",), key[1]),)
-    if kind == "market-claims":
+    if kind == kinds.MARKET_CLAIMS:
         return ((("claiming",), key[1]),)
-    if kind == "upcoming":
+    if kind == kinds.UPCOMING:
         return ((("paying",), key[1]),)
     return ()
 

@@ -10,13 +10,13 @@ was restored from a disk or snapshot does neither, because its entries may not m
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 import msgspec
 
 from consensus.messages import Batch
 from consensus.types import Digest
-from nodes.ledger.indexes import Key
+from nodes.ledger.kinds import Key
 from nodes.ledger.receipts import BlockOutcome
 from nodes.ledger.replies import Window
 from nodes.state_tree import StateTree
@@ -37,7 +37,7 @@ class Execution(msgspec.Struct, frozen=True):
     """The result of one executed block: everything that a ledger needs to continue after it."""
 
     outcome: BlockOutcome
-    changes: Mapping[Key, Any]
+    changes: Mapping[Key, object]
     tree: StateTree
     windows: tuple[tuple[str, Window], ...]
     """Reply windows that changed; never written to again."""

@@ -58,7 +58,7 @@ class Party(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Referenced(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of the first transaction with a reference, under ("reference", sender, text)."""
+    """The result of the first transaction with a reference."""
 
     content: bytes
     """See ``references.content_of``."""
@@ -162,6 +162,12 @@ class Claims(msgspec.Struct, frozen=True, array_like=True):
     """All claims of one topic and scope about a party, oldest first."""
 
     claims: tuple[Claim, ...]
+
+
+class Minter(msgspec.Struct, frozen=True, array_like=True):
+    """The (token, largest supply) pairs of one authorised issuer, sorted by token."""
+
+    limits: tuple[tuple[str, int], ...]
 
 
 class Window(msgspec.Struct, frozen=True, array_like=True):
@@ -285,7 +291,7 @@ class Removals(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Flagged(msgspec.Struct, frozen=True, kw_only=True):
-    """Proven misbehaviour of a validator, under ("flagged", validator, kind)."""
+    """Proven misbehaviour of a validator."""
 
     by: str
     """The party that submitted the evidence."""

@@ -14,6 +14,7 @@ import msgspec
 from consensus.encoding import digest_of, encode
 from nodes.ledger.codes import E_DUP, Refused
 from nodes.ledger.context import BlockScope
+from nodes.ledger.kinds import REFERENCE
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Referenced
 from nodes.ledger.transactions import Transaction
@@ -34,7 +35,7 @@ def content_of(transaction: Transaction) -> bytes:
 
 def check(block: BlockScope, sender: str, transaction: Transaction) -> None:
     """Refuse a transaction whose reference the sender has used before."""
-    first: Referenced | None = block.get(("reference", sender, str(transaction.reference)))
+    first = block.get((REFERENCE, sender, str(transaction.reference)))
     if first is None:
         return
     if first.content != content_of(transaction):
@@ -45,7 +46,7 @@ def check(block: BlockScope, sender: str, transaction: Transaction) -> None:
 
 def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> None:
     """Keep the result of the first transaction with a reference."""
-    key = ("reference", receipt.client, str(transaction.reference))
+    key = (REFERENCE, receipt.client, str(transaction.reference))
     if block.get(key) is None:
         block.changes[key] = Referenced(
             content=content_of(transaction),

@@ -11,18 +11,10 @@ import msgspec
 from consensus.encoding import encode
 from consensus.messages import Request
 from nodes.ledger import access, approvals, references, units
-from nodes.ledger.codes import (
-    E_CHAIN,
-    E_EXPIRED,
-    E_NONCE,
-    E_SCHEMA,
-    E_SIG,
-    ENVELOPE,
-    OK,
-    Refused,
-)
+from nodes.ledger.codes import E_CHAIN, E_EXPIRED, E_NONCE, E_SCHEMA, E_SIG, ENVELOPE, OK, Refused
 from nodes.ledger.compliance import parties
 from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.kinds import PARTY
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
@@ -162,7 +154,7 @@ def open_envelope(
     """
     if request.chain != block.genesis.hash:
         raise Refused(E_CHAIN)
-    sender: Party | None = block.get(("party", request.sender))
+    sender = block.get((PARTY, request.sender))
     if sender is None or request.public_key != sender.public_key:
         raise Refused(E_SIG, "not the sender's registered key")
     if replies.is_stale(window, request.number):
@@ -183,7 +175,7 @@ def _cosigners(
     """The parties that co-signed, each once, under its registered key (or its own new one)."""
     found: dict[str, Party] = {}
     for cosignature in request.cosignatures:
-        party: Party | None = block.get(("party", cosignature.party))
+        party = block.get((PARTY, cosignature.party))
         expected = None if party is None else party.public_key
         if party == sender:
             body = transaction.body

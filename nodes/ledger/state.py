@@ -1,8 +1,8 @@
 """The state: one flat map from keys to frozen values, authenticated by a hash trie.
 
-A key is a tuple of strings that starts with its kind: ``("balance", account, asset)``. A block
-executes on overlays (see ``context``) and ``adopt`` commits all its changes at once, so the state
-never contains half a block. None and zero balances are not stored.
+``kinds`` lists the entries. A block executes on overlays (see ``context``) and ``adopt`` commits
+all its changes at once, so the state never contains half a block. None and zero balances are not
+stored.
 """
 
 from __future__ import annotations
@@ -17,12 +17,14 @@ from sortedcontainers import SortedList
 
 from consensus.encoding import encode
 from consensus.types import Digest
+from nodes.ledger import kinds
 from nodes.ledger.agenda import Agenda
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
-from nodes.ledger.indexes import GROUPED, LAST, TRACKED, Key, groups_of, is_deletion, is_indexed
+from nodes.ledger.indexes import GROUPED, LAST, TRACKED, groups_of, is_deletion, is_indexed
 from nodes.ledger.instruments.bonds import cash_value, taxed_discount
 from nodes.ledger.instruments.pricing import locked_value_cents
 from nodes.ledger.instruments.schedule import upcoming
+from nodes.ledger.kinds import Entries, Key, KeyOf, Kind, Parts, Value
 from nodes.ledger.market_records import Instruction
 from nodes.ledger.records import (
     NO_BALANCE,
@@ -30,28 +32,15 @@ from nodes.ledger.records import (
     Configuration,
     Flag,
     Freeze,
+    FxFix,
     Holidays,
     Order,
     Programme,
-    Series,
     Stopped,
     Supply,
 )
 from nodes.ledger.versions import RULES_V1
 from nodes.state_tree import Proof, StateTree
-
-DAY: Final[Key] = ("day",)
-HOLIDAYS: Final[Key] = ("holidays",)
-PAUSED: Final[Key] = ("paused",)
-STOPPED: Final[Key] = ("stopped",)
-REGULATIONS: Final[Key] = ("regulations",)
-PROGRAMME: Final[Key] = ("programme",)
-LATEST_FX: Final[Key] = ("fx",)
-CONFIGURATION: Final[Key] = ("configuration",)
-QUEUE: Final[Key] = ("queue",)
-REMOVALS: Final[Key] = ("removals",)
-RULES_VERSION: Final[Key] = ("rules-version",)
-"""Absent under the first rules, which had no such entry."""
 
 MAX_UNSEEN: Final = 1_000
 """An agenda is dropped once its unseen keys outnumber its items by this: a new one is cheaper."""
@@ -69,7 +58,7 @@ class State:
     __slots__ = ("_deadlines", "_groups", "agenda", "tree", "values")
 
     def __init__(self) -> None:
-        self.values: Final[dict[Key, Any]] = {}
+        self.values: Final = Entries()
         self.tree = StateTree()
         self.agenda: Agenda | None = None
         """The settlement cycle's cache, while payments or trades wait."""
@@ -78,7 +67,7 @@ class State:
         """An index of one member is that member, as most owners have one account."""
 
     @classmethod
-    def of(cls, entries: Iterable[tuple[Key, Any]]) -> State:
+    def of(cls, entries: Iterable[tuple[Key, object]]) -> State:
         """Build a state from its entries, deriving the tree and the indexes."""
         state = cls()
         state.apply(dict(entries))
@@ -94,7 +83,7 @@ class State:
             state._groups[name] = group if isinstance(group, str) else group.copy()
         return state
 
-    def rehashed(self, changes: Mapping[Key, Any]) -> StateTree:
+    def rehashed(self, changes: Mapping[Key, object]) -> StateTree:
         """The hash tree with ``changes`` applied; the state itself is unchanged."""
         updates: list[tuple[bytes, bytes | None]] = []
         for key, value in changes.items():
@@ -104,12 +93,12 @@ class State:
                 updates.append((key_bytes(key), None))
         return self.tree.update(updates)
 
-    def adopt(self, changes: Mapping[Key, Any], tree: StateTree) -> None:
+    def adopt(self, changes: Mapping[Key, object], tree: StateTree) -> None:
         """Commit a block's changes together with their ``rehashed`` tree."""
-        values = self.values
+        values: dict[Key, object] = self.values
         for key, value in changes.items():
             if key[0] in TRACKED:
-                self._regroup(key, value)
+                self._regroup(key, values.get(key), value)
             if is_deletion(value):
                 before = values.pop(key, None)
                 if before is not None and key[0] in GROUPED:
@@ -127,17 +116,16 @@ class State:
             if len(self.agenda.unseen) > len(self.agenda) + MAX_UNSEEN:
                 self.agenda = None
 
-    def apply(self, changes: Mapping[Key, Any]) -> None:
+    def apply(self, changes: Mapping[Key, object]) -> None:
         """Hash and commit ``changes``."""
         self.adopt(changes, self.rehashed(changes))
 
-    def _regroup(self, key: Key, value: Any) -> None:
+    def _regroup(self, key: Key, before: object, value: object) -> None:
         """Update the indexes and deadlines for an added, changed or deleted trade or payment.
 
         Execution never deletes a trade or moves its deadline, but installing a snapshot over a
         corrupt state can.
         """
-        before = self.values.get(key)
         left = groups_of(key, before) if is_indexed(before) else ()
         joined = groups_of(key, value) if is_indexed(value) else ()
         if left != joined:
@@ -180,7 +168,7 @@ class State:
 
     def due(self, now_us: int) -> list[str]:
         """Ids of live trades whose deadline lies before block time ``now_us``, earliest first."""
-        clock_us = now_us - stopped_us(self.values.get(STOPPED), now_us)
+        clock_us = now_us - stopped_us(self.values.get(kinds.STOPPED), now_us)
         passed = bisect_right(self._deadlines, (clock_us - 1, LAST))
         return [id_ for _, id_ in self._deadlines[:passed]]
 
@@ -206,16 +194,17 @@ class State:
 
     def prove(self, key: Key) -> tuple[bytes | None, Proof]:
         """Encoded value (None if absent) and the proof for ``state_tree.verify`` of one key."""
-        value = self.values.get(key)
+        values: dict[Key, object] = self.values
+        value = values.get(key)
         return (None if value is None else encode(value)), self.tree.prove(key_bytes(key))
 
-    def of_kind(self, kind: str) -> Iterator[tuple[Key, Any]]:
-        """All (key, value) of a kind in key order. Reads everything: not for execution."""
-        for key in sorted(key for key in self.values if key[0] == kind):
-            yield key, self.values[key]
+
+def of_kind(entries: Mapping[Key, Any], kind: Kind[Value, *Parts]) -> list[tuple[Key, Value]]:
+    """All (key, value) of a kind in key order. Reads everything: not for execution."""
+    return [(key, entries[key]) for key in sorted(key for key in entries if key[0] == kind)]
 
 
-def _deadline(value: Any) -> tuple[int, str] | None:
+def _deadline(value: object) -> tuple[int, str] | None:
     """The (deadline, id) of a trade that may still settle; None for other entries."""
     return (value.clock_us, value.id) if type(value) is Instruction and is_indexed(value) else None
 
@@ -228,9 +217,9 @@ def stopped_us(stopped: Stopped | None, now_us: int) -> int:
     return stopped.total_us + present_us
 
 
-def latest_fx_key(genesis: Genesis, currency: str) -> Key:
+def latest_fx_key(genesis: Genesis, currency: str) -> KeyOf[FxFix, *Key]:
     """The key of a currency's latest rate; the key of a day's rate adds the date."""
-    return LATEST_FX if currency in ("", genesis.currency) else (*LATEST_FX, currency)
+    return (kinds.FX,) if currency in ("", genesis.currency) else (kinds.FX, currency)
 
 
 def closed_days(genesis: Genesis, added: Holidays | None) -> frozenset[date]:
@@ -255,46 +244,46 @@ def opening_state(genesis: Genesis) -> State:
     return State.of(_opening_values(genesis).items())
 
 
-def _opening_values(genesis: Genesis) -> dict[Key, Any]:
-    values: dict[Key, Any] = {}
+def _opening_values(genesis: Genesis) -> Entries:
+    values = Entries()
     if genesis.rules_version > RULES_V1:
-        values[RULES_VERSION] = genesis.rules_version
+        values[kinds.RULES_VERSION] = genesis.rules_version
     for party in genesis.parties:
-        values["party", party.id] = party
-        values["key", party.public_key.hex()] = party.id
+        values[kinds.PARTY, party.id] = party
+        values[kinds.KEY, party.public_key.hex()] = party.id
         if party.lei:
-            values["lei", party.lei] = party.id
+            values[kinds.LEI, party.lei] = party.id
     for account in genesis.accounts:
-        values["account", account.id] = account
+        values[kinds.ACCOUNT, account.id] = account
     for series in genesis.series:
-        values["series", series.id] = series
+        values[kinds.SERIES, series.id] = series
         if series.isin:
-            values["isin", series.isin] = series.id
+            values[kinds.ISIN, series.isin] = series.id
         coupon = upcoming(series, genesis.closed, genesis.first_business_day)
         if coupon is not None:
-            values["upcoming", series.id] = coupon
+            values[kinds.UPCOMING, series.id] = coupon
         if series.underlying:
-            values["backs", series.underlying] = series.id
+            values[kinds.BACKS, series.underlying] = series.id
     for asset in genesis.assets:
-        values["asset", asset.id] = asset
-        values["title", asset.title] = asset.id
+        values[kinds.ASSET, asset.id] = asset
+        values[kinds.TITLE, asset.title] = asset.id
     for fix in sorted(genesis.fx_fixes, key=lambda fix: fix.date):
         latest = latest_fx_key(genesis, fix.currency or "")
         values[latest] = values[*latest, fix.date.isoformat()] = fix
     if genesis.regulations_commenced:
-        values[REGULATIONS] = Flag(by=("genesis",))
+        values[kinds.REGULATIONS] = Flag(by=("genesis",))
     members = genesis.committee.members
-    values[CONFIGURATION] = Configuration(epoch=0, members=members)
-    values["committee", "0"] = values[CONFIGURATION]
+    values[kinds.CONFIGURATION] = Configuration(epoch=0, members=members)
+    values[kinds.COMMITTEE, "0"] = values[kinds.CONFIGURATION]
     for member in members:
-        values["validator-key", member.public_key.hex()] = member.id
+        values[kinds.VALIDATOR_KEY, member.public_key.hex()] = member.id
     locked_cents = 0
     # Intern the names: keys that share string objects use less memory and compare faster.
     names = {name: name for name in (*genesis.currencies, *(s.id for s in genesis.series))}
     names.update((account.id, account.id) for account in genesis.accounts)
     for opening in genesis.balances:
-        key = ("balance", names[opening.account], names[opening.asset])
-        before: Balance = values.get(key, NO_BALANCE)
+        key = (kinds.BALANCE, names[opening.account], names[opening.asset])
+        before = values.get(key) or NO_BALANCE
         cents = 0
         if opening.fx_rate_e4:
             scale = genesis.minor_per_unit(genesis.currency_of(opening.asset))
@@ -303,20 +292,22 @@ def _opening_values(genesis: Genesis) -> dict[Key, Any]:
         free = before.free + opening.amount - frozen
         values[key] = Balance(free, 0, before.frozen + frozen, before.locked_cents + cents)
         if opening.frozen_by:
-            held = values.get(("freeze", *key[1:]), Freeze(())).orders
+            held = (values.get((kinds.FREEZE, *key[1:])) or Freeze(())).orders
             orders = {order.by: order.amount for order in held}
             orders[opening.frozen_by] = orders.get(opening.frozen_by, 0) + frozen
-            values["freeze", *key[1:]] = Freeze(
+            values[kinds.FREEZE, *key[1:]] = Freeze(
                 tuple(Order(by, OPENING_ORDER, amount) for by, amount in orders.items())
             )
-        bill: Series | None = values.get(("series", opening.asset))
+        bill = values.get((kinds.SERIES, opening.asset))
         if bill and bill.tax and bill.tax.issue_price_e4:
             price = cash_value(bill, opening.amount, bill.tax.issue_price_e4)
             if discount := taxed_discount(bill, opening.amount, price):
-                values["discount", *key[1:]] = values.get(("discount", *key[1:]), 0) + discount
-        supply: Supply = values.get(("supply", opening.asset), Supply())
-        values["supply", opening.asset] = Supply(supply.issued + opening.amount)
+                values[kinds.DISCOUNT, *key[1:]] = (
+                    values.get((kinds.DISCOUNT, *key[1:])) or 0
+                ) + discount
+        supply = values.get((kinds.SUPPLY, opening.asset)) or Supply()
+        values[kinds.SUPPLY, opening.asset] = Supply(supply.issued + opening.amount)
         locked_cents += cents
     if locked_cents:
-        values[PROGRAMME] = Programme(locked_cents)
+        values[kinds.PROGRAMME] = Programme(locked_cents)
     return values

@@ -9,15 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import lru_cache
-from typing import Any
 
 from msgspec.structs import replace
 
+from nodes.ledger import kinds
 from nodes.ledger.genesis import Genesis, Predecessor, Seat
-from nodes.ledger.indexes import Key
-from nodes.ledger.kinds import entry_of
+from nodes.ledger.kinds import Entries, Kind, Parts, Value, entry_of
 from nodes.ledger.records import Configuration, Party, Removals
-from nodes.ledger.state import CONFIGURATION, DAY, REMOVALS, State, opening_state
+from nodes.ledger.state import State, of_kind, opening_state
 
 
 def successor_of(
@@ -27,10 +26,10 @@ def successor_of(
     an unknown id is registered as a party that only validates."""
     entries = _entries(last)
 
-    def every(kind: str) -> tuple[Any, ...]:
-        return tuple(entries[key] for key in sorted(key for key in entries if key[0] == kind))
+    def every(kind: Kind[Value, *Parts]) -> tuple[Value, ...]:
+        return tuple(value for _, value in of_kind(entries, kind))
 
-    parties = {party.id: party for party in (*old.parties, *every("party"))}
+    parties = {party.id: party for party in (*old.parties, *every(kinds.PARTY))}
     for id_, key in party_keys.items():
         known = parties.get(id_, Party(id=id_, role="validator", public_key=key))
         parties[id_] = replace(known, public_key=key)
@@ -38,10 +37,12 @@ def successor_of(
         old,
         validators=validators,
         parties=tuple(parties.values()),
-        first_business_day=entries[DAY].date if DAY in entries else old.first_business_day,
-        accounts=every("account"),
-        series=every("series"),
-        assets=every("asset"),
+        first_business_day=entries[kinds.DAY].date
+        if kinds.DAY in entries
+        else old.first_business_day,
+        accounts=every(kinds.ACCOUNT),
+        series=every(kinds.SERIES),
+        assets=every(kinds.ASSET),
         balances=(),
         fx_fixes=(),
         predecessor=last,
@@ -62,15 +63,17 @@ def opening_balances(genesis: Genesis) -> dict[tuple[str, str, str], int]:
     for balance in genesis.balances:
         place = (balance.account, balance.asset, balance.partition)
         opening[place] = opening.get(place, 0) + balance.amount
-    for key, held in first_state(genesis).of_kind("balance") if genesis.predecessor else ():
+    for key, held in (
+        of_kind(first_state(genesis).values, kinds.BALANCE) if genesis.predecessor else ()
+    ):
         for partition in ("free", "reserved", "frozen"):
             if amount := getattr(held, partition):
                 opening[key[1], key[2], partition] = amount
     return opening
 
 
-def _entries(last: Predecessor) -> dict[Key, Any]:
-    return dict(entry_of(key, value) for key, value in last.entries)
+def _entries(last: Predecessor) -> Entries:
+    return Entries(entry_of(key, value) for key, value in last.entries)
 
 
 @lru_cache(maxsize=2)
@@ -78,20 +81,26 @@ def _inherited_state(genesis: Genesis) -> State:
     assert genesis.predecessor
     if problems := genesis.problems():
         raise ValueError("; ".join(problems))
-    values = {key: it for key, it in _entries(genesis.predecessor).items() if key[0] != "committee"}
+    values = Entries(
+        it for it in _entries(genesis.predecessor).items() if it[0][0] != kinds.COMMITTEE
+    )
     for party in genesis.parties:
-        before: Party | None = values.get(("party", party.id))
+        before = values.get((kinds.PARTY, party.id))
         if before is not None and before.public_key != party.public_key:
             old_key = before.public_key.hex()
-            del values["key", old_key]
-            values["old-key", party.id, old_key] = values.get(("numbers", party.id), party.id)
-        values["party", party.id] = replace(before or party, public_key=party.public_key)
-        values["key", party.public_key.hex()] = party.id
+            del values[kinds.KEY, old_key]
+            values[kinds.OLD_KEY, party.id, old_key] = (
+                values.get((kinds.NUMBERS, party.id)) or party.id
+            )
+        values[kinds.PARTY, party.id] = replace(before or party, public_key=party.public_key)
+        values[kinds.KEY, party.public_key.hex()] = party.id
     members = genesis.committee.members
-    values[CONFIGURATION] = values["committee", "0"] = Configuration(epoch=0, members=members)
+    values[kinds.CONFIGURATION] = values[kinds.COMMITTEE, "0"] = Configuration(
+        epoch=0, members=members
+    )
     for member in members:
-        values["validator-key", member.public_key.hex()] = member.id
-    queued: Removals = values.pop(REMOVALS, Removals(()))
-    if leaving := tuple(id_ for id_ in queued.validators if id_ in genesis.committee):
-        values[REMOVALS] = Removals(leaving)
+        values[kinds.VALIDATOR_KEY, member.public_key.hex()] = member.id
+    queued = values.get(kinds.REMOVALS) or Removals(())
+    leaving = tuple(id_ for id_ in queued.validators if id_ in genesis.committee)
+    values[kinds.REMOVALS] = Removals(leaving) if leaving else None
     return State.of(values.items())

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from nodes.ledger.codes import E_CURRENCY, Refused
 from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import AUCTION
 from nodes.ledger.records import Series
 from nodes.ledger.transactions import Body, SeriesDefine
 
@@ -24,5 +25,5 @@ def check(ctx: TxContext, body: Body, units: tuple[str, ...]) -> None:
 
 def _series_of(ctx: TxContext, body: Body) -> Series | None:
     """The series that a transaction names directly, through an auction, or as a claim's scope."""
-    auction = ctx.get(("auction", getattr(body, "auction", "")))
+    auction = ctx.get((AUCTION, getattr(body, "auction", "")))
     return ctx.series(getattr(auction or body, "series", "") or getattr(body, "scope", ""))

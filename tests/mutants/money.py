@@ -11,8 +11,10 @@ from chainsim.simulation.swaps import swapped
 from consensus.effects import Effect
 from nodes.ledger import request_execution
 from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import COUPON
 from nodes.ledger.market_records import Upcoming
 from nodes.ledger.settlement import dvp as settlement
+from nodes.ledger.state import of_kind
 from nodes.ledger.transactions import DvpAccept, DvpSettle
 from nodes.validator import Validator
 
@@ -48,7 +50,7 @@ def paid_again() -> Patch:
 
     def forget(validator: Validator) -> None:
         state = validator.ledger._state
-        for key, coupon in list(state.of_kind("coupon")):
+        for key, coupon in of_kind(state.values, COUPON):
             state.values[key] = replace(coupon, paid=0, last="", paid_on=None)
             state.values["upcoming", coupon.series] = Upcoming(coupon.number, coupon.record_date)
             object.__setattr__(validator.ledger, "_memo", None)

@@ -16,7 +16,9 @@ from consensus.messages import Batch, Request
 from nodes.ledger.codes import ENVELOPE
 from nodes.ledger.execution import Ledger
 from nodes.ledger.issuance.allotment import allot
+from nodes.ledger.kinds import BALANCE
 from nodes.ledger.receipts import Receipt
+from nodes.ledger.state import of_kind
 from nodes.ledger.transactions import AnyBody, body_of
 from tests.cases import sized
 from tests.unit.ledger.samples import bid_body, dvp_body
@@ -198,7 +200,7 @@ class LedgerMachine(RuleBasedStateMachine):
     @invariant()
     def postings_sum_to_every_balance(self) -> None:
         held: Balances = {}
-        for key, balance in self.desk.ledger._state.of_kind("balance"):
+        for key, balance in of_kind(self.desk.ledger._state.values, BALANCE):
             for partition in ("free", "reserved", "frozen"):
                 amount = getattr(balance, partition)
                 assert amount >= 0

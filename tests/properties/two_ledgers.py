@@ -12,7 +12,9 @@ from msgspec.structs import replace
 
 from consensus.messages import Request
 from nodes.ledger.genesis import Genesis, OpeningBalance
+from nodes.ledger.kinds import BALANCE
 from nodes.ledger.records import Rules, Series
+from nodes.ledger.state import of_kind
 from nodes.ledger.transactions import body_of
 from scenarios.rng import Stream
 from tests.properties.naive_ledger import NaiveLedger, next_day
@@ -157,7 +159,7 @@ class TwoLedgers:
         state = self.desk.ledger._state
         ours = {
             (name[1], name[2]): [held.free, held.reserved, held.frozen]
-            for name, held in state.of_kind("balance")
+            for name, held in of_kind(state.values, BALANCE)
         }
         theirs = {place: parts for place, parts in self.naive.s["balances"].items() if any(parts)}
         assert ours == theirs

@@ -9,7 +9,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis, Policies, Seat
+from nodes.ledger.kinds import BALANCE
 from nodes.ledger.records import FederalAsset, Series
+from nodes.ledger.state import of_kind
 from scenarios.rng import Stream
 from tests.properties import two_ledgers
 from tests.properties.naive_ledger import next_day
@@ -84,7 +86,7 @@ class TwoMarkets(TwoLedgers):
 
     def compare(self) -> None:
         super().compare()
-        held = self.desk.ledger._state.of_kind("balance")
+        held = of_kind(self.desk.ledger._state.values, BALANCE)
         ours = {(k[1], k[2]): b.locked_cents for k, b in held if b.locked_cents}
         assert ours == {k: cents for k, cents in self.naive.s["locks"].items() if cents}
         configuration = self.desk.ledger.configuration

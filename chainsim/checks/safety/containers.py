@@ -22,6 +22,7 @@ from consensus.common.state_transfer import ANSWERS_PER_INTERVAL
 from consensus.parameters import Parameters
 from nodes.chain import weight_of
 from nodes.client import LATER_REPLIES, Client
+from nodes.ledger.kinds import PARTY
 from nodes.proof_server import QUESTIONS_PER_INTERVAL
 from nodes.responder import PROOFS_PER_PARTY
 from nodes.snapshots import STABLE_KEPT
@@ -70,7 +71,7 @@ def _per_node(paths: str) -> Bound:
 
 def _per_party(paths: str) -> Bound:
     text = "only entries for parties"
-    return Bound(paths, text, lambda t, it: all(it.node.ledger.get("party", k) for k in t if k))
+    return Bound(paths, text, lambda t, it: all(it.node.ledger.get(PARTY, k) for k in t if k))
 
 
 def _in_window(paths: str, *, when_pruned: bool = False) -> Bound:

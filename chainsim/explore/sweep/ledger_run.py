@@ -29,6 +29,7 @@ from consensus.protocol import Parameters
 from nodes.block import block_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.kinds import PARTY
 from nodes.ledger.replies import MAX_NUMBER
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
@@ -191,7 +192,7 @@ class _Clients:
             yield from both
 
     def _key(self, party: str, ledger: Ledger, *, is_new: bool = False) -> bytes:
-        known = None if is_new else ledger.get("party", party)
+        known = None if is_new else ledger.get(PARTY, party)
         return bytes(known.public_key if known else self._keys.successor(party).public_key)
 
     def _irregular(self, request: Request, stream: Stream) -> Request:

@@ -24,6 +24,7 @@ from chainsim.processes.frames import InvalidFrame
 from consensus.encoding import digest_of, encode
 from consensus.types import NodeId
 from nodes.ledger import references
+from nodes.ledger.kinds import ACCOUNT, PAYMENT, REFERENCE
 from nodes.ledger.records import Referenced
 from nodes.ledger.transactions import Transaction, decode
 from nodes.validator import Validator
@@ -103,8 +104,8 @@ async def respond(driver: ArchivingDriver, asker: NodeId, payload: bytes) -> Non
     if signer is not None and (answer := _answer(node, party, question)):
         signature = signer.sign(_signing_bytes(role, asker, question, answer))
         operation, data = driver.entry_of(answer.receipt) if answer.receipt else (b"", {})
-        payment = node.ledger.get("payment", data.get("payment", ""))
-        state = payment and PaymentState(payment.id, payment.status)
+        payment = node.ledger.get(PAYMENT, data.get("payment", ""))
+        state = PaymentState(payment.id, payment.status) if payment else None
         signed = _Signed(question, answer, signature, operation, state)
         driver.endpoint.send(asker, KIND, MARK + encode(signed))
     await trio.sleep(PAUSE_S)
@@ -122,7 +123,7 @@ def _answer(node: Validator, party: str, question: Question) -> Answer | None:
 
 def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holding, ...] | None:
     """An account's balances at ``height``, for its owner, its custodian, and validators' owners."""
-    account = node.ledger.get("account", id_)
+    account = node.ledger.get(ACCOUNT, id_)
     if account is None or not (
         party in (account.owner, account.custodian) or party in node.committee
     ):
@@ -147,7 +148,7 @@ def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holdi
 def _receipt(node: Validator, party: str, subject: str, height: int) -> Referenced | None:
     """The party's own result, by reference, or by number while its block is retained."""
     chain = node.ledger.genesis.hash
-    first: Referenced | None = node.ledger.get("reference", party, subject)
+    first = node.ledger.get(REFERENCE, party, subject)
     if first is not None:
         return first if first.chain != chain or first.height <= height else None
     for block in node.chain.between(1, height) if subject.isdecimal() else ():

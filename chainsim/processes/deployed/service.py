@@ -29,7 +29,7 @@ from consensus.encoding import encode
 from consensus.events import Event
 from consensus.messages import Message
 from consensus.types import NodeId
-from nodes.ledger.state import RULES_VERSION
+from nodes.ledger.kinds import RULES_VERSION
 from nodes.ledger.versions import RULES_V1
 from nodes.validator import BLOCKS_KEPT, Validator
 from nodes.wal import decoded
@@ -136,7 +136,8 @@ class Service(monitoring.Monitored):
     def _notes_for(self, peer: NodeId) -> bytes:
         """``_Notes`` for a node that keeps the ledger; for a party, the version of the rules."""
         if not self.gate.has_right(peer):
-            return bytes([self.validator.ledger.get(*RULES_VERSION) or RULES_V1])
+            version = self.validator.ledger.get(*RULES_VERSION) or RULES_V1
+            return bytes([version])
         vote = self._votes.latest_of(peer, self.validator.chain.last(BLOCKS_KEPT))
         return encode(_Notes(self._settings, b"" if vote is None else encode(vote)))
 

@@ -19,6 +19,7 @@ from chainsim.text.json_input import decode_json
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis, Seat
 from nodes.ledger.governance.validators import FEWEST
+from nodes.ledger.kinds import PARTY
 from nodes.ledger.succession import successor_of
 from scenarios.loader import resolved_toml
 from scenarios.schema import Observer, Scenario, Validator, ledger_nodes
@@ -125,9 +126,9 @@ def _peers(
         if folder.id not in keys and folder.id in folder.peers:
             keys[folder.id] = folder.peers[folder.id]
     for member in members:
-        if member.id not in seated and salvage.ledger.get("party", member.id) is None:
+        if member.id not in seated and salvage.ledger.get(PARTY, member.id) is None:
             raise Unusable(f"{member.id} is no party of this network, and has no --hosts")
-        if salvage.ledger.get("party", member.id):
+        if salvage.ledger.get(PARTY, member.id):
             salvage.notes.append(f"The accounts of {member.id} pass to its new party key.")
     if absent := [id_ for id_ in committee if id_ not in seated]:
         salvage.notes.append(f"No longer validators: {', '.join(absent)}.")

@@ -20,6 +20,7 @@ from chainsim.runs.build import build
 from chainsim.runs.replay import recorded_of
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.governance.validators import FEWEST
+from nodes.ledger.kinds import PARTY
 from scenarios.schema import Scenario
 
 
@@ -46,7 +47,7 @@ def rehearse(
         raise Unusable(f"{run} has {len(seated)} validators, and a successor needs {FEWEST}")
     sites = sites_of(seated, hosts, port)
     party_keys, peers = {}, {}
-    for name in dict.fromkeys([*seated, *(it.id for it in salvage.ledger.values("party"))]):
+    for name in dict.fromkeys([*seated, *(it.id for it in salvage.ledger.values(PARTY))]):
         (out / name).mkdir(mode=0o700, parents=True)
         party_keys[name] = generate(out / name / PARTY_KEY)
         if name in sites:

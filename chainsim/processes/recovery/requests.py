@@ -11,6 +11,7 @@ from chainsim.processes.deployed.intents import FORGOTTEN, LEFT_OUT, Intent, Int
 from chainsim.processes.deployed.outcomes import final_result
 from chainsim.processes.recovery.definition import Definition
 from chainsim.trace import records
+from nodes.ledger.kinds import NUMBERS
 from nodes.ledger.replies import ReplyTable
 from nodes.ledger.succession import first_state
 from nodes.state_tree import StateTree
@@ -26,7 +27,7 @@ def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[s
     _adopt_last_request(folder, intents, chain)
     table = ReplyTable(genesis.policies.request_window)
     table.install(replies)
-    window = first_state(genesis).values.get(("numbers", folder.id), folder.id)
+    window = first_state(genesis).values.get((NUMBERS, folder.id)) or folder.id
     answers = []
     intents.void_lost(genesis.predecessor)
     for ticket, before in list(intents.results.items()):

@@ -21,9 +21,8 @@ from msgspec.structs import replace
 from nodes.ledger.bodies import Amount, Body, Name
 from nodes.ledger.codes import E_DATE, E_ISSUER, E_TOPIC, E_UNVERIFIED, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.indexes import Key
-from nodes.ledger.records import Claim, Claims, Day, Party
-from nodes.ledger.state import DAY
+from nodes.ledger.kinds import BARRED, CLAIM, DAY, PARTY, KeyOf
+from nodes.ledger.records import Claim, Claims, Party
 
 __all__ = ["ClaimAdd", "ClaimRevoke"]
 
@@ -88,7 +87,7 @@ def revoke(ctx: TxContext, body: ClaimRevoke) -> None:
     ctx.put(key, Claims(left) if left else None)
     if registered:
         assert subject is not None
-        ctx.put(("party", subject.id), replace(subject, verified=False))
+        ctx.put((PARTY, subject.id), replace(subject, verified=False))
 
 
 def _registrar_of(ctx: TxContext, subject: Party) -> bool:
@@ -117,7 +116,7 @@ def _check_trusted(ctx: TxContext, topic: str) -> None:
 def is_verified(ctx: TxContext, party: Party) -> bool:
     """Whether a trusted issuer has verified the party's identity, today, and the party isn't
     barred."""
-    if ctx.get(("barred", party.id)) is not None:
+    if ctx.get((BARRED, party.id)) is not None:
         return False
     return party.verified or has_claim(ctx, party.id, IDENTITY)
 
@@ -149,12 +148,12 @@ def consume_approval(ctx: TxContext, party: str, series: str, claim: Claim) -> N
     ctx.put(key, Claims(tuple(left)) if left else None)
 
 
-def _key(subject: str, topic: str, scope: str) -> Key:
-    return ("claim", subject, topic, scope)
+def _key(subject: str, topic: str, scope: str) -> KeyOf[Claims, str, str, str]:
+    return (CLAIM, subject, topic, scope)
 
 
-def _claims(ctx: TxContext, key: Key) -> tuple[Claim, ...]:
-    found: Claims | None = ctx.get(key)
+def _claims(ctx: TxContext, key: KeyOf[Claims, str, str, str]) -> tuple[Claim, ...]:
+    found = ctx.get(key)
     return () if found is None else found.claims
 
 
@@ -164,5 +163,5 @@ def _lapsed(ctx: TxContext, claim: Claim) -> bool:
 
 def _expired(ctx: TxContext, last_day: date) -> bool:
     """Whether the business date is past ``last_day``; False before the first DAY_OPEN."""
-    today: Day | None = ctx.get(DAY)
+    today = ctx.get(DAY)
     return today is not None and today.date > last_day

@@ -23,8 +23,9 @@ from nodes.ledger.compliance.claims import consume_approval, find_approval, has_
 from nodes.ledger.context import TxContext
 from nodes.ledger.currencies import USD
 from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.records import Account, Day, Party, Series, Window
-from nodes.ledger.state import DAY, latest_fx_key
+from nodes.ledger.kinds import DAY, FROZEN, WINDOW
+from nodes.ledger.records import Account, Party, Series, Window
+from nodes.ledger.state import latest_fx_key
 from nodes.ledger.versions import RULES_V2
 
 
@@ -91,7 +92,7 @@ def check_denomination(ctx: TxContext, asset: str, amount: int) -> None:
 def check_not_frozen(ctx: TxContext, account: Account) -> None:
     """Raise E_FROZEN if the whole account, or its owner, is frozen."""
     for place in (("account", account.id), ("party", account.owner)):
-        if ctx.get(("frozen", *place)) is not None:
+        if ctx.get((FROZEN, *place)) is not None:
             raise Refused(E_FROZEN, f"the {place[0]} {place[1]} is frozen")
 
 
@@ -132,7 +133,7 @@ def check_travel_rule(
 def _minor_per_usd(ctx: TxContext, currency: str) -> int:
     """Minor units per US dollar, in 10^-4, at the latest rate of any age; 0 without a rate."""
     fix = ctx.get(latest_fx_key(ctx.genesis, currency))
-    rate_e4: int = UNIT_E4 if currency == USD else fix.rate_e4 if fix else 0
+    rate_e4 = UNIT_E4 if currency == USD else fix.rate_e4 if fix else 0
     return rate_e4 * ctx.genesis.minor_per_unit(currency)
 
 
@@ -189,11 +190,11 @@ def _check_window(
     ctx: TxContext, series: Series, owner: str, amount: int, *, consume: bool
 ) -> None:
     """E_WINDOW if the holder would send more than the limit in one window of business dates."""
-    today: Day | None = ctx.get(DAY)
+    today = ctx.get(DAY)
     if today is None:
         raise Refused(E_WINDOW, "no business day is open")
-    key = ("window", owner, series.id)
-    window: Window | None = ctx.get(key)
+    key = (WINDOW, owner, series.id)
+    window = ctx.get(key)
     if window is None or (today.date - window.start).days >= series.rules.window_days:
         window = Window(today.date, 0)
     sent = window.sent + amount

@@ -13,18 +13,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger.bodies import Body, Name
-from nodes.ledger.codes import (
-    E_DUP,
-    E_EDGE,
-    E_NO_NOC,
-    E_NO_REGULATION,
-    E_NOT_INCORPORATED,
-    Refused,
-)
+from nodes.ledger.codes import E_DUP, E_EDGE, E_NO_NOC, E_NO_REGULATION, E_NOT_INCORPORATED, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.governance import validators
+from nodes.ledger.kinds import PARTY, REGULATIONS
 from nodes.ledger.records import Flag, Licence, Party
-from nodes.ledger.state import REGULATIONS
 
 __all__ = ["GoamlAttest", "LicenceSet", "RegulationsCommence", "SecpIncorporate"]
 
@@ -77,7 +70,7 @@ def set_licence(ctx: TxContext, body: LicenceSet) -> None:
             raise Refused(E_NOT_INCORPORATED, party.id)
         if not party.goaml:
             raise Refused(E_EDGE, f"{party.id} is not registered with goAML")
-    ctx.put(("party", party.id), replace(party, licence=body.state))
+    ctx.put((PARTY, party.id), replace(party, licence=body.state))
     ctx.note("from", party.licence)
     ctx.note("to", body.state)
     if body.state == "REVOKED" and validators.queue_removal(ctx, party.id):
@@ -92,7 +85,7 @@ class GoamlAttest(Body, frozen=True, kw_only=True, tag="GOAML_ATTEST"):
 
 def attest_goaml(ctx: TxContext, body: GoamlAttest) -> None:
     """GOAML_ATTEST: record the goAML registration of a firm with a no-objection certificate."""
-    ctx.put(("party", body.party), replace(_noc_holder(ctx, body.party), goaml=True))
+    ctx.put((PARTY, body.party), replace(_noc_holder(ctx, body.party), goaml=True))
 
 
 class SecpIncorporate(Body, frozen=True, kw_only=True, tag="SECP_INCORPORATE"):
@@ -103,7 +96,7 @@ class SecpIncorporate(Body, frozen=True, kw_only=True, tag="SECP_INCORPORATE"):
 
 def incorporate(ctx: TxContext, body: SecpIncorporate) -> None:
     """SECP_INCORPORATE: record the incorporation of a firm with a no-objection certificate."""
-    ctx.put(("party", body.party), replace(_noc_holder(ctx, body.party), incorporated=True))
+    ctx.put((PARTY, body.party), replace(_noc_holder(ctx, body.party), incorporated=True))
 
 
 def _noc_holder(ctx: TxContext, id_: str) -> Party:

@@ -6,20 +6,14 @@ roles.csv; ``check_authority`` then limits it to its own tokens.
 
 from __future__ import annotations
 
-import msgspec
-
 from nodes.ledger.bodies import Body, Money, Name
 from nodes.ledger.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
 from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import BARRED, MINTER
+from nodes.ledger.records import Minter
 from nodes.ledger.versions import RULES_V2
 
 __all__ = ["MinterAuthorise", "MinterRevoke"]
-
-
-class Minter(msgspec.Struct, frozen=True, array_like=True):
-    """The (token, largest supply) pairs of one authorised issuer, sorted by token."""
-
-    limits: tuple[tuple[str, int], ...]
 
 
 class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
@@ -61,12 +55,12 @@ def revoke(ctx: TxContext, body: MinterRevoke) -> None:
 
 def limits_of(ctx: TxContext, party: str) -> dict[str, int]:
     """The largest supply of each token that a party may mint."""
-    minter: Minter | None = ctx.get(("minter", party))
+    minter = ctx.get((MINTER, party))
     return {} if minter is None else dict(minter.limits)
 
 
 def _store(ctx: TxContext, party: str, limits: dict[str, int]) -> None:
-    ctx.put(("minter", party), Minter(tuple(sorted(limits.items()))) if limits else None)
+    ctx.put((MINTER, party), Minter(tuple(sorted(limits.items()))) if limits else None)
 
 
 def check_authority(ctx: TxContext, token: str, minted: int) -> None:
@@ -74,7 +68,7 @@ def check_authority(ctx: TxContext, token: str, minted: int) -> None:
     if ctx.sender.role == "sbp":
         return
     limit = limits_of(ctx, ctx.sender.id).get(token)
-    if limit is None or ctx.get(("barred", ctx.sender.id)) is not None:
+    if limit is None or ctx.get((BARRED, ctx.sender.id)) is not None:
         raise Refused(E_ROLE, f"{ctx.sender.id} may not issue {token}")
     if minted and ctx.outstanding(token) + minted > limit:
         raise Refused(E_CAP, f"{ctx.sender.id} may mint {token} up to a supply of {limit}")

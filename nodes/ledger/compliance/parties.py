@@ -25,6 +25,7 @@ from nodes.ledger.codes import (
 from nodes.ledger.compliance.claims import is_verified
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.identifiers import valid_lei
+from nodes.ledger.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
 from nodes.ledger.records import Account, Party, Role
 
 __all__ = ["AccountOpen", "KeyRecover", "KeyRotate", "PartyBar", "PartyReadmit", "PartyRegister"]
@@ -52,12 +53,12 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
     is_custodian = ctx.sender.role in CUSTODIANS
     if is_custodian != (body.role == "investor"):
         raise Refused(E_ROLE, f"{ctx.sender.role} may not register a party of role {body.role}")
-    key: tuple[str, ...] = ("key", body.public_key.hex())
+    key = (KEY, body.public_key.hex())
     if ctx.party(body.id) is not None or ctx.get(key) is not None:
         raise Refused(E_DUP, f"{body.id} or its key is registered already")
     if body.lei and not valid_lei(body.lei):
         raise Refused(E_LEI, body.lei)
-    entity: tuple[str, ...] = ("lei", body.lei)
+    entity = (LEI, body.lei)
     if body.lei and ctx.get(entity) is not None:
         raise Refused(E_DUP, f"{body.lei} is registered already")
     party = Party(
@@ -70,7 +71,7 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
         country=body.country,
         verified=body.verified,
     )
-    ctx.put(("party", body.id), party)
+    ctx.put((PARTY, body.id), party)
     ctx.put(key, body.id)
     if body.lei:
         ctx.put(entity, body.id)
@@ -108,24 +109,24 @@ def recover_key(ctx: TxContext, body: KeyRecover) -> None:
     if ctx.sender.role in CUSTODIANS and party.custodian != ctx.sender.id:
         raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {party.id}")
     _change_key(ctx, party, body.public_key)
-    had: str | None = ctx.get(("old-key", party.id, body.public_key.hex()))
+    had = ctx.get((OLD_KEY, party.id, body.public_key.hex()))
     window = had or f"{party.id}#{body.public_key.hex()}"
-    ctx.put(("numbers", party.id), None if window == party.id else window)
+    ctx.put((NUMBERS, party.id), None if window == party.id else window)
 
 
 def _change_key(ctx: TxContext, party: Party, public_key: bytes) -> None:
-    new: tuple[str, ...] = ("key", public_key.hex())
+    new = (KEY, public_key.hex())
     if ctx.get(new) is not None:
         raise Refused(E_KEY, "that key is in use")
-    ctx.put(("key", party.public_key.hex()), None)
-    ctx.put(("old-key", party.id, party.public_key.hex()), numbers_of(ctx, party.id))
+    ctx.put((KEY, party.public_key.hex()), None)
+    ctx.put((OLD_KEY, party.id, party.public_key.hex()), numbers_of(ctx, party.id))
     ctx.put(new, party.id)
-    ctx.put(("party", party.id), replace(party, public_key=public_key))
+    ctx.put((PARTY, party.id), replace(party, public_key=public_key))
 
 
 def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
     """The party's key in the reply table: its id, unless KEY_RECOVER restarted its numbering."""
-    return scope.get(("numbers", party)) or party
+    return scope.get((NUMBERS, party)) or party
 
 
 class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
@@ -143,9 +144,9 @@ def bar(ctx: TxContext, body: PartyBar) -> None:
         raise Refused(E_ROLE, f"{party.id} supervises the market")
     if not body.order:
         raise Refused(E_NO_ORDER, "an order reference is needed")
-    if ctx.get(("barred", party.id)) is not None:
+    if ctx.get((BARRED, party.id)) is not None:
         raise Refused(E_DUP, f"{party.id} is barred")
-    ctx.put(("barred", party.id), body.order)
+    ctx.put((BARRED, party.id), body.order)
 
 
 class PartyReadmit(Body, frozen=True, kw_only=True, tag="PARTY_READMIT"):
@@ -159,9 +160,9 @@ def readmit(ctx: TxContext, body: PartyReadmit) -> None:
     """PARTY_READMIT: lift a bar, so that the party's claims count again."""
     if not body.order:
         raise Refused(E_NO_ORDER, "an order reference is needed")
-    if ctx.get(("barred", body.party)) is None:
+    if ctx.get((BARRED, body.party)) is None:
         raise Refused(E_STATE, f"{body.party} is not barred")
-    ctx.put(("barred", body.party), None)
+    ctx.put((BARRED, body.party), None)
 
 
 def _known(ctx: TxContext, id_: str) -> Party:
@@ -189,7 +190,7 @@ def open_account(ctx: TxContext, body: AccountOpen) -> None:
     if ctx.account(body.id) is not None:
         raise Refused(E_DUP, f"account {body.id} exists")
     custodian = "" if own else ctx.sender.id
-    ctx.put(("account", body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
+    ctx.put((ACCOUNT, body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
 
 
 def _change_custodian(ctx: TxContext, client: Party) -> None:
@@ -198,5 +199,5 @@ def _change_custodian(ctx: TxContext, client: Party) -> None:
         raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {client.id}")
     if client not in ctx.cosigners:
         raise Refused(E_CUSTODY, f"{client.id} must co-sign to move to {ctx.sender.id}")
-    ctx.put(("party", client.id), replace(client, custodian=ctx.sender.id))
+    ctx.put((PARTY, client.id), replace(client, custodian=ctx.sender.id))
     ctx.note("moved_from", client.custodian)

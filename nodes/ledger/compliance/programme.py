@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from nodes.ledger.codes import E_CAP, Refused
 from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import PROGRAMME
 from nodes.ledger.records import Programme
-from nodes.ledger.state import PROGRAMME
 
 
 def reserve(ctx: TxContext, cents: int) -> None:
     """Count ``cents`` (USD) against the cap on total issuance; E_CAP if that exceeds it."""
-    used: Programme = ctx.get(PROGRAMME) or Programme()
+    used = ctx.get(PROGRAMME) or Programme()
     locked_cents = used.locked_cents + cents
     cap_cents = ctx.genesis.policies.programme_cap_cents
     if locked_cents > cap_cents:
@@ -28,7 +28,7 @@ def release(ctx: TxContext, cents: int) -> None:
     """Give back to the cap on total issuance the US cents that burned securities had used."""
     if not cents:
         return
-    used: Programme = ctx.get(PROGRAMME) or Programme()
+    used = ctx.get(PROGRAMME) or Programme()
     assert used.locked_cents >= cents, "no holding takes more than the programme counts"
     ctx.put(PROGRAMME, Programme(used.locked_cents - cents))
     ctx.note("programme_cents", used.locked_cents - cents)

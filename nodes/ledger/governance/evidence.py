@@ -19,7 +19,8 @@ from consensus.types import Committee
 from nodes.ledger.bodies import Body
 from nodes.ledger.codes import E_DUP, E_EVIDENCE, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.records import Configuration, Flagged
+from nodes.ledger.kinds import COMMITTEE, FLAGGED
+from nodes.ledger.records import Flagged
 
 __all__ = ["Evidence"]
 
@@ -51,7 +52,7 @@ def submit(ctx: TxContext, body: Evidence) -> None:
     verdict = verify(found, rules)
     if not verdict.holds:
         raise Refused(E_EVIDENCE, verdict.why)
-    key = ("flagged", found.culprit, found.kind)
+    key = (FLAGGED, found.culprit, found.kind)
     if ctx.get(key) is not None:
         raise Refused(E_DUP, f"{found.culprit} is flagged for {found.kind}")
     flag = Flagged(
@@ -80,5 +81,5 @@ def _decoder(message: Any) -> msgspec.msgpack.Decoder[Misbehaviour]:
 
 def _committee(ctx: TxContext, epoch: int) -> Committee | None:
     """The committee of an epoch; None if there was no such epoch."""
-    found: Configuration | None = ctx.get(("committee", str(epoch)))
+    found = ctx.get((COMMITTEE, str(epoch)))
     return None if found is None else Committee(epoch, found.members)

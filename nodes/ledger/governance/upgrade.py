@@ -8,7 +8,7 @@ import msgspec
 
 from nodes.ledger.bodies import Body
 from nodes.ledger.context import TxContext
-from nodes.ledger.state import RULES_VERSION
+from nodes.ledger.kinds import RULES_VERSION
 from nodes.ledger.versions import LATEST_RULES, RULES_V2
 
 __all__ = ["RulesUpgrade"]

@@ -29,8 +29,8 @@ from nodes.ledger.codes import (
     Refused,
 )
 from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import COMMITTEE, CONFIGURATION, REMOVALS, VALIDATOR_KEY
 from nodes.ledger.records import Configuration, Removals
-from nodes.ledger.state import CONFIGURATION, REMOVALS
 
 __all__ = ["ValidatorUpdate"]
 
@@ -42,8 +42,7 @@ IN_PROGRESS: Final = "a change takes effect after block"
 
 def configuration(ctx: TxContext) -> Configuration:
     """The committee in force in this block."""
-    found: Configuration = ctx.get(CONFIGURATION)
-    return found
+    return ctx.existing(CONFIGURATION)
 
 
 def is_member(ctx: TxContext, id_: str) -> bool:
@@ -95,7 +94,7 @@ def queue_removal(ctx: TxContext, id_: str) -> bool:
     coming = () if current.scheduled is None else current.scheduled.members
     if all(member.id != id_ for member in (*current.members, *coming)):
         return False
-    queue: Removals = ctx.get(REMOVALS) or Removals(())
+    queue = ctx.get(REMOVALS) or Removals(())
     ctx.put(REMOVALS, Removals((*queue.validators, id_)))
     return True
 
@@ -104,7 +103,7 @@ def remove_queued(ctx: TxContext) -> bool:
     """Schedule the first queued removal. False if there is none, or if it must wait. Don't call
     this in the last block of an epoch: the new committee's first block is the earliest in which it
     can change again."""
-    queue: Removals | None = ctx.get(REMOVALS)
+    queue = ctx.get(REMOVALS)
     if queue is None:
         return False
     current = configuration(ctx)
@@ -147,7 +146,7 @@ def _fresh_key(ctx: TxContext, body: ValidatorUpdate) -> bytes:
     key = body.public_key
     if key is None:
         raise Refused(E_KEY, "the new key is missing")
-    place: tuple[str, ...] = ("validator-key", key.hex())
+    place = (VALIDATOR_KEY, key.hex())
     if ctx.get(place) is not None:
         raise Refused(E_KEY, "that key was a validator's before")
     ctx.put(place, body.validator)
@@ -164,11 +163,11 @@ def end_epoch(ctx: TxContext) -> bool:
     epoch = current.epoch + 1
     new = Configuration(epoch=epoch, members=scheduled.members)
     ctx.put(CONFIGURATION, new)
-    ctx.put(("committee", str(epoch)), new)
+    ctx.put((COMMITTEE, str(epoch)), new)
     ctx.note("epoch", epoch)
     for member in scheduled.members:
         ctx.note(member.id, member.public_key.hex())
-    queue: Removals | None = ctx.get(REMOVALS)
+    queue = ctx.get(REMOVALS)
     if queue is not None:
         member_ids = {member.id for member in new.members}
         left = tuple(id_ for id_ in queue.validators if id_ in member_ids)

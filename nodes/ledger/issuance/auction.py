@@ -52,6 +52,7 @@ from nodes.ledger.issuance.auction_book import (
     series_of,
 )
 from nodes.ledger.issuance.series import check_backing
+from nodes.ledger.kinds import AUCTION, BID_REFERENCE, NON_COMPETITIVE
 from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
 from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.versions import RULES_V2, RULES_V3
@@ -110,7 +111,7 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
     if ctx.rules_version >= RULES_V3:
         auction = replace(auction, first_coupon=first_coupon(series, ctx.closed, settlement))
         note(ctx, first_coupon=auction.first_coupon)
-    ctx.put(("auction", body.id), auction)
+    ctx.put((AUCTION, body.id), auction)
     note(ctx, auction=body.id, series=series.id, target=body.target, settlement_date=settlement)
     note(ctx, instrument=series.instrument, coupon_e4=series.coupon_e4)
     note(ctx, issue_date=series.issue_date, maturity_date=series.maturity_date)
@@ -154,7 +155,7 @@ def check_window(ctx: TxContext, auction: Auction) -> None:
 
 def enter_bid(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
     """Check a bid and put it into the book."""
-    named = ("bid-reference", auction.id, ctx.sender.id, str(body.reference))
+    named = (BID_REFERENCE, auction.id, ctx.sender.id, str(body.reference))
     if ctx.get(named) is not None:
         raise Refused(E_DUP, f"bid {body.reference} of {ctx.sender.id} exists")
     check_denomination(ctx, auction.series, body.amount)
@@ -176,7 +177,7 @@ def enter_bid(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
     )
     ctx.put(named, str(bid.number))
     ctx.put(bid_key(auction, bid.number), bid)
-    ctx.put(("auction", auction.id), replace(auction, bids=bid.number))
+    ctx.put((AUCTION, auction.id), replace(auction, bids=bid.number))
     note(ctx, auction=auction.id, number=bid.number, reference=bid.reference)
     note(ctx, amount=bid.amount, price_e4="" if bid.price_e4 is None else bid.price_e4)
     if bid.rate_e4 is not None:
@@ -206,8 +207,9 @@ def _check_non_competitive(ctx: TxContext, auction: Auction, investor: str, amou
     if amount > ceiling:
         raise Refused(E_NCB_CAP, f"at most {ceiling}")
     # An investor's second bid is accepted, but voids all of that investor's bids.
-    key = ("non-competitive", auction.id, investor)
-    ctx.put(key, str(int(ctx.get(key) or "0") + 1))
+    key = (NON_COMPETITIVE, auction.id, investor)
+    earlier = ctx.get(key) or "0"
+    ctx.put(key, str(int(earlier) + 1))
 
 
 def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
@@ -265,7 +267,7 @@ def close(ctx: TxContext, body: AuctionClose) -> None:
     if body.amount and auction_rules(series).by_yield:
         _check_yield(series, auction, body.cutoff_e4)
     ctx.put(
-        ("auction", auction.id),
+        (AUCTION, auction.id),
         replace(auction, status="CLOSED", cutoff_e4=body.cutoff_e4, amount=body.amount),
     )
     note(ctx, auction=auction.id, cutoff_e4=body.cutoff_e4, amount=body.amount)

@@ -15,6 +15,7 @@ from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import Offer
+from nodes.ledger.kinds import AUCTION, BID, SERIES, KeyOf
 from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
 from nodes.ledger.records import Series
 from nodes.ledger.versions import RULES_V2, RULES_V3
@@ -22,8 +23,7 @@ from nodes.ledger.versions import RULES_V2, RULES_V3
 
 def find(ctx: TxContext, id_: str) -> Auction | None:
     """Look up an auction by id; None if there is none."""
-    auction: Auction | None = ctx.get(("auction", id_))
-    return auction
+    return ctx.get((AUCTION, id_))
 
 
 def in_state(ctx: TxContext, id_: str, wanted: str) -> Auction:
@@ -35,14 +35,14 @@ def in_state(ctx: TxContext, id_: str, wanted: str) -> Auction:
     return auction
 
 
-def bid_key(auction: Auction, number: int) -> tuple[str, ...]:
+def bid_key(auction: Auction, number: int) -> KeyOf[BidEntry, str, str]:
     """The key of bid ``number``; keys sort in order of arrival."""
-    return ("bid", auction.id, f"{number:06d}")
+    return (BID, auction.id, f"{number:06d}")
 
 
 def bids_of(ctx: TxContext, auction: Auction) -> list[BidEntry]:
     """An auction's bids in order of arrival."""
-    return [ctx.get(bid_key(auction, number)) for number in range(1, auction.bids + 1)]
+    return [ctx.existing(bid_key(auction, number)) for number in range(1, auction.bids + 1)]
 
 
 class BidTerms(Body, frozen=True, kw_only=True):
@@ -67,9 +67,7 @@ def is_competitive(bid: BidTerms | BidEntry) -> bool:
 
 def series_of(ctx: TxContext, auction: Auction) -> Series:
     """The series that an auction sells."""
-    series = ctx.series(auction.series)
-    assert series is not None, "an auction's series exists"
-    return series
+    return ctx.existing((SERIES, auction.series))
 
 
 def worth(bid: BidEntry) -> int:

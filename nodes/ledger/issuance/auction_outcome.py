@@ -20,12 +20,7 @@ from nodes.ledger.compliance.conditions import (
 from nodes.ledger.compliance.programme import reserve
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments import bonds
-from nodes.ledger.instruments.pricing import (
-    CONTEXT,
-    locked_value_cents,
-    round_half_up,
-    to_e4,
-)
+from nodes.ledger.instruments.pricing import CONTEXT, locked_value_cents, round_half_up, to_e4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.issuance.allotment import allot as allot_competitive
@@ -44,6 +39,7 @@ from nodes.ledger.issuance.auction_book import (
     worth,
 )
 from nodes.ledger.issuance.series import check_backing
+from nodes.ledger.kinds import AUCTION, NON_COMPETITIVE, REDEEMED, SERIES, SUPPLY, UPCOMING
 from nodes.ledger.market_records import Auction, BidEntry
 from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import current_fx
@@ -88,7 +84,7 @@ def allot(ctx: TxContext, body: AuctionAllot) -> None:
     note(ctx, unsold=auction.amount - sold, ncb_price_e4=ncb_price_e4)
     if sets_coupon(series_of(ctx, auction), auction) and sold:
         _set_rental(ctx, auction)
-    ctx.put(("auction", auction.id), replace(auction, status="ALLOTTED", ncb_price_e4=ncb_price_e4))
+    ctx.put((AUCTION, auction.id), replace(auction, status="ALLOTTED", ncb_price_e4=ncb_price_e4))
 
 
 def _set_rental(ctx: TxContext, auction: Auction) -> None:
@@ -96,11 +92,11 @@ def _set_rental(ctx: TxContext, auction: Auction) -> None:
     series = series_of(ctx, auction)
     if series.coupon_e4:
         raise Refused(E_STATE, f"the rental rate of {series.id} is set")
-    upcoming, was_issued = ctx.get(("upcoming", series.id)), ctx.get(("supply", series.id))
-    is_recorded = upcoming is not None and upcoming.record_date < ctx.today()
-    if is_recorded and was_issued and ctx.rules_version >= RULES_V2:
+    upcoming, was_issued = ctx.get((UPCOMING, series.id)), ctx.get((SUPPLY, series.id))
+    is_guarded = was_issued and ctx.rules_version >= RULES_V2
+    if upcoming and upcoming.record_date < ctx.today() and is_guarded:
         raise Refused(E_STATE, f"the rate would change coupon {upcoming.number}: pay it first")
-    ctx.put(("series", series.id), replace(series, coupon_e4=auction.cutoff_e4))
+    ctx.put((SERIES, series.id), replace(series, coupon_e4=auction.cutoff_e4))
     note(ctx, coupon_e4=auction.cutoff_e4)
 
 
@@ -172,7 +168,7 @@ def settle(ctx: TxContext, body: AuctionSettle) -> None:
     if ctx.today() < auction.settlement_date:
         raise Refused(E_DATE, f"settles on {auction.settlement_date}")
     series = series_of(ctx, auction)
-    if ctx.get(("redeemed", series.id)) is not None:
+    if ctx.get((REDEEMED, series.id)) is not None:
         raise Refused(E_STATE, f"{series.id} is redeemed")
     fix = current_fx(ctx, series.currency)
     due, scale = auction.settlement_date, ctx.genesis.minor_per_unit(series.currency)
@@ -203,7 +199,7 @@ def settle(ctx: TxContext, body: AuctionSettle) -> None:
     note(ctx, fx_e4=fix.rate_e4)
     reserve(ctx, cents)
     note(ctx, settled=minted, paid=paid)
-    ctx.put(("auction", auction.id), replace(auction, status="SETTLED"))
+    ctx.put((AUCTION, auction.id), replace(auction, status="SETTLED"))
 
 
 def _lapse_code(ctx: TxContext, series: Series, bid: BidEntry, cost: int) -> str:
@@ -229,4 +225,4 @@ def _settlement_order(bids: list[BidEntry]) -> list[BidEntry]:
 
 
 def _void(ctx: TxContext, auction: Auction, bid: BidEntry) -> bool:
-    return bool(ctx.get(("non-competitive", auction.id, bid.investor)) != "1")
+    return ctx.get((NON_COMPETITIVE, auction.id, bid.investor)) != "1"

@@ -14,14 +14,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.bodies import Amount, Body, Name
 from nodes.ledger.calendar import business_days_before
-from nodes.ledger.codes import (
-    E_BACKING,
-    E_DUP,
-    E_FREE_BAL,
-    E_ROLE,
-    E_STALE_ATTEST,
-    Refused,
-)
+from nodes.ledger.codes import E_BACKING, E_DUP, E_FREE_BAL, E_ROLE, E_STALE_ATTEST, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
     check_holder,
@@ -33,6 +26,7 @@ from nodes.ledger.compliance.programme import release, reserve
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.metals import value_cents
 from nodes.ledger.issuance.series import check_backing
+from nodes.ledger.kinds import ATTESTATION, BAR
 from nodes.ledger.records import Attestation, Series
 from nodes.ledger.servicing.days import current_fx, current_price
 
@@ -58,14 +52,14 @@ class VaultAttest(Body, frozen=True, kw_only=True, tag="VAULT_ATTEST"):
 def attest(ctx: TxContext, body: VaultAttest) -> None:
     """VAULT_ATTEST: replace a series' bar inventory, which must cover the outstanding tokens."""
     series = _commodity(ctx, body.series)
-    before: Attestation | None = ctx.get(("attestation", series.id))
+    before = ctx.get((ATTESTATION, series.id))
     if before is not None and before.vault != ctx.sender.id:
         raise Refused(E_BACKING, f"{before.vault} keeps the metal of {series.id}")
     serials = tuple(bar.serial for bar in body.bars)
     if len(dict.fromkeys(serials)) != len(serials):
         raise Refused(E_DUP, "a bar is listed twice")
     for serial in serials:
-        backed: str | None = ctx.get(("bar", serial))
+        backed = ctx.get((BAR, serial))
         if backed not in (None, series.id):
             raise Refused(E_BACKING, f"bar {serial} backs {backed}")
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
@@ -73,13 +67,13 @@ def attest(ctx: TxContext, body: VaultAttest) -> None:
     if weight < outstanding:
         raise Refused(E_BACKING, f"{weight} units don't cover {outstanding} outstanding")
     for serial in before.bars if before is not None else ():
-        ctx.put(("bar", serial), None)
+        ctx.put((BAR, serial), None)
     for serial in serials:
-        ctx.put(("bar", serial), series.id)
+        ctx.put((BAR, serial), series.id)
     attestation = Attestation(
         vault=ctx.sender.id, date=ctx.today(), bars=serials, fine_units=weight
     )
-    ctx.put(("attestation", series.id), attestation)
+    ctx.put((ATTESTATION, series.id), attestation)
     ctx.note("series", series.id)
     ctx.note("fine_units", weight)
 
@@ -127,13 +121,13 @@ def redeem(ctx: TxContext, body: CommodityRedeem) -> None:
     account = ctx.account(body.account)
     if account is None or account.owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {body.account}")
-    attestation: Attestation | None = ctx.get(("attestation", series.id))
+    attestation = ctx.get((ATTESTATION, series.id))
     if attestation is None or attestation.vault not in [party.id for party in ctx.cosigners]:
         raise Refused(E_ROLE, f"the vault that keeps {series.id} must co-sign")
     check_covered(ctx, account.id, series.id, body.amount, E_FREE_BAL)
     cents = ctx.burn(account.id, series.id, body.amount)
     left = attestation.fine_units - body.amount
-    ctx.put(("attestation", series.id), replace(attestation, fine_units=left))
+    ctx.put((ATTESTATION, series.id), replace(attestation, fine_units=left))
     ctx.note("fine_units", left)
     release(ctx, cents)
 
@@ -156,6 +150,6 @@ def _check_attested(ctx: TxContext, series: Series) -> None:
     """E_STALE_ATTEST if the vault's attestation is missing or too old."""
     days = ctx.genesis.policies.attestation_max_age_business_days
     oldest = business_days_before(ctx.today(), days, ctx.closed)
-    attestation: Attestation | None = ctx.get(("attestation", series.id))
+    attestation = ctx.get((ATTESTATION, series.id))
     if attestation is None or attestation.date < oldest:
         raise Refused(E_STALE_ATTEST, f"nothing attested for {series.id} since {oldest}")

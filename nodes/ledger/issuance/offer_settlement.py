@@ -34,10 +34,11 @@ from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.issuance import commodity
 from nodes.ledger.issuance.offers import accrued_on, cost, find
 from nodes.ledger.issuance.series import check_backing
+from nodes.ledger.kinds import LIVE_OFFER, OFFER, PLACEMENT
+from nodes.ledger.market_records import Offer
 from nodes.ledger.records import Account, Series
 from nodes.ledger.servicing.days import current_fx
 from nodes.ledger.settlement.entitlement import owe_since
-from nodes.ledger.settlement.offer_book import Offer, Placement
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
 __all__ = ["OfferSettle"]
@@ -68,8 +69,8 @@ def settle(ctx: TxContext, body: OfferSettle) -> None:
     ctx.note("offer", offer.id)
     served, settled, paid, cents = offer.served, 0, 0, 0
     for account in page:
-        placement: Placement = ctx.get(("placement", offer.id, account))
-        ctx.put(("placement", offer.id, account), None)
+        placement = ctx.existing((PLACEMENT, offer.id, account))
+        ctx.put((PLACEMENT, offer.id, account), None)
         face = _allotted(offer, series.denomination, account, placement.amount, served)
         served += placement.amount
         if face and (code := _lapse_code(ctx, offer, series, account, placement.target, face)):
@@ -89,9 +90,9 @@ def settle(ctx: TxContext, body: OfferSettle) -> None:
     ctx.note("paid", paid)
     offer = replace(offer, served=served, status="SETTLED" if is_over else offer.status)
     ctx.note("status", offer.status)
-    ctx.put(("offer", offer.id), offer)
+    ctx.put((OFFER, offer.id), offer)
     if is_over:
-        ctx.put(("live-offer", offer.id), None)
+        ctx.put((LIVE_OFFER, offer.id), None)
 
 
 def _allotted(offer: Offer, unit: int, account: str, ordered: int, served: int) -> int:

@@ -44,9 +44,10 @@ from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons, first_coupon
 from nodes.ledger.issuance.series import check_backing
+from nodes.ledger.kinds import LIVE_OFFER, OFFER, PARTY, PLACEMENT, SERIES
+from nodes.ledger.market_records import Offer, Placement
 from nodes.ledger.records import MAX_SUPPLY, Account, Series
 from nodes.ledger.settlement.entitlement import is_issuers
-from nodes.ledger.settlement.offer_book import Offer, Placement
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
 __all__ = ["OfferClose", "OfferOpen", "Subscribe", "Tender"]
@@ -81,7 +82,7 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
 
 def open_offer(ctx: TxContext, body: OfferOpen) -> None:
     """OFFER_OPEN: the issuer offers to sell, or to buy back, up to an amount of its series."""
-    if ctx.get(("offer", body.id)) is not None:
+    if ctx.get((OFFER, body.id)) is not None:
         raise Refused(E_DUP, f"offer {body.id} exists")
     series, size, due = ctx.series(body.amount.asset), body.amount.amount, body.settlement_date
     is_new = ctx.rules_version >= RULES_V3
@@ -116,8 +117,8 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
         minimum=_order_size(ctx, series, body.minimum, size),
         increment=_order_size(ctx, series, body.increment, size),
     )
-    ctx.put(("offer", offer.id), offer)
-    ctx.put(("live-offer", offer.id), series.id)
+    ctx.put((OFFER, offer.id), offer)
+    ctx.put((LIVE_OFFER, offer.id), series.id)
 
 
 def _order_size(
@@ -153,7 +154,7 @@ class Subscribe(_Order, frozen=True, kw_only=True, tag="SUBSCRIBE"):
 def subscribe(ctx: TxContext, body: Subscribe) -> None:
     """SUBSCRIBE: reserve the cost of an order, with interest accrued to the settlement date."""
     offer, series, cash, securities = _check_order(ctx, body, buyback=False)
-    keeper = ctx.get(("party", securities.custodian or securities.owner))
+    keeper = ctx.existing((PARTY, securities.custodian or securities.owner))
     if keeper.role != "dealer" or ctx.rules_version < RULES_V3:
         firm = firm_of(ctx, securities)
         if firm is None or firm.id != securities.custodian:
@@ -212,12 +213,12 @@ def _check_order(
 
 
 def _place(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> None:
-    key = ("placement", offer.id, account)
+    key = (PLACEMENT, offer.id, account)
     if ctx.get(key) is not None:
         raise Refused(E_DUP, f"{account} has an order in {offer.id}")
     ctx.move(placement.asset, placement.reserved, (account, "free"), (account, "reserved"))
     ctx.put(key, placement)
-    ctx.put(("offer", offer.id), replace(offer, demand=offer.demand + placement.amount))
+    ctx.put((OFFER, offer.id), replace(offer, demand=offer.demand + placement.amount))
 
 
 class OfferClose(Body, frozen=True, kw_only=True, tag="OFFER_CLOSE"):
@@ -237,7 +238,7 @@ def close(ctx: TxContext, body: OfferClose) -> None:
         raise Refused(E_DUP, f"{offer.id} is {offer.status}")
     if ctx.rules_version >= RULES_V3 and offer.demand > offer.size and not body.cancel:
         offer = replace(offer, last_raised=_last_raised(ctx, offer, series.denomination))
-    ctx.put(("offer", offer.id), replace(offer, status="CANCELLED" if body.cancel else "CLOSED"))
+    ctx.put((OFFER, offer.id), replace(offer, status="CANCELLED" if body.cancel else "CLOSED"))
     ctx.note("offer", offer.id)
     ctx.note("demand", offer.demand)
     ctx.note("size", offer.size)
@@ -247,7 +248,7 @@ def _last_raised(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
     """The rank of the last order that gets one of the units that rounding down leaves over."""
     left, ranks = offer.size // unit, []
     for account in ctx.group("placements", offer.id):
-        ordered = ctx.get(("placement", offer.id, account)).amount
+        ordered = ctx.existing((PLACEMENT, offer.id, account)).amount
         left -= offer.share(ordered, unit)[0]
         ranks.append(offer.rank(account, ordered, unit))
     return sorted(ranks)[left - 1] if left else (-offer.demand, "")
@@ -255,10 +256,10 @@ def _last_raised(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
 
 def find(ctx: TxContext, id_: str) -> tuple[Offer, Series]:
     """An offer and its series; E_STATE if there is none."""
-    offer: Offer | None = ctx.get(("offer", id_))
+    offer = ctx.get((OFFER, id_))
     if offer is None:
         raise Refused(E_STATE, f"no offer {id_}")
-    return offer, ctx.get(("series", offer.series))
+    return offer, ctx.existing((SERIES, offer.series))
 
 
 def accrued_on(ctx: TxContext, series: Series, day: date) -> Fraction:

@@ -15,9 +15,9 @@ from consensus.encoding import encode
 from nodes.ledger.bodies import Body, Digest, Index, Name
 from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.indexes import Key
 from nodes.ledger.issuance.auction import check_window, enter_bid, for_bids
 from nodes.ledger.issuance.auction_book import BidTerms, note
+from nodes.ledger.kinds import COMMITMENT, KeyOf
 from nodes.ledger.market_records import Auction
 
 __all__ = ["BidCommit", "BidReveal"]
@@ -65,11 +65,11 @@ def reveal(ctx: TxContext, body: BidReveal) -> None:
         raise Refused(E_LATE, "the auction is closed")
     if not ctx.has_passed(auction.closes_at_us, auction.stopped_us):
         raise Refused(E_REVEAL, "bids are still sealed")
-    committed: str | None = ctx.get(_key(ctx, auction, body.reference))
+    committed = ctx.get(_key(ctx, auction, body.reference))
     if committed != commitment_to(ctx.sender.id, body).hex():
         raise Refused(E_REVEAL, f"not what {ctx.sender.id} committed to as {body.reference}")
     enter_bid(ctx, auction, body)
 
 
-def _key(ctx: TxContext, auction: Auction, reference: int) -> Key:
-    return ("commitment", auction.id, ctx.sender.id, str(reference))
+def _key(ctx: TxContext, auction: Auction, reference: int) -> KeyOf[str, str, str, str]:
+    return (COMMITMENT, auction.id, ctx.sender.id, str(reference))

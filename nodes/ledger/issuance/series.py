@@ -8,6 +8,7 @@ from typing import Annotated
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import kinds
 from nodes.ledger.bodies import Amount, Body, Money, Name, NewName, Price, Text
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import E_BACKING, E_DUP, E_TERMS, Refused
@@ -15,17 +16,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.currencies import PKR
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.instruments.schedule import upcoming
-from nodes.ledger.records import (
-    NO_RULES,
-    OPEN_ENDED,
-    Attestation,
-    Day,
-    FederalAsset,
-    InstrumentName,
-    Rules,
-    Series,
-)
-from nodes.ledger.state import DAY
+from nodes.ledger.records import NO_RULES, OPEN_ENDED, FederalAsset, InstrumentName, Rules, Series
 from nodes.ledger.terms import Terms
 from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3
 
@@ -64,7 +55,7 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
 
 
 def define_series(ctx: TxContext, body: SeriesDefine) -> None:
-    """SERIES_DEFINE: validate and store a series with a unique id and ISIN."""
+    """SERIES_DEFINE: validate and store a series with a unique id and kinds.ISIN."""
     if ctx.series(body.id) is not None or body.id in ctx.genesis.currencies:
         raise Refused(E_DUP, f"{body.id} exists")
     if body.currency not in ctx.genesis.currencies:
@@ -78,16 +69,16 @@ def define_series(ctx: TxContext, body: SeriesDefine) -> None:
         raise Refused(E_TERMS, problems[0])
     if series.tax and ctx.account(series.tax.account) is None:
         raise Refused(E_TERMS, f"terms.tax.account: there is no account {series.tax.account}")
-    listed: tuple[str, ...] = ("isin", body.isin)
+    listed = (kinds.ISIN, body.isin)
     if body.isin and ctx.get(listed) is not None:
         raise Refused(E_DUP, f"{body.isin} is another series'")
     encumber(ctx, series)
-    ctx.put(("series", body.id), series)
+    ctx.put((kinds.SERIES, body.id), series)
     if body.isin:
         ctx.put(listed, body.id)
     coupon = upcoming(series, ctx.closed, _first_payment(ctx))
     if coupon is not None:
-        ctx.put(("upcoming", body.id), coupon)
+        ctx.put((kinds.UPCOMING, body.id), coupon)
 
 
 def from_body(body: SeriesDefine) -> Series:
@@ -98,7 +89,7 @@ def from_body(body: SeriesDefine) -> Series:
 def _first_payment(ctx: TxContext) -> date:
     """The first business day on which a coupon may be due. It isn't today: today's coupon belongs
     to yesterday's holders, and a new series has none."""
-    today: Day | None = ctx.get(DAY)
+    today = ctx.get(kinds.DAY)
     if today is None:
         return ctx.genesis.first_business_day
     return next_business_day(today.date, ctx.closed)
@@ -115,9 +106,9 @@ class AssetRegister(Body, frozen=True, kw_only=True, tag="ASSET_REGISTER"):
 
 def register_asset(ctx: TxContext, body: AssetRegister) -> None:
     """ASSET_REGISTER: register a federal asset with a unique id and title document."""
-    if ctx.get(("asset", body.id)) is not None:
+    if ctx.get((kinds.ASSET, body.id)) is not None:
         raise Refused(E_DUP, f"asset {body.id} is registered")
-    other: str | None = ctx.get(("title", body.title))
+    other = ctx.get((kinds.TITLE, body.title))
     if other is not None:
         raise Refused(E_BACKING, f"its title is that of {other}")
     currencies = (PKR,) if ctx.rules_version == RULES_V1 else ctx.genesis.currencies
@@ -126,36 +117,38 @@ def register_asset(ctx: TxContext, body: AssetRegister) -> None:
     asset = FederalAsset(id=body.id, title=body.title, value=body.value.amount)
     if body.value.asset != ctx.genesis.currency:
         asset = replace(asset, currency=body.value.asset)
-    ctx.put(("asset", body.id), asset)
-    ctx.put(("title", body.title), body.id)
+    ctx.put((kinds.ASSET, body.id), asset)
+    ctx.put((kinds.TITLE, body.title), body.id)
 
 
 def encumber(ctx: TxContext, series: Series) -> None:
     """Bind a new series to its backing asset; E_BACKING if the asset is unknown or in use."""
     if not series.underlying:
         return
-    asset: FederalAsset | None = ctx.get(("asset", series.underlying))
+    asset = ctx.get((kinds.ASSET, series.underlying))
     if asset is None:
         raise Refused(E_BACKING, f"no asset {series.underlying} is registered")
     if (asset.currency or ctx.genesis.currency) != series.currency:
         raise Refused(E_BACKING, f"{asset.id} is not valued in {series.currency}")
-    user: str | None = ctx.get(("backs", asset.id))
-    is_released = ctx.rules_version >= RULES_V3 and ctx.get(("redeemed", user or "")) is not None
+    user = ctx.get((kinds.BACKS, asset.id))
+    is_released = (
+        ctx.rules_version >= RULES_V3 and ctx.get((kinds.REDEEMED, user or "")) is not None
+    )
     if user is not None and not is_released:
         raise Refused(E_BACKING, f"{asset.id} backs {user}")
-    ctx.put(("backs", asset.id), series.id)
+    ctx.put((kinds.BACKS, asset.id), series.id)
 
 
 def check_backing(ctx: TxContext, series: Series, amount: int) -> None:
     """E_BACKING if ``amount`` more of a series would exceed its asset or its attested metal."""
     if series.metal:
-        attestation: Attestation | None = ctx.get(("attestation", series.id))
+        attestation = ctx.get((kinds.ATTESTATION, series.id))
         attested = attestation.fine_units if attestation else 0
         if ctx.outstanding(series.id) + amount > attested:
             raise Refused(E_BACKING, f"{attested} units are attested")
     if not series.underlying:
         return
-    asset: FederalAsset = ctx.get(("asset", series.underlying))
+    asset = ctx.existing((kinds.ASSET, series.underlying))
     outstanding = ctx.outstanding(series.id) + amount
     if outstanding > asset.value:
         raise Refused(E_BACKING, f"{asset.id} is worth {asset.value}, not {outstanding}")

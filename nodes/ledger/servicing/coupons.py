@@ -22,6 +22,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.bonds import rate_e4
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.schedule import schedule
+from nodes.ledger.kinds import COUPON, SERIES, UPCOMING, KeyOf
 from nodes.ledger.market_records import Coupon, Upcoming
 from nodes.ledger.records import Order, Series
 from nodes.ledger.settlement import tax
@@ -63,7 +64,7 @@ def fix_rate(ctx: TxContext, body: RateFixing) -> None:
         raise Refused(E_DATE, f"its period starts on {start}")
     added = sorted((*fixings, Fixing(body.number, body.rate_e4)), key=lambda it: it.number)
     series = replace(series, terms=replace(series.terms, fixings=tuple(added)))
-    ctx.put(("series", series.id), series)
+    ctx.put((SERIES, series.id), series)
     ctx.note("coupon_e4", rate_e4(series, body.number))
 
 
@@ -114,7 +115,7 @@ class CouponPay(Body, frozen=True, kw_only=True, tag="COUPON_PAY"):
 def pay(ctx: TxContext, body: CouponPay) -> None:
     """COUPON_PAY: pay a declared coupon to the next unpaid holders, at most ``limit`` of them."""
     series, _ = _next_coupon(ctx, body.series, body.number)
-    coupon: Coupon | None = ctx.get(coupon_key(series.id, body.number))
+    coupon = ctx.get(coupon_key(series.id, body.number))
     if coupon is None:
         raise Refused(E_NOT_DUE, f"coupon {body.number} of {series.id} is not declared")
     income = Income(ctx, series, body.number)
@@ -141,9 +142,9 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     ctx.put(coupon_key(series.id, coupon.number), coupon)
 
 
-def coupon_key(series: str, number: int) -> tuple[str, ...]:
+def coupon_key(series: str, number: int) -> KeyOf[Coupon, str, str]:
     """The state key of a declared coupon."""
-    return ("coupon", series, str(number))
+    return (COUPON, series, str(number))
 
 
 def _next_coupon(ctx: TxContext, id_: str, number: int) -> tuple[Series, Upcoming]:
@@ -151,7 +152,7 @@ def _next_coupon(ctx: TxContext, id_: str, number: int) -> tuple[Series, Upcomin
     series = ctx.series(id_)
     if series is None:
         raise Refused(E_NOT_DUE, f"no series {id_}")
-    upcoming: Upcoming | None = ctx.get(("upcoming", id_))
+    upcoming = ctx.get((UPCOMING, id_))
     last = len(schedule(series, ctx.closed))
     if number <= last and (upcoming is None or number < upcoming.number):
         raise Refused(E_DUP, f"coupon {number} of {id_} has been paid")
@@ -197,7 +198,7 @@ def _finish(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:
         income.forget(account)
     following = schedule(series, ctx.closed)[coupon.number :]
     later = Upcoming(following[0].number, following[0].record_date) if following else None
-    ctx.put(("upcoming", series.id), later)
+    ctx.put((UPCOMING, series.id), later)
     today = ctx.today()
     ctx.note("days_late", days_late(coupon.payment_date, today, ctx.closed))
     return replace(coupon, paid_on=today)

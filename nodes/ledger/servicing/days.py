@@ -8,18 +8,15 @@ from typing import Annotated
 import msgspec
 
 from nodes.ledger.bodies import Body, NewName
-from nodes.ledger.calendar import (
-    business_days_before,
-    next_business_day,
-    previous_business_day,
-)
+from nodes.ledger.calendar import business_days_before, next_business_day, previous_business_day
 from nodes.ledger.codes import E_CALENDAR, E_DATE, E_DUP, E_FX_STALE, E_LATE, E_TERMS, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.kinds import DAY, PRICE
 from nodes.ledger.records import MAX_RATE_E4, Day, FxFix, PriceFix
 from nodes.ledger.settlement.entitlement import close_day
-from nodes.ledger.state import DAY, latest_fx_key
+from nodes.ledger.state import latest_fx_key
 from nodes.ledger.versions import RULES_V2
 
 __all__ = ["DayOpen", "FxFixing", "PriceFixing"]
@@ -33,7 +30,7 @@ class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
 
 def open_day(ctx: TxContext, body: DayOpen) -> None:
     """DAY_OPEN: advance the business date to the next business day."""
-    current: Day | None = ctx.get(DAY)
+    current = ctx.get(DAY)
     genesis = ctx.genesis
     wanted = (
         genesis.first_business_day
@@ -87,12 +84,12 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
 
 def fix_price(ctx: TxContext, body: PriceFixing) -> None:
     """PRICE_FIX: set today's price of a metal; E_DUP if it is already set."""
-    key = ("price", body.metal, _date_of_fixing(ctx, body.date))
+    key = (PRICE, body.metal, _date_of_fixing(ctx, body.date))
     if ctx.get(key) is not None:
         raise Refused(E_DUP, f"the price of {body.metal} on {body.date} is fixed")
     fix = PriceFix(date=body.date, metal=body.metal, price_e4=body.price_e4)
     ctx.put(key, fix)
-    ctx.put(("price", body.metal), fix)
+    ctx.put((PRICE, body.metal), fix)
 
 
 def _date_of_fixing(ctx: TxContext, day: datetime.date) -> str:
@@ -113,7 +110,7 @@ def current_fx(ctx: TxContext, currency: str = "") -> FxFix:
     currency = currency or ctx.genesis.currency
     if currency == USD:
         return FxFix(date=ctx.today(), rate_e4=UNIT_E4, currency=USD)
-    fix: FxFix | None = ctx.get(latest_fx_key(ctx.genesis, currency))
+    fix = ctx.get(latest_fx_key(ctx.genesis, currency))
     oldest = _oldest(ctx)
     if fix is None or fix.date < oldest:
         rate = "rate" if currency == PKR else f"rate of {currency} per {USD}"
@@ -123,7 +120,7 @@ def current_fx(ctx: TxContext, currency: str = "") -> FxFix:
 
 def current_price(ctx: TxContext, metal: str) -> PriceFix:
     """The latest price of a metal; E_FX_STALE if it is missing or older than the FX age limit."""
-    fix: PriceFix | None = ctx.get(("price", metal))
+    fix = ctx.get((PRICE, metal))
     oldest = _oldest(ctx)
     if fix is None or fix.date < oldest:
         raise Refused(E_FX_STALE, f"no price of {metal} since {oldest}")

@@ -16,9 +16,9 @@ from nodes.ledger.codes import E_DATE, E_DUP, E_LATE, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.registry import LATEST_YEAR
 from nodes.ledger.instruments.schedule import schedule
+from nodes.ledger.kinds import DAY, HOLIDAYS, SERIES, UPCOMING
 from nodes.ledger.market_records import Upcoming
-from nodes.ledger.records import Day, Holidays
-from nodes.ledger.state import DAY, HOLIDAYS
+from nodes.ledger.records import Holidays
 from nodes.ledger.versions import RULES_V2
 
 __all__ = ["HolidaysAdd"]
@@ -38,13 +38,13 @@ def add(ctx: TxContext, body: HolidaysAdd) -> None:
     new = sorted(set(body.dates) - before)
     if not new:
         raise Refused(E_DUP, "the calendar lists these holidays")
-    day: Day | None = ctx.get(DAY)
+    day = ctx.get(DAY)
     today = ctx.genesis.first_business_day if day is None else day.date
     if new[0] <= today:
         raise Refused(E_LATE, f"{new[0]} is not after the business day {today}")
     if new[-1].year > LATEST_YEAR:
         raise Refused(E_DATE, f"the calendar ends with {LATEST_YEAR}")
-    added: Holidays = ctx.get(HOLIDAYS) or Holidays(())
+    added = ctx.get(HOLIDAYS) or Holidays(())
     ctx.put(HOLIDAYS, Holidays(tuple(sorted((*added.dates, *new)))))
     for id_ in list(ctx.group("paying")):
         _reschedule(ctx, id_, before, today)
@@ -54,12 +54,11 @@ def add(ctx: TxContext, body: HolidaysAdd) -> None:
 def _reschedule(ctx: TxContext, id_: str, before: frozenset[date], today: date) -> None:
     """Update a series' next record date. E_LATE if one would move to or from a closed day, whose
     holdings the ledger no longer has."""
-    series, upcoming = ctx.series(id_), ctx.get(("upcoming", id_))
-    assert series is not None, "only a series has coupons"
+    series, upcoming = ctx.existing((SERIES, id_)), ctx.existing((UPCOMING, id_))
     coupons = schedule(series, ctx.closed)
     for old, new in zip(schedule(series, before), coupons, strict=True):
         if old.record_date != new.record_date and min(old.record_date, new.record_date) < today:
             raise Refused(E_LATE, f"too late to move the record date {old.record_date} of {id_}")
     record_date = coupons[upcoming.number - 1].record_date
     if record_date != upcoming.record_date:
-        ctx.put(("upcoming", id_), Upcoming(upcoming.number, record_date))
+        ctx.put((UPCOMING, id_), Upcoming(upcoming.number, record_date))

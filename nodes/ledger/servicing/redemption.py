@@ -29,6 +29,7 @@ from nodes.ledger.compliance.conditions import check_covered, check_denomination
 from nodes.ledger.compliance.programme import release
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.schedule import redemption_day
+from nodes.ledger.kinds import DISCOUNT, REDEEMED, UPCOMING
 from nodes.ledger.records import Flag, Order, Series
 from nodes.ledger.servicing.coupons import credit, days_late
 from nodes.ledger.settlement import tax
@@ -67,7 +68,7 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
     ctx.note("holders", len(page))
     release(ctx, cents)
     if is_over:
-        ctx.put(("redeemed", series.id), Flag(by=(ctx.sender.id,)))
+        ctx.put((REDEEMED, series.id), Flag(by=(ctx.sender.id,)))
         pays = redemption_day(series, ctx.closed)
         ctx.note("payment_date", pays)
         ctx.note("days_late", days_late(pays, ctx.today(), ctx.closed))
@@ -99,12 +100,12 @@ def _mature(ctx: TxContext, id_: str) -> Series:
     series = ctx.series(id_)
     if series is None:
         raise Refused(E_NOT_MATURE, f"no series {id_}")
-    if ctx.get(("redeemed", id_)) is not None:
+    if ctx.get((REDEEMED, id_)) is not None:
         raise Refused(E_DUP, f"{id_} is redeemed")
     pays = redemption_day(series, ctx.closed)
     if ctx.today() < pays:
         raise Refused(E_NOT_MATURE, f"{id_} is redeemed on {pays}")
-    if ctx.get(("upcoming", id_)) is not None:
+    if ctx.get((UPCOMING, id_)) is not None:
         raise Refused(E_NOT_DUE, "the last coupon is paid first")
     for offer in live_offers(ctx):
         if offer.buyback and offer.series == id_:
@@ -122,7 +123,7 @@ def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
     held = ctx.balance(account, series.id)
     assert not (held.reserved and is_issuers(ctx, series, account)), "the ministry trades no debt"
     face = _face(ctx, series, account)
-    discount = (ctx.get(("discount", account, series.id)) or 0) if face else 0
+    discount = (ctx.get((DISCOUNT, account, series.id)) or 0) if face else 0
     withheld = tax.withhold(ctx, series, account, discount)
     net = partial(tax.net_part, gross=face, tax=withheld)
     reserved = deliver_proceeds(ctx, account, series, net) if held.reserved else 0

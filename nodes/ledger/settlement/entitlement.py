@@ -32,6 +32,7 @@ from typing import Final, TypeAlias
 
 from msgspec.structs import replace
 
+from nodes.ledger import kinds
 from nodes.ledger.calendar import previous_business_day
 from nodes.ledger.codes import E_FUNDS, E_STATE, Refused
 from nodes.ledger.compliance.conditions import check_covered
@@ -42,18 +43,15 @@ from nodes.ledger.instruments.pricing import round_half_up, share_of_face
 from nodes.ledger.instruments.schedule import CouponDate, recorded_by, schedule
 from nodes.ledger.market_records import (
     Auction,
-    Coupon,
     IncomeNote,
     Instruction,
     MarketClaim,
     MarketClaims,
+    Offer,
     Recorded,
-    Upcoming,
 )
-from nodes.ledger.records import Freeze, Order, Series
+from nodes.ledger.records import Order, Series
 from nodes.ledger.settlement import tax
-from nodes.ledger.settlement.offer_book import Offer
-from nodes.ledger.state import DAY
 from nodes.ledger.versions import RULES_V2
 
 NO_NOTE: Final = IncomeNote()
@@ -117,7 +115,7 @@ class Income:
         """The frozen part of an account's entitlement, and the orders that freeze it."""
         orders = self._note(account).orders
         if self._recorded(account) is None:
-            freeze: Freeze | None = self._ctx.get(("freeze", account, self.series.id))
+            freeze = self._ctx.get((kinds.FREEZE, account, self.series.id))
             orders = () if freeze is None else freeze.orders
         if not orders:
             return 0, ()
@@ -130,24 +128,24 @@ class Income:
         """The part of a seller's coupon that pending trades claim."""
         claims: list[MarketClaim] = []
         for id_ in self._ctx.group("claiming"):
-            trade: Instruction = self._ctx.get(("dvp", id_))
+            trade = self._ctx.existing((kinds.DVP, id_))
             if (trade.series, trade.delivery.source) == (self.series.id, seller):
-                claims += self._ctx.get(("market-claims", id_)).claims
+                claims += self._ctx.existing((kinds.MARKET_CLAIMS, id_)).claims
         return sum(claim.amount for claim in claims if str(claim.number) == self._key[1])
 
     def forget(self, account: str) -> None:
         """Delete the record-date entries of an account that has been paid."""
-        for kind in ("recorded", "income"):
-            key = (kind, *self._key, account)
-            if self._ctx.get(key) is not None:
-                self._ctx.put(key, None)
+        if self._recorded(account) is not None:
+            self._ctx.put((kinds.RECORDED, *self._key, account), None)
+        if self._ctx.get((kinds.INCOME, *self._key, account)) is not None:
+            self._ctx.put((kinds.INCOME, *self._key, account), None)
 
     def is_paid(self, account: str) -> bool:
         """Whether this coupon's payment, made in account id order, has covered ``account``."""
-        upcoming: Upcoming | None = self._ctx.get(("upcoming", self.series.id))
+        upcoming = self._ctx.get((kinds.UPCOMING, self.series.id))
         if upcoming is None or int(self._key[1]) < upcoming.number:
             return True
-        coupon: Coupon | None = self._ctx.get(("coupon", *self._key))
+        coupon = self._ctx.get((kinds.COUPON, *self._key))
         return coupon is not None and account <= coupon.last
 
     def change(self, changes: dict[str, int]) -> None:
@@ -157,17 +155,16 @@ class Income:
         for account, amount in changes.items():
             note = self._note(account)
             note = replace(note, claims=note.claims + amount)
-            ctx.put(("income", *self._key, account), None if note == NO_NOTE else note)
-        coupon: Coupon | None = ctx.get(("coupon", *self._key))
+            ctx.put((kinds.INCOME, *self._key, account), None if note == NO_NOTE else note)
+        coupon = ctx.get((kinds.COUPON, *self._key))
         if coupon is not None:
             after = [self.owed(account) for account in changes]
             total = coupon.total + sum(after) - sum(before)
             holders = coupon.holders + sum(map(bool, after)) - sum(map(bool, before))
-            ctx.put(("coupon", *self._key), replace(coupon, total=total, holders=holders))
+            ctx.put((kinds.COUPON, *self._key), replace(coupon, total=total, holders=holders))
 
     def _recorded(self, account: str) -> Recorded | None:
-        recorded: Recorded | None = self._ctx.get(("recorded", *self._key, account))
-        return recorded
+        return self._ctx.get((kinds.RECORDED, *self._key, account))
 
     def _held(self, account: str) -> int:
         """The account's holding at the record date."""
@@ -177,7 +174,7 @@ class Income:
         return recorded.quantity
 
     def _note(self, account: str) -> IncomeNote:
-        return self._ctx.get(("income", *self._key, account)) or NO_NOTE
+        return self._ctx.get((kinds.INCOME, *self._key, account)) or NO_NOTE
 
 
 def is_issuers(ctx: TxContext, series: Series, account: str) -> bool:
@@ -206,11 +203,10 @@ def is_cum_coupon(ctx: TxContext, deal: Deal, due: date, coupon: CouponDate) -> 
 def close_day(ctx: TxContext, day: date) -> None:
     """Create the market claims of pending trades for coupons whose record date is ``day``."""
     for id_ in _traded(ctx):
-        upcoming: Upcoming | None = ctx.get(("upcoming", id_))
+        upcoming = ctx.get((kinds.UPCOMING, id_))
         if upcoming is None or upcoming.record_date > day:
             continue
-        series = ctx.series(id_)
-        assert series is not None, "only a series has coupons"
+        series = ctx.existing((kinds.SERIES, id_))
         for coupon in schedule(series, ctx.closed):
             if coupon.record_date == day:
                 _claim_for_pending(ctx, series, coupon)
@@ -230,7 +226,7 @@ def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> No
     income = Income(ctx, series, coupon.number)
     left: dict[str, int] = {}
     for id_ in list(ctx.group("live", series.id)):
-        instruction: Instruction = ctx.get(("dvp", id_))
+        instruction = ctx.existing((kinds.DVP, id_))
         due = instruction.settlement_date
         if instruction.status != "ACCEPTED" or (
             due and not is_cum_coupon(ctx, instruction, due, coupon)
@@ -241,23 +237,23 @@ def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> No
         left[lot.source] = before - lot.amount
         amount = income.earned_by(before) - income.earned_by(left[lot.source])
         if amount:
-            earlier: MarketClaims = ctx.get(("market-claims", id_)) or MarketClaims(())
+            earlier = ctx.get((kinds.MARKET_CLAIMS, id_)) or MarketClaims(())
             claims = (*earlier.claims, MarketClaim(coupon.number, amount))
-            ctx.put(("market-claims", id_), MarketClaims(claims))
+            ctx.put((kinds.MARKET_CLAIMS, id_), MarketClaims(claims))
 
 
 def drop_claims(ctx: TxContext, id_: str) -> MarketClaims | None:
     """Remove and return the market claims of a trade that has ended."""
-    claims: MarketClaims | None = ctx.get(("market-claims", id_))
+    claims = ctx.get((kinds.MARKET_CLAIMS, id_))
     if claims is not None:
-        ctx.put(("market-claims", id_), None)
+        ctx.put((kinds.MARKET_CLAIMS, id_), None)
     return claims
 
 
 def pass_on(ctx: TxContext, instruction: Instruction) -> None:
     """Pass a settled trade's market claims from the seller to the buyer."""
     pending = (drop_claims(ctx, instruction.id) or MarketClaims(())).claims
-    claims_late = ctx.rules_version >= RULES_V2 and ctx.get(DAY) is not None
+    claims_late = ctx.rules_version >= RULES_V2 and ctx.get(kinds.DAY) is not None
     due = (instruction.settlement_date or instruction.matched_on) if claims_late else None
     series = ctx.series(instruction.series)
     if series is None:  # one currency against another
@@ -277,11 +273,11 @@ def pass_on(ctx: TxContext, instruction: Instruction) -> None:
 
 def _recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> Iterator[int]:
     """Yield the numbers of coupons past their record date that a delivery on ``due`` includes."""
-    upcoming: Upcoming | None = ctx.get(("upcoming", series.id))
+    upcoming = ctx.get((kinds.UPCOMING, series.id))
     for coupon in schedule(series, ctx.closed):
         if coupon.record_date < ctx.today() and is_cum_coupon(ctx, deal, due, coupon):
             is_open = upcoming is not None and coupon.number >= upcoming.number
-            if is_open or ctx.get(("coupon", series.id, str(coupon.number))) is not None:
+            if is_open or ctx.get((kinds.COUPON, series.id, str(coupon.number))) is not None:
                 yield coupon.number
 
 
@@ -332,7 +328,7 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
 
     Refuses with E_STATE if a paged payment has passed the target but not the source.
     """
-    series, upcoming, day = ctx.series(asset), ctx.get(("upcoming", asset)), ctx.get(DAY)
+    series, upcoming, day = ctx.series(asset), ctx.get((kinds.UPCOMING, asset)), ctx.get(kinds.DAY)
     if series is None or upcoming is None or day is None:
         return
     closed = ctx.closed

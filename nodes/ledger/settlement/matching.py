@@ -20,9 +20,9 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import BlockScope, Probe, TxContext
+from nodes.ledger.kinds import BALANCE, DAY, DVP
 from nodes.ledger.market_records import Instruction
 from nodes.ledger.settlement import dvp, queue
-from nodes.ledger.state import DAY
 from nodes.ledger.versions import RULES_V2
 
 __all__ = ["DvpMatch"]
@@ -48,16 +48,19 @@ def match(ctx: TxContext, body: DvpMatch) -> None:
         check_inflow(ctx, verified_account(ctx, lot.target))
     today = ctx.today() if ctx.get(DAY) else ctx.genesis.first_business_day
     matched = replace(instruction, status="MATCHED", arrival=queue.enter(ctx), matched_on=today)
-    ctx.put(("dvp", body.id), matched)
+    ctx.put((DVP, body.id), matched)
     ctx.note("dvp", body.id)
 
 
 def shortfall(ctx: TxContext, instruction: Instruction) -> Blockers:
     """The date that a trade waits for, or else a balance that is too low; empty if neither."""
     due = instruction.settlement_date
-    wanted = [(DAY, due.toordinal())] if due else []
-    wanted += [(("balance", lot.source, lot.asset), lot.amount) for lot in instruction.legs]
-    return next(({key: least} for key, least in wanted if level(ctx.get(key)) < least), {})
+    if due and level(ctx.get(DAY)) < due.toordinal():
+        return {DAY: due.toordinal()}
+    for lot in instruction.legs:
+        if ctx.balance(lot.source, lot.asset).free < lot.amount:
+            return {(BALANCE, lot.source, lot.asset): lot.amount}
+    return {}
 
 
 def blockers(block: BlockScope, instruction: Instruction) -> Blockers:

@@ -12,16 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger.bodies import Body, Digest, Money, Name, NewName, Text, TimeUs
-from nodes.ledger.codes import (
-    E_AMOUNT,
-    E_CAP,
-    E_DEADLINE,
-    E_DUP,
-    E_FUNDS,
-    E_ROLE,
-    E_STATE,
-    Refused,
-)
+from nodes.ledger.codes import E_AMOUNT, E_CAP, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_inflow,
     check_licensed,
@@ -30,9 +21,9 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import PAYMENT, QUEUE
 from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
 from nodes.ledger.records import Account
-from nodes.ledger.state import QUEUE
 from nodes.ledger.versions import RULES_V2
 
 __all__ = ["PaymentCancel", "PaymentQueue"]
@@ -73,8 +64,8 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
     if body.deadline_us is not None and body.deadline_us < ctx.block.time_us:
         raise Refused(E_DEADLINE, "the deadline has passed")
     arrival = enter(ctx)
-    id_ = body.id or f"{ctx.sender.id}#{ctx.get((*QUEUE, ctx.sender.id)).entered}"
-    if ctx.get(("payment", id_)) is not None:
+    id_ = body.id or f"{ctx.sender.id}#{ctx.existing((QUEUE, ctx.sender.id)).entered}"
+    if ctx.get((PAYMENT, id_)) is not None:
         raise Refused(E_DUP, f"payment {id_} exists")
     payment = Payment(
         id=id_,
@@ -84,7 +75,7 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
         deadline_us=body.deadline_us,
         stopped_us=ctx.stopped_us or msgspec.UNSET,
     )
-    ctx.put(("payment", id_), payment)
+    ctx.put((PAYMENT, id_), payment)
     _describe(ctx, payment)
     if body.deadline_us is not None:
         ctx.note("deadline_us", body.deadline_us)
@@ -100,7 +91,7 @@ class PaymentCancel(Body, frozen=True, kw_only=True, tag="PAYMENT_CANCEL"):
 
 def cancel(ctx: TxContext, body: PaymentCancel) -> None:
     """PAYMENT_CANCEL: withdraw a queued payment; only its payer may."""
-    payment: Payment | None = ctx.get(("payment", body.id))
+    payment = ctx.get((PAYMENT, body.id))
     if payment is None:
         raise Refused(E_STATE, f"no payment {body.id}")
     if payment.payer != ctx.sender.id:
@@ -131,7 +122,7 @@ def finish(
     ctx: TxContext, payment: Payment, status: Literal["SETTLED", "CANCELLED", "EXPIRED"]
 ) -> None:
     """Take a payment out of the queue, and describe it in the receipt."""
-    ctx.put(("payment", payment.id), replace(payment, status=status))
+    ctx.put((PAYMENT, payment.id), replace(payment, status=status))
     _describe(ctx, payment)
     leave(ctx, payment.payer, payment.arrival)
 
@@ -139,20 +130,20 @@ def finish(
 def enter(ctx: TxContext) -> Arrival:
     """Count one more queued payment or trade of the sender; E_CAP if the queue is full."""
     for key, limit, whose in (
-        ((*QUEUE, ctx.sender.id), MAX_WAITING_PER_PARTY, f" of {ctx.sender.id}"),
-        (QUEUE, MAX_WAITING, ""),
+        ((QUEUE, ctx.sender.id), MAX_WAITING_PER_PARTY, f" of {ctx.sender.id}"),
+        ((QUEUE,), MAX_WAITING, ""),
     ):
-        count: QueueCount = ctx.get(key) or QueueCount()
+        count = ctx.get(key) or QueueCount()
         if count.waiting >= limit:
             raise Refused(E_CAP, f"{limit} payments and trades{whose} are waiting")
         ctx.put(key, QueueCount(count.entered + 1, count.waiting + 1))
-    return Arrival(ctx.get(QUEUE).entered, ctx.block.time_us)
+    return Arrival(ctx.existing((QUEUE,)).entered, ctx.block.time_us)
 
 
 def leave(ctx: TxContext, party: str, arrival: Arrival) -> None:
     """Count one queued payment or trade of ``party`` less, and put its wait in the receipt."""
-    for key in ((*QUEUE, party), QUEUE):
-        count: QueueCount = ctx.get(key)
+    for key in ((QUEUE, party), (QUEUE,)):
+        count = ctx.existing(key)
         ctx.put(key, QueueCount(count.entered, count.waiting - 1))
     ctx.note("queued_us", ctx.block.time_us - arrival.time_us)
 

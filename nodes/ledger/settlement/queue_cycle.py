@@ -14,11 +14,11 @@ from typing import Final, TypeAlias
 from nodes.ledger.agenda import Agenda
 from nodes.ledger.codes import Refused
 from nodes.ledger.context import BlockScope, Probe, TxContext
-from nodes.ledger.market_records import Payment, QueueCount
+from nodes.ledger.kinds import DVP, PAUSED, PAYMENT, QUEUE
+from nodes.ledger.market_records import Payment
 from nodes.ledger.payment_lines import Holding
 from nodes.ledger.receipts import DVP_SETTLE, NETTING, PAYMENT_EXPIRE, PAYMENT_SETTLE
 from nodes.ledger.settlement import matching, netting, queue
-from nodes.ledger.state import PAUSED, QUEUE
 
 MAX_PASSES: Final = 8
 """Items that only further passes could settle wait for the next block."""
@@ -29,13 +29,13 @@ Actions: TypeAlias = Iterator[tuple[str, TxContext]]
 
 def run(block: BlockScope) -> Actions:
     """Expire overdue queued payments, then settle the payments and matched trades now funded."""
-    count: QueueCount | None = block.get(QUEUE)
+    count = block.get((QUEUE,))
     state = block.state
     if count is None or not count.waiting:
         state.agenda = None
         return
     if state.agenda is None:
-        kinds = (("payment", "queued"), ("dvp", "matched"))
+        kinds = ((PAYMENT, "queued"), (DVP, "matched"))
         state.agenda = Agenda((kind, id_) for kind, name in kinds for id_ in state.group((name,)))
     agenda = state.agenda
     agenda.update(agenda.unseen.union(block.changes), block.get)
@@ -104,7 +104,7 @@ def _permitted(block: BlockScope, agenda: Agenda, payments: list[Payment]) -> li
             queue.check_payable(probe, payment.lot)
         except Refused:
             blocked.add(payer)
-            agenda.sleep(("payment", payment.id), dict.fromkeys(probe.read, 0))
+            agenda.sleep((PAYMENT, payment.id), dict.fromkeys(probe.read, 0))
         else:
             permitted.append(payment)
     return permitted
@@ -114,12 +114,12 @@ def _retry(block: BlockScope, agenda: Agenda, number: int) -> Actions:
     for trade in agenda.awake_trades():
         ctx = TxContext(block, None)
         if lacking := matching.shortfall(ctx, trade):
-            agenda.sleep(("dvp", trade.id), lacking)
+            agenda.sleep((DVP, trade.id), lacking)
             continue
         try:
             matching.settle(ctx, trade)
         except Refused:
-            agenda.sleep(("dvp", trade.id), matching.blockers(block, trade))
+            agenda.sleep((DVP, trade.id), matching.blockers(block, trade))
             continue
         ctx.note("pass", number)
         yield DVP_SETTLE, ctx

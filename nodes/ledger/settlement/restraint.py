@@ -19,11 +19,10 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import TxContext
-from nodes.ledger.indexes import Key
+from nodes.ledger.kinds import FREEZE, FROZEN, PAUSED, STOPPED, KeyOf
 from nodes.ledger.records import Flag, Freeze, Order, Stopped
 from nodes.ledger.settlement.dvp import release_for_order
 from nodes.ledger.settlement.entitlement import move_coupons
-from nodes.ledger.state import PAUSED, STOPPED
 
 __all__ = ["ForcedTransfer", "FreezeOrder", "Pause", "UnfreezeOrder", "Unpause"]
 
@@ -117,8 +116,8 @@ def _lift(ctx: TxContext, body: UnfreezeOrder) -> None:
     ctx.put(key, Freeze(left) if left else None)
 
 
-def _blanket_key(body: FreezeOrder | UnfreezeOrder) -> Key:
-    return ("frozen", "account", body.account) if body.account else ("frozen", "party", body.party)
+def _blanket_key(body: FreezeOrder | UnfreezeOrder) -> KeyOf[Freeze, str, str]:
+    return (FROZEN, "account", body.account) if body.account else (FROZEN, "party", body.party)
 
 
 class ForcedTransfer(Body, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
@@ -182,11 +181,11 @@ def _take_frozen(ctx: TxContext, body: ForcedTransfer, left: int) -> None:
 
 def orders_on(ctx: TxContext, account: str, asset: str) -> tuple[Order, ...]:
     """The orders that freeze some of a holding, oldest first."""
-    return _orders(ctx, ("freeze", account, asset))
+    return _orders(ctx, (FREEZE, account, asset))
 
 
-def _orders(ctx: TxContext, key: Key) -> tuple[Order, ...]:
-    freeze: Freeze | None = ctx.get(key)
+def _orders(ctx: TxContext, key: KeyOf[Freeze, str, str]) -> tuple[Order, ...]:
+    freeze = ctx.get(key)
     return () if freeze is None else freeze.orders
 
 
@@ -200,7 +199,7 @@ def adjust_freeze(ctx: TxContext, account: str, asset: str, change: Order) -> No
     assert amount >= 0
     changed = (Order(change.by, change.order, amount),) if amount else ()
     left = orders[:place] + changed + orders[place + 1 :]
-    ctx.put(("freeze", account, asset), Freeze(left) if left else None)
+    ctx.put((FREEZE, account, asset), Freeze(left) if left else None)
 
 
 class Pause(Body, frozen=True, kw_only=True, tag="PAUSE"):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.pricing import round_half_up, share_of_face
+from nodes.ledger.kinds import ACCOUNT, PARTY
 from nodes.ledger.records import Series
 
 
@@ -15,7 +16,7 @@ def due_on(ctx: TxContext, series: Series, account: str, income: int) -> int:
     """The tax on an account's income from a series, rounded half up; 0 if the series has none."""
     if not (tax := series.tax):
         return 0
-    country = ctx.get(("party", ctx.get(("account", account)).owner)).country
+    country = ctx.existing((PARTY, ctx.existing((ACCOUNT, account)).owner)).country
     rate_e4 = next((it.rate_e4 for it in tax.countries if it.country == country), tax.rate_e4)
     return round_half_up(share_of_face(income, rate_e4))
 

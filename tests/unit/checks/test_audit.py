@@ -245,7 +245,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
          play(sample(s.transfer_of_investor, amount=Money("PKR", 1_000 * MILLION)))),
         ((dvp, "propose", "ctx.put(", "("), play(sample(s.accept))),
         ((coupons, "credit", "if share:", "if not share:"), FROZEN_BILLS),
-        ((parties, "recover_key", 'ctx.put(("numbers"', '(("numbers"'),
+        ((parties, "recover_key", "ctx.put((NUMBERS", "((NUMBERS"),
          play(sample(s.transfer_of_investor), sample(s.recover_key),
               lambda desk: desk.send("ali", s.transfer_of_investor(desk)[1], number=1))),
     ],
