@@ -11,8 +11,8 @@ from scenarios.loader import load
 from tests.mutants import MUTANTS
 from tools.acceptance import __main__ as acceptance
 from tools.acceptance import explore, pbft, sweeps
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
+from tools.journal import Journal, Step
 
 FULL = Scale()
 

@@ -13,8 +13,8 @@ from chainsim.explore.sweep.runner import Here
 from scenarios import loader
 from tools.acceptance import scenarios
 from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal
 from tools.acceptance.scenarios import Outcome, Row, complaints, play
+from tools.journal import Journal
 
 GOOD: dict[str, Any] = {
     "exit_code": 0,

@@ -39,8 +39,8 @@ from tools.acceptance import (
     tcp,
     verdicts,
 )
-from tools.acceptance.command import ROOT, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import ROOT, Scale, Verdict
+from tools.journal import Journal, Step
 
 Area = tuple[Callable[[Scale], list[Step]], Callable[[Journal, Scale], list[Verdict]]]
 
@@ -105,8 +105,7 @@ def main() -> int:
     console = Console(stderr=True)
     missing = [step for step in wanted if step.name not in journal]
     try:
-        for step in track(missing, description=arguments.area, console=console):
-            journal.add(step.name, step.run())
+        list(journal.resume(track(missing, description=arguments.area, console=console)))
     except KeyboardInterrupt:
         console.print(f"interrupted; {len(journal)} results are kept in {journal.path}")
         return 130
@@ -115,7 +114,7 @@ def main() -> int:
             print(json.dumps([step.name, journal[step.name]]))
         console.print(f"{len(journal)} of {len(every)} are measured: all of them will be judged")
         return 0
-    table = Table("figure", "wanted", "got", "", title=journal.path.stem)
+    table = Table("figure", "wanted", "got", "", title=journal.path.stem if journal.path else None)
     results = verdicts(journal, scale)
     for verdict in results:
         table.add_row(verdict.figure, verdict.wanted, verdict.got, "✓" if verdict.ok else "✗")

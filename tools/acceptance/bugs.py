@@ -25,8 +25,8 @@ from scenarios.loader import load
 from tests.etcd import TARGET, adapter
 from tests.mutants import published, published_held_out
 from tests.mutants.published_bugs import Bug, planted
-from tools.acceptance.command import Scale, chainsim_json
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict, chainsim_json
+from tools.journal import Journal, Step
 
 BASE: Final = "explore-protocol"
 FIRST_SEED: Final = 500_000

@@ -6,8 +6,8 @@ from functools import partial
 from typing import Any
 
 from tests.simulation.capacity_cases import CASES, LIMIT_US, p99_us, search
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
+from tools.journal import Journal, Step
 
 
 def steps(scale: Scale) -> list[Step]:

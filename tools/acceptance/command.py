@@ -1,4 +1,4 @@
-"""Runs the ``chainsim`` command in a subprocess, and scales areas down to samples."""
+"""What the areas share: their scale, their verdicts, and the ``chainsim`` command."""
 
 from __future__ import annotations
 
@@ -23,6 +23,15 @@ class Scale(NamedTuple):
     def of(self, total: int) -> int:
         """Limit a number of seeds or rows to the sample size."""
         return total if self.sample is None else min(total, self.sample)
+
+
+class Verdict(NamedTuple):
+    """A measured figure, its target, and whether the target is met."""
+
+    figure: str
+    wanted: str
+    got: str
+    ok: bool
 
 
 def chainsim(

@@ -10,10 +10,10 @@ from functools import partial
 from typing import Any, Final
 
 from tests.etcd import TARGET, adapter
-from tools.acceptance.command import Scale, chainsim_json
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict, chainsim_json
 from tools.acceptance.measure import bench
 from tools.acceptance.sweeps import BASE, sweep_steps, sweep_verdicts
+from tools.journal import Journal, Step
 
 SEEDS: Final = 1_000
 """Seeds per strategy."""

@@ -13,8 +13,7 @@ from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.runner import executor_for
 from scenarios.loader import load
 from tests.mutants import MUTANTS
-from tools.acceptance.command import CORES, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import CORES, Scale, Verdict
 from tools.acceptance.sweeps import (
     MUTANT_SEEDS,
     mutation_steps,
@@ -26,6 +25,7 @@ from tools.acceptance.sweeps import (
 )
 from tools.campaigns.search import hunt, shrunk
 from tools.goals.rating import SEEDS_PER_CORE_S
+from tools.journal import Journal, Step
 
 SEEDS: Final = 10_000
 SHRUNK: Final = (2, 8, 18, 23, 25)

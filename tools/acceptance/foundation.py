@@ -9,8 +9,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from tools.acceptance.command import Scale, chainsim_json
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict, chainsim_json
+from tools.journal import Journal, Step
 
 SEEDS = 200
 MESSAGES_PER_S = 50_000

@@ -8,7 +8,6 @@ Exits 1 if there is an alarm, or if liveness is judged in less than 90 % of the 
 from __future__ import annotations
 
 import argparse
-import hashlib
 import multiprocessing
 import re
 import signal
@@ -30,7 +29,7 @@ from scenarios.workload.market import Market
 from tests.properties.generated import alarms, run
 from tests.properties.relations import RELATIONS, violation
 from tools.acceptance.command import ROOT
-from tools.acceptance.journal import Journal
+from tools.journal import Journal, source_digest
 
 MIN_JUDGED = 0.9
 TRAITS = {
@@ -119,14 +118,6 @@ def _measured(task, seeds: list[int], jobs: int) -> Iterator[Row]:
         yield from pool.imap_unordered(task, seeds)
 
 
-def _source_hash() -> str:
-    digest = hashlib.sha256()
-    for package in ("chainsim", "consensus", "nodes", "scenarios", "tests/properties"):
-        for path in sorted((ROOT / package).rglob("*.py")):
-            digest.update(path.read_bytes())
-    return digest.hexdigest()[:8]
-
-
 def _seeds(text: str) -> list[int]:
     seeds: set[int] = set()
     if re.fullmatch(r"\d+(:\d+)?(,\d+(:\d+)?)*", text):
@@ -167,8 +158,9 @@ def main(argv: list[str] | None = None) -> int:
         return 0
     folder, seeds = arguments.out, arguments.seeds
     relations = [] if arguments.relations is None else sorted(arguments.relations or RELATIONS)
-    folder.mkdir(parents=True, exist_ok=True)
-    name = "-".join([_source_hash(), *["besu"] * arguments.besu, *relations])
+    name = "-".join(
+        [source_digest(ROOT, "tests/properties"), *["besu"] * arguments.besu, *relations]
+    )
     journal = Journal(folder / f"{name}.jsonl", fresh=arguments.fresh)
     for seed in seeds:
         if str(seed) in journal:

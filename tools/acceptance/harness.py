@@ -15,9 +15,9 @@ from chainsim.explore.generate.strategies import STRATEGIES
 from tests.mutants import MUTANTS
 from tests.mutants.by_hand import BY_HAND
 from tools.acceptance import measure as goals
-from tools.acceptance.command import CORES, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import CORES, Scale, Verdict
 from tools.goals.rating import CLEAN_SEEDS, PARTLY, REACHED, SEEDS, TABLE, rate
+from tools.journal import Journal, Step
 
 CHUNK: Final = 500
 """Seeds per journal entry; an interrupt loses at most this many."""

@@ -15,8 +15,7 @@ from typing import Any
 
 from chainsim.selftest.bench.ledger import TRANSFERS, Alone
 from tests.mutants import MONEY
-from tools.acceptance.command import ROOT, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import ROOT, Scale, Verdict
 from tools.acceptance.sweeps import (
     money_mutants,
     mutation_steps,
@@ -24,6 +23,7 @@ from tools.acceptance.sweeps import (
     sweep_steps,
     sweep_verdicts,
 )
+from tools.journal import Journal, Step
 
 WALKS = 100
 ACTS = 500

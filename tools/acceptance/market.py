@@ -25,9 +25,9 @@ from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.workload.market.features import GENERATORS
 from tests.unit.scenarios.bare_market import receipts_of
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.ledger_coverage import lines_run, reachable
+from tools.journal import Journal, Step
 
 SEEDS = 300
 CHUNK = 25

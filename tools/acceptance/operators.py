@@ -24,8 +24,8 @@ import psutil
 from chainsim import wall_clock
 from tests.live.pilot.machine import Operators, run_sequence
 from tests.live.pilot.network import FOUNDERS, Network
-from tools.acceptance.command import ROOT, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import ROOT, Scale, Verdict
+from tools.journal import Journal, Step
 
 SEQUENCES: Final = 30
 FIRST_SEED: Final = 130

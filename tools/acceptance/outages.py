@@ -16,9 +16,9 @@ from typing import Any, Final, NamedTuple
 
 import chainsim
 from scenarios.rng import Stream
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.outage_causes import Comparison
+from tools.journal import Journal, Step
 
 FIRST, DRAWS = 20_000, 500
 OWN: Final = sorted(Path(__file__).with_name("outage_scenarios").glob("*.toml"))

@@ -14,8 +14,8 @@ from tests.simulation.overload import (
     drain_factor,
     goodput_share,
 )
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
+from tools.journal import Journal, Step
 
 SECONDS = 60
 DRAIN_SECONDS = {"failover": 45, "partition": 100}

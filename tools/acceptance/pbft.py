@@ -11,8 +11,7 @@ from typing import Any, Final
 
 from chainsim.testing import cluster
 from tests.unit.pbft.bench import Bench
-from tools.acceptance.command import Scale, chainsim_json
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict, chainsim_json
 from tools.acceptance.sweeps import (
     applicable_verdict,
     consensus_mutants,
@@ -21,6 +20,7 @@ from tools.acceptance.sweeps import (
     sweep_steps,
     sweep_verdicts,
 )
+from tools.journal import Journal, Step
 
 SEEDS: Final = 20_000
 SIZES: Final = "4,5,6,7,10"

@@ -8,10 +8,10 @@ from __future__ import annotations
 from typing import Final
 
 from tests.mutants.qbft import MUTANTS
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.pbft import SIZES
 from tools.acceptance.sweeps import mutation_steps, mutation_verdicts, sweep_steps, sweep_verdicts
+from tools.journal import Journal, Step
 
 SEEDS: Final = 10_000
 QBFT: Final = ("--set", "consensus.protocol=qbft")

@@ -21,8 +21,8 @@ from typing import Any, Final
 from scenarios.rng import Stream
 from tests.live.leftovers import left
 from tests.live.test_deployment import free_ports
-from tools.acceptance.command import ROOT, Scale, chainsim, chainsim_json
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import ROOT, Scale, Verdict, chainsim, chainsim_json
+from tools.journal import Journal, Step
 
 SCENARIOS: Final = (
     "quick",

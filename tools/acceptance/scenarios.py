@@ -29,14 +29,13 @@ from chainsim.results.figures import percentile
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios import loader
-from tools.acceptance.command import CORES, ROOT, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import CORES, ROOT, Scale, Verdict
+from tools.journal import Journal, Step, source_digest
 
 SEEDS: Final = 50
 """Seeds per scenario in the acceptance area."""
 FAST: Final = ("consensus.signatures=fast",)
 JOURNALS: Final = ROOT / ".acceptance"
-PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 CHUNK: Final = 10
 """Seeds per journal entry; an interrupt loses at most this many."""
 AHEAD: Final = 2
@@ -223,14 +222,7 @@ def fingerprint(name: str) -> str:
 
 @cache
 def _code() -> bytes:
-    digest = sha256()
-    for package in PACKAGES:
-        for path in sorted((ROOT / package).rglob("*")):
-            data = path.suffix in (".py", ".csv") or path.parent.name == "data"
-            if path.is_file() and data and "__pycache__" not in path.parts:
-                digest.update(path.relative_to(ROOT).as_posix().encode() + b"\0")
-                digest.update(path.read_bytes())
-    return digest.digest()
+    return source_digest(ROOT).encode()
 
 
 def keys_of(names: Iterable[str], seeds: Sequence[int]) -> dict[Pair, str]:

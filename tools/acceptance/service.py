@@ -8,8 +8,8 @@ from typing import Any
 
 from tests.properties.figures import survey
 from tests.properties.service import fault_free, littles_law, quorum_loss
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
+from tools.journal import Journal, Step
 
 FIRST, SEEDS, PART = 30_000, 300, 10
 FIGURE_SEEDS = 500

@@ -12,9 +12,9 @@ from typing import Any, Final
 from chainsim.explore.sweep.runner import executor_for
 from chainsim.selftest.bench.catalogue import default_rows
 from tests.unit.explore.both_ways import compared
-from tools.acceptance.command import CORES, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import CORES, Scale, Verdict
 from tools.acceptance.measure import bench
+from tools.journal import Journal, Step
 
 STRATEGIES: Final = ("random", "swarm")
 SEEDS: Final = 2_000

@@ -10,8 +10,8 @@ import sys
 from functools import partial
 
 from tests.cases import FULL_SIZE
-from tools.acceptance.command import ROOT, Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import ROOT, Scale, Verdict
+from tools.journal import Journal, Step
 
 
 def files(scale: Scale) -> list[str]:

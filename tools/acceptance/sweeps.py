@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from chainsim.explore.mutants import Mutant
 from tests.mutants import MUTANTS
-from tools.acceptance.command import CORES, Scale, chainsim_json
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import CORES, Scale, Verdict, chainsim_json
+from tools.journal import Journal, Step
 
 STRATEGIES: Final = ("random", "swarm")
 CHUNK: Final = 500

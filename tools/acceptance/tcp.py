@@ -18,8 +18,8 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Final
 
-from tools.acceptance.command import ROOT, Scale, chainsim_json
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import ROOT, Scale, Verdict, chainsim_json
+from tools.journal import Journal, Step
 
 LOSS_PERCENT: Final = (0, 1, 5)
 PAYMENTS: Final = 2000

@@ -11,8 +11,8 @@ from functools import partial
 from typing import Any
 
 from tests.properties.verdicts import judged
-from tools.acceptance.command import Scale
-from tools.acceptance.journal import Journal, Step, Verdict
+from tools.acceptance.command import Scale, Verdict
+from tools.journal import Journal, Step
 
 SEEDS = 10_000
 PART = 250

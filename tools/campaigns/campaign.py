@@ -9,7 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor
 from contextlib import AbstractContextManager
+from functools import partial
 from hashlib import sha256
+from itertools import product
 from pathlib import Path
 from typing import Final
 
@@ -18,17 +20,15 @@ import msgspec
 from chainsim import __version__
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Mutant, Planted
-from chainsim.explore.sweep.journal import WrongJournal, base_text, complete_lines, hashed
+from chainsim.explore.sweep.journal import base_text, hashed
 from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.runner import OnProgress
 from scenarios.schema import Scenario
 from tools.campaigns.search import Hunt, Small, hunt, shrunk
 from tools.campaigns.table import BugTable, Row, row_of
+from tools.journal import Journal, Result, Step
 
 NAME: Final = "hunts.jsonl"
-
-Key = tuple[int, str, int]
-"""(mutant, strategy, sweep)."""
 
 Watch = Callable[[str, int], AbstractContextManager[OnProgress]]
 """Shows a title and the number of seeds while a sweep runs."""
@@ -70,90 +70,46 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
         return sha256(msgspec.json.encode(parts)).hexdigest()
 
 
-class Line(msgspec.Struct, frozen=True, kw_only=True):
-    """A journal entry: one search result for a mutant, or its shrunk scenario."""
-
-    number: int
-    hunt: Hunt | None = None
-    small: Small | None = None
-
-
-class HuntJournal:
-    """Finished mutant searches, in memory and optionally in a file. Raises ``WrongJournal``."""
-
-    def __init__(self, path: Path | None = None, *, fresh: bool = False) -> None:
-        self.path: Final = path
-        self.hunts: Final[dict[Key, Hunt]] = {}
-        self.smalls: Final[dict[int, Small]] = {}
-        if path is None:
-            return
-        try:
-            path.parent.mkdir(parents=True, exist_ok=True)
-            if fresh:
-                path.unlink(missing_ok=True)
-            elif path.exists():
-                self._read(path.read_bytes())
-        except OSError as error:
-            raise WrongJournal(f"can't use {path}: {error.strerror}") from error
-
-    def add(self, line: Line) -> None:
-        """Record an entry and append it to the file."""
-        self._keep(line)
-        if self.path is not None:
-            with self.path.open("ab") as file:
-                file.write(msgspec.json.encode(line) + b"\n")
-
-    def _read(self, data: bytes) -> None:
-        for line in complete_lines(data.split(b"\n"), Line):
-            self._keep(line)
-        if data and not data.endswith(b"\n") and self.path is not None:
-            with self.path.open("ab") as file:
-                file.write(b"\n")
-
-    def _keep(self, line: Line) -> None:
-        if line.hunt is not None:
-            self.hunts[line.number, line.hunt.strategy, line.hunt.sweep] = line.hunt
-        if line.small is not None:
-            self.smalls[line.number] = line.small
-
-    def of(self, number: int, plan: Plan) -> tuple[Hunt, ...]:
-        """Return a mutant's search results, ordered by strategy and then by sweep."""
-        keys = [(number, name, k) for name in plan.strategies for k in range(plan.sweeps)]
-        return tuple(self.hunts[key] for key in keys if key in self.hunts)
-
-
 def folder_of(runs: Path, plan: Plan) -> Path:
     """Return the hidden folder in which finished mutant searches are saved for resuming."""
     return runs / f".mutants-{plan.module.rpartition('.')[2]}-{plan.digest[:8]}"
 
 
 def hunt_all(
-    plan: Plan, mutants: Iterable[Mutant], journal: HuntJournal, executor: Executor, watch: Watch
+    plan: Plan, mutants: Iterable[Mutant], journal: Journal, executor: Executor, watch: Watch
 ) -> Iterator[tuple[Mutant, Hunt]]:
-    """Run and yield each mutant search that the journal lacks; stop at an interrupt."""
+    """Run and yield each mutant search that the journal lacks. Raises ``KeyboardInterrupt``."""
     planted = [mutant for mutant in mutants if mutant.apply is not None]
-    for sweep in range(plan.sweeps):
-        for mutant in planted:
-            for strategy in plan.strategies:
-                if (mutant.number, strategy, sweep) in journal.hunts:
-                    continue
-                found = _hunt(plan, mutant, strategy, sweep, executor, watch)
-                if not found.interrupted:
-                    journal.add(Line(number=mutant.number, hunt=found))
-                yield mutant, found
-                if found.interrupted:
-                    return
+    for sweep, mutant, strategy in product(range(plan.sweeps), planted, plan.strategies):
+        search = partial(_hunt, plan, mutant, strategy, sweep, executor, watch)
+        for step in journal.resume([Step(_hunt_name(mutant, strategy, sweep), search)]):
+            yield mutant, msgspec.convert(journal[step.name], Hunt)
+
+
+def _hunt_name(mutant: Mutant, strategy: str, sweep: int) -> str:
+    return f"hunt/{mutant.number}/{strategy}/{sweep}"
+
+
+def _hunts_of(mutant: Mutant, plan: Plan, journal: Journal) -> tuple[Hunt, ...]:
+    """Return a mutant's search results, ordered by strategy and then by sweep."""
+    names = [_hunt_name(mutant, *it) for it in product(plan.strategies, range(plan.sweeps))]
+    return tuple(msgspec.convert(journal[name], Hunt) for name in names if name in journal)
+
+
+def _small_of(mutant: Mutant, journal: Journal) -> Small | None:
+    name = f"shrink/{mutant.number}"
+    return msgspec.convert(journal[name], Small) if name in journal else None
 
 
 def _hunt(
     plan: Plan, mutant: Mutant, strategy: str, sweep: int, executor: Executor, watch: Watch
-) -> Hunt:
+) -> Result:
     title = f"{mutant.number} {mutant.name}, {strategy}"
     if plan.sweeps > 1:
         title += f", sweep {sweep + 1} of {plan.sweeps}"
     base = plan.bases[mutant.base]
     with watch(title, plan.seeds) as tell:
-        return hunt(
+        found = hunt(
             Planted(plan.module, mutant.number),
             base.scenario,
             base.model,
@@ -165,27 +121,33 @@ def _hunt(
             number=sweep,
             commit=plan.commit,
         )
+    if found.interrupted:
+        raise KeyboardInterrupt
+    return msgspec.structs.asdict(found)
 
 
 def shrink_all(
-    plan: Plan, mutants: Iterable[Mutant], journal: HuntJournal
+    plan: Plan, mutants: Iterable[Mutant], journal: Journal
 ) -> Iterator[tuple[Mutant, Small]]:
     """For each detected mutant not yet shrunk, shrink the failure that took the fewest seeds."""
     for mutant in mutants:
-        finds = [found for found in journal.of(mutant.number, plan) if found.seed is not None]
-        if not finds or mutant.number in journal.smalls:
-            continue
-        best = min(finds, key=lambda found: found.runs)
-        base = plan.bases[mutant.base]
-        small = shrunk(Planted(plan.module, mutant.number), base.scenario, base.model, best)
-        journal.add(Line(number=mutant.number, small=small))
-        yield mutant, small
+        finds = [found for found in _hunts_of(mutant, plan, journal) if found.seed is not None]
+        if finds:
+            shrink = partial(_shrink, plan, mutant, min(finds, key=lambda found: found.runs))
+            for step in journal.resume([Step(f"shrink/{mutant.number}", shrink)]):
+                yield mutant, msgspec.convert(journal[step.name], Small)
 
 
-def table_of(plan: Plan, mutants: Iterable[Mutant], journal: HuntJournal) -> BugTable:
+def _shrink(plan: Plan, mutant: Mutant, found: Hunt) -> Result:
+    base = plan.bases[mutant.base]
+    small = shrunk(Planted(plan.module, mutant.number), base.scenario, base.model, found)
+    return msgspec.structs.asdict(small)
+
+
+def table_of(plan: Plan, mutants: Iterable[Mutant], journal: Journal) -> BugTable:
     """Build the table of which mutants were detected, from the saved searches of this plan."""
     rows: list[Row] = [
-        row_of(mutant, journal.of(mutant.number, plan), journal.smalls.get(mutant.number))
+        row_of(mutant, _hunts_of(mutant, plan, journal), _small_of(mutant, journal))
         for mutant in mutants
     ]
     commits = {found.commit: None for row in rows for found in row.hunts if found.commit}

@@ -26,7 +26,6 @@ from chainsim.text.json_input import decode_json
 from tools.campaigns.campaign import (
     NAME,
     Base,
-    HuntJournal,
     Plan,
     folder_of,
     hunt_all,
@@ -37,6 +36,7 @@ from tools.campaigns.report import render, size_of
 from tools.campaigns.search import Hunt
 from tools.campaigns.table import BugTable, encoded
 from tools.commit import commit
+from tools.journal import Journal
 
 QUICK: Final = (2_000, 1)
 """Default (seeds per sweep, sweeps); takes minutes."""
@@ -86,7 +86,11 @@ def run(
         commit=commit(),
     )
     chosen = _chosen(mutants, only)
-    journal = HuntJournal(folder_of(out, plan) / NAME if full else None, fresh=fresh)
+    path = folder_of(out, plan) / NAME
+    try:
+        journal = Journal(path if full else None, fresh=fresh)
+    except OSError as error:
+        raise Refused(f"can't use {path}: {error.strerror}") from error
     interrupted = _search(plan, chosen, journal)
     if plan.shrink and not interrupted:
         _shrink(plan, chosen, journal)
@@ -118,15 +122,15 @@ def _checks(text: str | None) -> frozenset[str]:
     return frozenset(known_names("--without", text, (*CHECKS, *ON_REQUEST, BROKEN)))
 
 
-def _search(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> bool:
+def _search(plan: Plan, chosen: list[Mutant], journal: Journal) -> bool:
     """Try to detect each chosen mutant (deliberate bug); return True if interrupted."""
-
     watch = partial(watching_sweep, finds=False)
     with executor_for(plan.jobs) as executor:
-        for mutant, found in hunt_all(plan, chosen, journal, executor, watch):
-            output.note(f"{mutant.number:>2} {mutant.name}: {_line(found)}")
-            if found.interrupted:
-                return True
+        try:
+            for mutant, found in hunt_all(plan, chosen, journal, executor, watch):
+                output.note(f"{mutant.number:>2} {mutant.name}: {_line(found)}")
+        except KeyboardInterrupt:
+            return True
     return False
 
 
@@ -136,7 +140,7 @@ def _line(found: Hunt) -> str:
     return f"{found.strategy} {', '.join(found.violated)} after {found.runs}"
 
 
-def _shrink(plan: Plan, chosen: list[Mutant], journal: HuntJournal) -> None:
+def _shrink(plan: Plan, chosen: list[Mutant], journal: Journal) -> None:
 
     for mutant, small in shrink_all(plan, chosen, journal):
         sizes = f"size {small.sizes[0]} -> {small.sizes[1]} in {small.wall_s} s"

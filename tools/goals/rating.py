@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
-from contextlib import suppress
 from math import inf
 from pathlib import Path
 from statistics import median
@@ -14,6 +12,7 @@ import msgspec
 
 from chainsim.exit_codes import Refused
 from chainsim.text.json_input import decode_json
+from tools import journal
 from tools.campaigns.table import BugTable, best_strategy
 
 REACHED, SHORT, PARTLY, MISSING = "reached", "falls short", "partly measured", "not measured"
@@ -79,14 +78,8 @@ def rate(results: Results, table: BugTable | None = None) -> dict[str, Line]:
 
 def read_journals(folder: Path) -> Results:
     """Reads the journals of ``make acceptance``, skipping sample runs and truncated lines."""
-    results = {}
-    for path in sorted(folder.glob("*.jsonl")):
-        for text in () if "-sample-" in path.stem else path.read_bytes().splitlines():
-            with suppress(ValueError):
-                match json.loads(text):
-                    case [str(name), dict(result)]:
-                        results[name] = result
-    return results
+    paths = [path for path in sorted(folder.glob("*.jsonl")) if "-sample-" not in path.stem]
+    return {name: result for path in paths for name, result in journal.read(path).items()}
 
 
 def read_table(path: Path) -> BugTable | None:

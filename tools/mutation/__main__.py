@@ -14,18 +14,16 @@ from functools import partial
 from hashlib import sha256
 from pathlib import Path
 
-from tools.acceptance.journal import Journal
+from tools.journal import Journal, Step, source_digest
 from tools.mutation.measure import SWEEPS_OF, Result, explore, isolated, probe, turns
 from tools.mutation.sites import ROOT, Site, area_of, population, sample
 
 
-def _source_digest() -> str:
-    digest = sha256()
-    for package in ("chainsim", "consensus", "nodes", "scenarios"):
-        for path in sorted((ROOT / package).rglob("*")):
-            if path.suffix in (".py", ".toml", ".csv"):
-                digest.update(path.read_bytes())
-    return digest.hexdigest()[:12]
+def _probe(sites: list[Site], sweep: str, first: int, share_s: float) -> Result:
+    result = isolated(partial(probe, sites, sweep, first, share_s))
+    if "stopped" in result:
+        raise SystemExit(f"unmodified code was stopped: {result['stopped']}")
+    return result
 
 
 def _probes(sites: list[Site], first: int, limit_s: float, journal: Journal) -> dict[str, Result]:
@@ -33,12 +31,11 @@ def _probes(sites: list[Site], first: int, limit_s: float, journal: Journal) -> 
     shares: dict[str, float] = {}
     for sweeps in {SWEEPS_OF[area_of(site.file)] for site in sites}:
         shares |= {it: max(shares.get(it, 0), limit_s / len(sweeps)) for it in sweeps}
-    for sweep, share_s in sorted(shares.items()):
-        if f"probe/{sweep}" not in journal:
-            result = isolated(partial(probe, sites, sweep, first, share_s))
-            if "stopped" in result:
-                raise SystemExit(f"unmodified code was stopped: {result['stopped']}")
-            journal.add(f"probe/{sweep}", result)
+    steps = (
+        Step(f"probe/{sweep}", partial(_probe, sites, sweep, first, share_s))
+        for sweep, share_s in sorted(shares.items())
+    )
+    list(journal.resume(steps))
     return {sweep: journal[f"probe/{sweep}"] for sweep in shares}
 
 
@@ -56,7 +53,7 @@ def _options() -> argparse.Namespace:
 
 
 def main() -> None:
-    options, source = _options(), _source_digest()
+    options, source = _options(), source_digest(ROOT, suffixes=(".py", ".toml", ".csv"))
     everything = [site for site in population() if re.search(options.only, site.name)]
     sites = sample(everything, options.sample_seed, min(options.mutants, len(everything)))
     key = sha256(repr((sites, options.cpu, options.first)).encode()).hexdigest()[:12]

@@ -54,7 +54,7 @@ class Probes:
         return self.ran(index, value) if value == self._left[index] else value
 
 
-def mutated(node: Any, site: Site) -> ast.AST:
+def mutated(node: ast.stmt | ast.Compare, site: Site) -> ast.AST:
     """Apply a site's operator. Dropped code stays in the tree, so that scopes don't change."""
     if isinstance(node, ast.Compare):
         node.ops[site.position] = FLIPS[site.operator][type(node.ops[site.position])]()
@@ -65,7 +65,7 @@ def mutated(node: Any, site: Site) -> ast.AST:
     return node
 
 
-def probed(node: Any, site: Site, index: int) -> ast.AST:
+def probed(node: ast.stmt | ast.Compare, site: Site, index: int) -> ast.AST:
     """Add the probe of a site, which reports as ``index``."""
 
     def through(method: str, value: ast.expr) -> ast.expr:

@@ -13,7 +13,7 @@ from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.runner import Here
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
-from tools.campaigns.campaign import Base, HuntJournal, Line, Plan, hunt_all, table_of
+from tools.campaigns.campaign import Base, Plan, hunt_all, table_of
 from tools.campaigns.report import numbers, rate_of, seeds_of, verdict
 from tools.campaigns.search import Hunt
 from tools.campaigns.table import (
@@ -26,6 +26,7 @@ from tools.campaigns.table import (
     row_of,
     shares,
 )
+from tools.journal import Journal
 
 
 @pytest.mark.parametrize(
@@ -185,7 +186,7 @@ class Watched:
         return None
 
 
-def hunted(plan: Plan, mutants: list[Mutant], journal: HuntJournal) -> list[str]:
+def hunted(plan: Plan, mutants: list[Mutant], journal: Journal) -> list[str]:
     watched = Watched()
     with Here() as executor:
         for _ in hunt_all(plan, mutants, journal, executor, watched):  # type: ignore[arg-type]
@@ -196,18 +197,26 @@ def hunted(plan: Plan, mutants: list[Mutant], journal: HuntJournal) -> list[str]
 def test_a_campaign_sweeps_every_mutant_once_before_it_sweeps_any_twice(tmp_path: Path) -> None:
     path = tmp_path / "runs" / "hunts.jsonl"
     chosen = [MUTANTS[2], MUTANTS[21]]
-    titles = hunted(a_plan(), chosen, HuntJournal(path))
+    titles = hunted(a_plan(), chosen, Journal(path))
     assert [title[:2].strip() for title in titles] == ["2", "21", "2", "21"]
     assert titles[2].endswith("sweep 2 of 2")
     with path.open("ab") as file:
-        file.write(b'{"number":2,"hu')  # an interrupt in the middle of a line
-    known = HuntJournal(path)
+        file.write(b'["hunt/2/swarm/2", {"str')  # an interrupt in the middle of a line
+    known = Journal(path)
     assert hunted(a_plan(), chosen, known) == []
     table = table_of(a_plan(), chosen, known)
     assert all(len(row.hunts) == 2 and row.found for row in table.mutants)
-    known.add(Line(number=9, hunt=a_hunt("random", 0, 5)))
-    assert HuntJournal(path).hunts.keys() == known.hunts.keys()
-    assert HuntJournal(path, fresh=True).hunts == {}
+    assert table_of(a_plan(), chosen, Journal(path)) == table
+    assert len(Journal(path, fresh=True)) == 0
+
+
+def test_an_interrupted_search_is_not_journalled(monkeypatch: pytest.MonkeyPatch) -> None:
+    cut_short = Hunt(strategy="swarm", runs=3, interrupted=True)
+    monkeypatch.setattr("tools.campaigns.campaign.hunt", lambda *_, **__: cut_short)
+    journal = Journal()
+    with pytest.raises(KeyboardInterrupt):
+        hunted(a_plan(), [MUTANTS[2]], journal)
+    assert len(journal) == 0
 
 
 def test_the_campaign_digest_changes_with_seeds_and_bases_but_not_with_sweeps() -> None:
