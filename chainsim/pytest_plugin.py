@@ -52,7 +52,7 @@ def _seeds_option(config: pytest.Config) -> range | None:
     if found is not None:
         seeds = range(int(found[1]), int(found[2])) if found[2] else range(int(found[1]))
     if not seeds:
-        raise pytest.UsageError(f"--chainsim-seeds: wanted N or N:M with N below M, got {text!r}")
+        raise pytest.UsageError(f"--chainsim-seeds: expected N or N:M with N below M, got {text!r}")
     return seeds
 
 
@@ -66,7 +66,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         raise pytest.UsageError(f"{where} is marked with seeds, but uses no cluster")
     count = marker.args[0] if len(marker.args) == 1 and not marker.kwargs else None
     if not isinstance(count, int) or count < 1:
-        raise pytest.UsageError(f"{where}: wanted seeds(count) with a count above zero")
+        raise pytest.UsageError(f"{where}: expected seeds(count) with a count above zero")
     seeds = _seeds_option(metafunc.config) or range(count)
     metafunc.parametrize("chainsim_seed", seeds, ids=[f"seed{seed}" for seed in seeds])
 

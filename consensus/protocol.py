@@ -379,6 +379,8 @@ def _imported(name: str) -> Callable[[Environment], ConsensusProtocol]:
     except Exception as error:  # the module's own code runs here, and may raise anything
         raise ConfigurationError(f"can't import the protocol {name}: {error}") from error
     if not callable(found):
-        raise ConfigurationError(f'"{name}" is no protocol: it makes no replica')
+        raise ConfigurationError(
+            f'"{name}" is not a protocol: it can\'t be called to create a replica'
+        )
     factory: Callable[[Environment], ConsensusProtocol] = found
     return factory

@@ -107,7 +107,7 @@ class Committee:
             id_: position for position, id_ in enumerate(self.ids)
         }
         if len(self.positions) != self.n:
-            raise ValueError("a committee's members have distinct ids")
+            raise ValueError("a committee's members must have distinct ids")
         self._keys: Final = {member.id: member.public_key for member in self.members}
         self._others: Final = {
             id_: tuple(other for other in self.ids if other != id_) for id_ in self.ids
@@ -122,7 +122,7 @@ class Committee:
         return self.epoch == other.epoch and self.members == other.members
 
     def __hash__(self) -> int:
-        raise TypeError("a committee is no key: its epoch is")
+        raise TypeError("a Committee is not hashable; use its epoch as the key")
 
     def __contains__(self, id_: object) -> bool:
         return id_ in self.positions

@@ -57,7 +57,7 @@ def inclusion_proof(index: int, leaves: Sequence[bytes]) -> tuple[Digest, ...]:
     Raises ``IndexError`` unless 0 <= index < len(leaves).
     """
     if not 0 <= index < len(leaves):
-        raise IndexError(f"no leaf {index} in a tree of {len(leaves)}")
+        raise IndexError(f"leaf {index} does not exist in a Merkle tree of {len(leaves)} leaves")
     level = [leaf_hash(leaf) for leaf in leaves]
     path = []
     while len(level) > 1:

@@ -152,7 +152,9 @@ class Observer:
         if trusted is not None:
             state, header = trusted.certified.state, trusted.header
             if (header.height, header.hash) != (state.sequence, state.header_hash):
-                raise ConfigurationError("the trusted checkpoint is of another header")
+                raise ConfigurationError(
+                    "the trusted checkpoint does not match the trusted block header"
+                )
             self._anchor = Anchor(header.height, header.hash, header.time_us)
             committee = state.committee
         self._configurations: Final = Configurations(committee, chain, verifier)

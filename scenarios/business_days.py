@@ -102,15 +102,15 @@ class Timetable(DayGrid):
         a remedy, if it is before the first day or on a closed day."""
         day = moment.date()
         if day < self.first:
-            remedy = "wanted a later date or an earlier calendar.start"
-            raise UnitError(f"the run's first day is {self.first}; {remedy}")
+            remedy = "expected a later date or an earlier calendar.start"
+            raise UnitError(f"the date is before the run's first day, {self.first}; {remedy}")
         if day > _LAST_DAY:
-            raise UnitError(f"wanted a date up to {_LAST_DAY}")
+            raise UnitError(f"expected a date up to {_LAST_DAY}")
         if not is_business_day(day, self.closed):
             why = "a holiday" if day.weekday() < SATURDAY else "on a weekend"
             before = previous_business_day(day, self.closed)
             nearest = f"{before} and {next_business_day(day, self.closed)}"
-            raise UnitError(f"{day} is {why}; wanted a business day (the nearest are {nearest})")
+            raise UnitError(f"{day} is {why}; expected a business day (the nearest are {nearest})")
         midnight = datetime.datetime.combine(day, datetime.time())
         return self.time_on(day, (moment - midnight) // _TICK)
 

@@ -133,7 +133,7 @@ class Notation:
         if path in self._openings:
             day = self._openings[path] or timetable.first
             if type(day) is datetime.date and moment.isoformat() != f"{day}T00:00:00":
-                raise UnitError(f"a business day opens at midnight; wanted {day}T00:00:00")
+                raise UnitError(f"a business day starts at midnight; write {day}T00:00:00")
         return timetable.time_of(moment)
 
     @cached_property

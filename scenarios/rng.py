@@ -21,7 +21,7 @@ PPM = 1_000_000
 def derive(seed: int, name: str, size: int = 32) -> bytes:
     """Derive ``size`` (at most 32) bytes from ``seed`` and ``name``, for keys and salts."""
     if not 0 < size <= 32:
-        raise ValueError("size goes from 1 to 32")
+        raise ValueError("size must be from 1 to 32")
     return sha256(b"chainsim/derive/%d/%s" % (seed, name.encode())).digest()[:size]
 
 

@@ -51,9 +51,9 @@ class Source:
     def _extend(self, folder: Path, depth: int) -> None:
         named, replaced = self.document.pop("extends"), self.document.pop("replace", [])
         if not isinstance(named, str):
-            self._refuse(ScenarioError("extends", "wanted a file, or a shipped scenario's name"))
+            self._refuse(ScenarioError("extends", "expected a file, or a shipped scenario's name"))
         if not isinstance(replaced, list) or not all(isinstance(it, str) for it in replaced):
-            self._refuse(ScenarioError("replace", 'wanted a list of fields, like ["validators"]'))
+            self._refuse(ScenarioError("replace", 'expected a list of fields, like ["validators"]'))
         if depth >= MAX_BASES:
             text = f"the files extend one another in a circle, or more than {MAX_BASES} deep"
             self._refuse(ScenarioError("extends", text))
@@ -125,8 +125,7 @@ def read_text(argument: str) -> str:
     try:
         return unicode_text(data)
     except FileError as error:
-        what = error.message.removeprefix("is ")
-        _fail(argument, f"{what}, which TOML must be", error.line)
+        _fail(argument, f"{error.message}; save the scenario as UTF-8", error.line)
 
 
 def _fail(source: str, message: str, line: int | None = None) -> NoReturn:

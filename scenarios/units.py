@@ -111,15 +111,15 @@ def _whole(number: Decimal, scale: int, finest: str) -> int:
     try:
         return int(_EXACT.to_integral_exact(_EXACT.multiply(number, Decimal(scale))))
     except Inexact as error:
-        raise UnitError(f"finer than {finest}, the maximum precision") from error
+        raise UnitError(f"the value can't be more precise than {finest}") from error
 
 
 def _match(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[Decimal, str]:
     if not isinstance(value, str):
-        raise UnitError(f"wanted {wanted}, as a string")
+        raise UnitError(f"expected {wanted}, as a string")
     found = pattern.fullmatch(value.strip())
     if found is None:
-        raise UnitError(f"wanted {wanted}")
+        raise UnitError(f"expected {wanted}")
     return Decimal(found[1]), found[2]
 
 
@@ -131,11 +131,11 @@ _TIME_WANTED: Final = f'a duration with its unit, like "2s" or "1h30m", or {_MOM
 def parse_signed_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
     """Parse a duration such as ``"-1.5s"`` or ``"1h30m"`` to microseconds. Raises ``UnitError``."""
     if _is_dated(value):
-        raise UnitError('wanted a length of time, like "2s" or "1h30m", not a date or clock time')
+        raise UnitError('expected a length of time, like "2s" or "1h30m", not a date or clock time')
     _match(_DURATION, value, wanted)
     parts = [(Decimal(number), _DURATION_US[unit]) for number, unit in _PART.findall(value)]
     if any(left <= right for (_, left), (_, right) in pairwise(parts)):
-        raise UnitError('wanted each unit once and the largest first, like "1h30m"')
+        raise UnitError('expected each unit once and the largest first, like "1h30m"')
     total_us = sum(_whole(number, size_us, "a microsecond") for number, size_us in parts)
     return -total_us if "-" in value else total_us
 
@@ -144,7 +144,7 @@ def parse_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
     """Parse a non-negative duration such as ``"1.5ms"`` into microseconds. Raises ``UnitError``."""
     result = parse_signed_duration(value, wanted)
     if result < 0:
-        raise UnitError(f"wanted {_DURATION_WANTED}, not a negative one")
+        raise UnitError(f"expected {_DURATION_WANTED}, not a negative one")
     return result
 
 
@@ -162,16 +162,16 @@ def parse_moment(value: Any) -> datetime.datetime | None:
         return None
     text = str(value).strip()
     if re.fullmatch(_DATE, text):  # as an end, it might or might not include that day
-        raise UnitError(f"wanted a clock time with the date, like {text}T00:00:00")
+        raise UnitError(f"expected a clock time with the date, like {text}T00:00:00")
     if not re.match(f"{_DATE}[Tt ]{_CLOCK}", text):
-        raise UnitError(f"wanted {_MOMENT_WANTED}")
+        raise UnitError(f"expected {_MOMENT_WANTED}")
     try:
         moment = datetime.datetime.fromisoformat(text)
     except ValueError:
-        raise UnitError(f"wanted {_MOMENT_WANTED}, that exists") from None
+        raise UnitError(f"expected {_MOMENT_WANTED}; this date or time does not exist") from None
     if moment.tzinfo is not None:
         local = moment.replace(tzinfo=None).isoformat()
-        raise UnitError(f"wanted the market's local time without a UTC offset, like {local}")
+        raise UnitError(f"expected the market's local time without a UTC offset, like {local}")
     return moment
 
 
@@ -193,10 +193,10 @@ def parse_hours(value: Any) -> tuple[int, int]:
     """Parse opening hours into two times after midnight, in microseconds. Raises ``UnitError``."""
     found = _HOURS.fullmatch(value.strip()) if isinstance(value, str) else None
     if found is None:
-        raise UnitError(f"wanted {_HOURS_WANTED}")
+        raise UnitError(f"expected {_HOURS_WANTED}")
     opens, closes = (60 * int(found[group]) + int(found[group + 1]) for group in (1, 3))
     if not opens < closes <= 24 * 60:
-        raise UnitError("wanted a close that is later than the opening, and at most 24:00")
+        raise UnitError("expected a closing time after the opening time, and no later than 24:00")
     return opens * _DURATION_US["m"], closes * _DURATION_US["m"]
 
 
@@ -211,7 +211,7 @@ _LONGEST_LATENCY_MS: Final = 60_000
 def microseconds(milliseconds: Decimal) -> int:
     """Round a latency in milliseconds to microseconds. Raises ``UnitError`` outside 0 to 60 s."""
     if not 0 <= milliseconds <= _LONGEST_LATENCY_MS:
-        raise UnitError(f"wanted from 0 to {_LONGEST_LATENCY_MS} ms, got {milliseconds}")
+        raise UnitError(f"expected from 0 to {_LONGEST_LATENCY_MS} ms, got {milliseconds}")
     return round(milliseconds * 1000)
 
 
@@ -223,7 +223,7 @@ def parse_rate(value: Any) -> int:
     number, unit = _match(_RATE, value, _RATE_WANTED)
     result = _whole(number, _PER_HOUR[unit], "one an hour")
     if result <= 0:
-        raise UnitError(f"wanted {_RATE_WANTED}, above zero")
+        raise UnitError(f"expected {_RATE_WANTED}, above zero")
     return result
 
 
@@ -243,7 +243,7 @@ def parse_bandwidth(value: Any) -> int:
     number, unit = _match(_BANDWIDTH, value, _BANDWIDTH_WANTED)
     result = _whole(number, _BITS[unit], "a bit per second")
     if result <= 0:
-        raise UnitError(f"wanted {_BANDWIDTH_WANTED}, above zero")
+        raise UnitError(f"expected {_BANDWIDTH_WANTED}, above zero")
     return result
 
 
@@ -257,10 +257,10 @@ def show_bandwidth(bits: int) -> str:
 
 def _number(value: Any, wanted: str) -> Decimal:
     if isinstance(value, bool) or not isinstance(value, int | Decimal):
-        raise UnitError(f"wanted {wanted}")
+        raise UnitError(f"expected {wanted}")
     number = Decimal(value)
     if not number.is_finite():
-        raise UnitError(f"wanted {wanted}")
+        raise UnitError(f"expected {wanted}")
     return number
 
 
@@ -274,7 +274,7 @@ def parse_probability(value: Any) -> int:
         value = _EXACT.divide(Decimal(found[1]), 100)
     number = _number(value, _PROBABILITY_WANTED)
     if not 0 <= number <= 1:
-        raise UnitError(f"wanted {_PROBABILITY_WANTED}")
+        raise UnitError(f"expected {_PROBABILITY_WANTED}")
     return _whole(number, PPM, "one in a million")
 
 
@@ -282,7 +282,7 @@ def parse_factor(value: Any) -> int:
     """Parts per million of a number of 0 or more. Raises ``UnitError``."""
     number = _number(value, _FACTOR_WANTED)
     if number < 0:
-        raise UnitError(f"wanted {_FACTOR_WANTED}")
+        raise UnitError(f"expected {_FACTOR_WANTED}")
     return _whole(number, PPM, "a millionth")
 
 
@@ -291,12 +291,12 @@ def ten_thousandths(value: str | int | Decimal) -> int:
     try:
         number = Decimal(value)
     except InvalidOperation as error:
-        raise UnitError("wanted a number") from error
+        raise UnitError("expected a number") from error
     if not number.is_finite() or number.copy_abs() > 10**12:
-        raise UnitError("wanted a finite number of at most 10^12")
+        raise UnitError("expected a finite number of at most 10^12")
     scaled = number.scaleb(4)
     if scaled != scaled.to_integral_value():
-        raise UnitError("wanted at most four decimals")
+        raise UnitError("expected at most four decimals")
     return int(scaled)
 
 
@@ -330,14 +330,14 @@ def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
         return Amount(int(usual[1] + usual[2]), usual[3])
     number, asset = _match(_MONEY, value, _MONEY_WANTED)
     if number < 0:
-        raise UnitError(f"wanted {_MONEY_WANTED}, not a negative one")
+        raise UnitError(f"expected {_MONEY_WANTED}, not a negative one")
     places = places_of(asset, decimals)
     finest = f"its {places} decimal places" if places else "a whole unit"
     if asset not in CURRENCIES and not places and number != number.to_integral_value():
-        major = f'for major units, wanted a face value like "{number} CURRENCY {asset}"'
+        major = f'for major units, expected a face value like "{number} CURRENCY {asset}"'
         metal = f'metal counts in thousandths of an ounce: "{number * 1000:.0f} {asset}"'
         remedy = decimals_advice(asset) if asset in decimals else f"{major}; {metal}"
-        raise UnitError(f"finer than a whole unit; {remedy}")
+        raise UnitError(f"the amount is finer than a whole unit; {remedy}")
     return Amount(_whole(number, 10**places, finest), asset)
 
 
@@ -380,7 +380,7 @@ def whole_amount(
 ) -> str:
     """Format major units of ``asset``, which is in ``currency``. Raises ``UnitError``."""
     if number < 0:
-        raise UnitError("wanted an amount, not a negative one")
+        raise UnitError("an amount can't be negative")
     places = places_of(currency or asset, decimals, 0 if currency else FACE_PLACES)
     minor = _whole(number, 10**places, f"{places} decimal places")
     return show_amount(Amount(minor, asset), decimals)

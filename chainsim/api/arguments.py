@@ -37,5 +37,5 @@ def load_with_warnings(
 def whole_number(name: str, value: object, maximum: int) -> int:
     """The argument ``name`` as a number from 1 to ``maximum``. Raises ``Refused``."""
     if not isinstance(value, Integral) or not 1 <= int(value) <= maximum:
-        raise Refused(f"{name}: wanted a whole number from 1 to {maximum}, got {value!r}")
+        raise Refused(f"{name}: expected a whole number from 1 to {maximum}, got {value!r}")
     return int(value)

@@ -177,7 +177,7 @@ class Capacity(Variation):
         elif trial.failure == "backlog" and row.backlog is not None:
             reason = f"the backlog grows by {per_second(max(0, row.backlog.growth_per_hour))}"
         elif metric not in row.metrics:
-            reason = f"the run has no {metric}"
+            reason = f"the run did not measure {metric}"
         else:
             value = row.metrics[metric]
             is_clear = METRICS[metric].value == DURATION and seconds(value) != seconds(

@@ -45,7 +45,7 @@ def price(
     if kind is not None and trades is None:
         raise Refused("--kind requires --trades")
     if kind not in (None, *get_args(Kind)):
-        raise Refused(f'kind: wanted "transfer" or "dvp", got {kind!r}')
+        raise Refused(f'kind: expected "transfer" or "dvp", got {kind!r}')
     if years is not None:
         years = whole_number("years", years, MAX_YEARS)
     if business_days is not None:
@@ -69,7 +69,7 @@ def _per_hour(trades: str, market_us: int) -> int:
     if not unit_us <= count * HOUR_US <= MAX_PER_DAY * unit_us // 24:
         low, high = -(-market_us // HOUR_US), MAX_PER_DAY * market_us // DAY_US
         raise Refused(
-            f'--trades requires from {low}/day to {high:,}/day, like 10000/day, got "{trades}"'
+            f'--trades must be between {low}/day and {high:,}/day, like 10000/day, got "{trades}"'
         )
     return -(-count * HOUR_US // unit_us)
 

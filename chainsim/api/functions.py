@@ -69,7 +69,7 @@ def run(
     With ``out``, the run folder is saved in that directory, with a trace of the detail ``trace``.
     """
     if trace not in get_args(Level):
-        raise Refused(f'trace: there is no "{trace}"{did_you_mean(trace, get_args(Level))}')
+        raise Refused(f'unknown trace level "{trace}"{did_you_mean(trace, get_args(Level))}')
     changes = overrides(settings)
     with commands.temporary_permissions():
         loaded, inputs = load_with_warnings(scenario, changes, seed, command)
@@ -168,7 +168,7 @@ def sweep(
     ``chainsim explore``. The journal and the first run of each failure are saved in ``out``."""
     span = seeds if isinstance(seeds, range) else range(whole_number("seeds", seeds, MAX_SEED))
     if span.step != 1 or not 0 <= span.start < span.stop <= MAX_SEED:
-        raise Refused(f"seeds: wanted consecutive seeds, like range(500, 600), got {span}")
+        raise Refused(f"seeds: expected consecutive seeds, like range(500, 600), got {span}")
     plan = Plan(
         first=span.start,
         last=span.stop,
@@ -199,7 +199,7 @@ def _choices(path: str, choices: object) -> dict[str, object]:
     if isinstance(choices, Iterable) and not isinstance(choices, str | Mapping):
         found = {as_text(choice, path): choice for choice in choices}
     if not found:
-        raise Refused(f"{path}: wanted a list of values to try, got {choices!r}")
+        raise Refused(f"{path}: expected a list of values to try, got {choices!r}")
     return found
 
 

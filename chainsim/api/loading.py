@@ -63,7 +63,9 @@ def _loaded(
     if isinstance(source, os.PathLike):
         return loader.load(as_argument(Path(source)), overrides, seed, report=report, stored=stored)
     if not isinstance(source, str):
-        raise Refused(f"wanted a scenario's name, path, text or dict, got {type(source).__name__}")
+        raise Refused(
+            f"expected a scenario's name, path, text or dict, got {type(source).__name__}"
+        )
     if "\n" in source:
         return loader.load_text(source, "scenario", overrides, seed, report=report)
     return loader.load(source, overrides, seed, report=report)

@@ -144,17 +144,17 @@ def _changed(
         if not role or not city:
             raise Refused(f'--add requires ROLE:CITY, like "exchange:dubai", got "{text}"')
         if role not in ROLES:
-            raise Refused(f'no validator can have the role "{role}"{did_you_mean(role, ROLES)}')
+            raise Refused(f'unknown validator role "{role}"{did_you_mean(role, ROLES)}')
         id_ = ADDED_PREFIX + (role if number == 1 else f"{role}-{number}")
         while id_ in members:
             id_ += f"-{number}"
         members[id_] = Validator(id=id_, role=role, city=city)  # type: ignore[arg-type]
     if not members:
-        raise Refused("no validator would be left")
+        raise Refused("these changes would remove every validator")
     return list(members.values())
 
 
 def _known(id_: str, members: dict[str, Validator]) -> str:
     if id_ not in members:
-        raise Refused(f'no validator is called "{id_}"{did_you_mean(id_, members)}')
+        raise Refused(f'unknown validator "{id_}"{did_you_mean(id_, members)}')
     return id_

@@ -61,7 +61,7 @@ def plain(value: object, path: str) -> Any:
     if isinstance(value, Real | Decimal):
         number = Decimal(str(value if isinstance(value, Decimal) else float(value)))
         if not number.is_finite():
-            raise Refused(f"{path}: wanted a finite number, got {value}")
+            raise Refused(f"{path}: expected a finite number, got {value}")
         return number
     if isinstance(value, UserString):
         return str(value)

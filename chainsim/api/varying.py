@@ -27,7 +27,9 @@ FIGURES: Final = (
 def seeded(first: Scenario, count: int) -> list[Scenario]:
     """The scenario with ``count`` consecutive seeds, from its own. Raises ``Refused``."""
     if first.seed + count - 1 > MAX_SEED:
-        raise Refused(f"--seeds: {count} seeds from {first.seed} pass the largest, {MAX_SEED}")
+        raise Refused(
+            f"--seeds: {count} seeds from {first.seed} exceed the largest seed, {MAX_SEED}"
+        )
     return [msgspec.structs.replace(first, seed=first.seed + n) for n in range(count)]
 
 

@@ -24,7 +24,7 @@ def workers(
 ) -> Iterator[tuple[Executor, int]]:
     """Opens an executor, and yields it with its number of workers. Raises ``Refused``."""
     if where != LOCAL and jobs > 1:
-        raise Refused("--jobs is for processes here; a cluster has its workers")
+        raise Refused("--jobs applies only to local workers; leave it out on a cluster")
     try:
         with opened(where, jobs, twice=twice, say=say) as (executor, count):
             spawns = where == LOCAL and (jobs > 1 or twice)

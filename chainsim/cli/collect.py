@@ -55,8 +55,8 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
         )
     if found.uncollected:
         output.note(
-            f"Not judged or counted: the requests of {', '.join(found.uncollected)}, whose folders "
-            "were not collected."
+            f"The requests of {', '.join(found.uncollected)} are not judged or counted: their "
+            "folders were not collected."
         )
     explained = {*found.cut_clients, *found.uncollected}
     if others := [id_ for id_ in found.unknown if id_ not in explained]:

@@ -58,7 +58,7 @@ def command(
     if len(runs) < 2:
         raise Refused("compare takes two runs or more")
     if labels and len(labels) != len(runs):
-        raise Refused(f"{len(labels)} --label for {len(runs)} runs: give one per run")
+        raise Refused(f"got {len(labels)} labels for {len(runs)} runs: give one --label per run")
     if len(set(labels)) < len(labels):
         raise Refused("two runs have the same --label")
     if target is not None:

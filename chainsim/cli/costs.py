@@ -81,7 +81,7 @@ def _resolve(argument: str, *, has_trades: bool) -> tuple[str, str]:
         folder = run_folder.find(argument)
     except run_folder.RunNotFound as error:
         if argument.startswith("@"):
-            raise Refused(f"there is no run {argument}") from None
+            raise Refused(f"run {argument} was not found") from None
         if any(name.startswith(argument) for name in run_folder.finished()):
             raise Refused(str(error)) from None
         return argument, f"the file {argument}"

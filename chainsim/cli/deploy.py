@@ -97,7 +97,7 @@ def command(
                 recovery.apply(successor, out)
         return
     if scenario is None:
-        raise Refused("name a scenario, like: chainsim deploy quick")
+        raise Refused("the scenario is missing; name one, like: chainsim deploy quick")
     if join is not None:
         if overrides:
             raise Refused("--join takes the network's settings as they are: leave out --set")

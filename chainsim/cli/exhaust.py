@@ -115,7 +115,7 @@ def memory_bytes(text: str) -> int:
     """Parses a size such as ``2GB`` or ``500MB``. Raises ``Refused``."""
     found = re.fullmatch(r"([0-9]{1,6}) ?(MB|GB)", text)
     if found is None or not int(found[1]):
-        raise Refused(f'--memory: wanted a size like 500MB or 2GB, got "{text}"')
+        raise Refused(f'--memory: expected a size like 500MB or 2GB, got "{text}"')
     return int(found[1]) * UNITS[found[2]]
 
 

@@ -48,7 +48,7 @@ def command(run: str, as_json: bool) -> int:
     protocol = declaration_of(scenario.consensus.protocol)
     if protocol.forensics is None:
         name = scenario.consensus.protocol
-        raise Refused(f'the logs of "{name}" can\'t be read: it declares no forensics')
+        raise Refused(f'can\'t analyse the logs: the protocol "{name}" declares no forensics')
 
     try:
         with watching(scenario) as progress:
@@ -158,7 +158,7 @@ def _show(
     if len(culprits) <= found.f:
         lines.append(
             f"A fork needs more than {found.f} Byzantine validators. There is no proof against "
-            "those that lost their logs, or whose messages no honest validator kept."
+            "validators that lost their logs, or whose messages no honest validator kept."
         )
     if proofs:
         lines.append(f"Check one: {output.invocation()} verify {proofs[0][2]}")

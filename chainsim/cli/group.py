@@ -77,7 +77,7 @@ class LazyGroup(click.RichGroup):
         if args and args[0] not in COMMANDS and not args[0].startswith("-"):
             from scenarios.errors import did_you_mean
 
-            ctx.fail(f'no command "{args[0]}"{did_you_mean(args[0], COMMANDS)}')
+            ctx.fail(f'unknown command "{args[0]}"{did_you_mean(args[0], COMMANDS)}')
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> None:

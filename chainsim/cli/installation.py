@@ -40,7 +40,7 @@ def misplaced(folders: dict[str, Path | None]) -> str:
     assert own is not None
     for package, folder in folders.items():
         if folder is None:
-            return f"chainsim is incomplete: there is no package {package!r} beside {own}."
+            return f"chainsim is incomplete: the package {package!r} is missing beside {own}."
         if folder.parent != own.parent:
             return (
                 f"the package {package!r} comes from {folder}, not from beside {own}: "

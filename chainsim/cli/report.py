@@ -80,7 +80,7 @@ def _slides(folder: Path, target: Path, format_: str) -> None:
     from chainsim.report.slides import read_run, write
 
     if target.suffix.lower() != f".{format_}":
-        raise Refused(f"-o {target}: wanted a name that ends in .{format_}")
+        raise Refused(f"-o {target}: expected a name that ends in .{format_}")
     with output.writing(target):
         found = write([read_run(folder, folder.name)], target)
     output.write("".join(f"{path}\n" for path in found))
@@ -95,10 +95,10 @@ def _observed(folder: Path, *, slices: bool) -> Observed:
         with watching(scenario) as progress:
             return observe(scenario, folder, progress, slices=slices)
     except Stopped:
-        output.note("Interrupted: nothing is drawn.")
+        output.note("Interrupted: no report was written.")
         raise Exit(ExitCode.INTERRUPTED) from None
     except Diverged as error:
-        output.note(f"{folder}: {error}\nNothing is drawn: its files belong to different runs.")
+        output.note(f"{folder}: {error}\nNo report was written: the files are from different runs.")
         raise Exit(ExitCode.DIVERGED) from None
 
 

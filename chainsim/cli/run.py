@@ -122,9 +122,9 @@ def command(
             from chainsim.cli import vary as varying
 
             if several:
-                raise Refused("--vary takes one scenario")
+                raise Refused("--vary takes only one scenario")
             if live or spec or real:
-                raise Refused("--vary prints a table: leave out --live, --spec and --real")
+                raise Refused("--vary can't be combined with --live, --spec or --real")
             if as_json and as_csv:
                 raise Refused("--json and --csv exclude each other")
             if limit is not None and (strict or junit):

@@ -108,13 +108,13 @@ def command(
     from chainsim.processes.deployed.submit import OperatorClient, client_of, submit
 
     if transaction is None and (body or reference is not None or (cosigners and not file)):
-        raise Refused("name the transaction's type after the folder, like TRANSFER")
+        raise Refused("the transaction type is missing; give one, like TRANSFER")
     if abandon and transaction is not None:
         raise Refused("--abandon sends nothing: leave out the transaction")
     if abandon + sum(it is not None for it in (transaction, file, balance, receipt)) > 1:
         raise Refused("give only one of TYPE, --file, --balance, --receipt and --abandon")
     if yes and sign is None:
-        raise Refused("--yes goes with --sign FILE")
+        raise Refused("--yes requires --sign FILE")
     if modes := sum(map(bool, (request, sign, send))):
         extra = file, balance, receipt, reference, cosigners, abandon, transaction and not request
         if modes > 1 or any(extra) or (as_json and not send):
@@ -271,14 +271,14 @@ def _result_text(client: OperatorClient, result: Result) -> str:
         return _final_text(folder, result)
     if result.number is None:
         if not client.is_new:
-            return (
-                "Nothing was sent by the last call, so this did not take effect. Submit it again:"
-            )
+            return "The last call sent nothing, so this transaction had no effect. Submit it again:"
         return f"Nothing was sent: {client.obstacle or 'the call ended first'}"
     if result.is_left_out:
         return f"No effect: {request} was sent, but {result.detail}. Submit it again:"
     if client.is_retired:
-        return f"No result for {request}: only the successor can tell whether it took effect."
+        return (
+            f"No result for {request}: only the successor network can tell whether it took effect."
+        )
     if result.detail:
         return f"No result for {request}: {result.detail}, and may have taken effect."
     if not client.user.signed_us:

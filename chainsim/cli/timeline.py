@@ -43,7 +43,7 @@ def show_timeline(
     steps = timeline.steps
     lanes = sorted({step.lane for step in steps} - {""})
     if unknown := set(nodes).difference(lanes):
-        raise Refused(f'--node: no validator "{min(unknown)}"; one of {", ".join(lanes)}')
+        raise Refused(f'--node: unknown validator "{min(unknown)}"; choose from {", ".join(lanes)}')
     wanted = selection.Filter(nodes, index, since_us, until_us, everything)
     ends = selection.conflict(timeline, summary)
     first = summary.first_violation if summary else None

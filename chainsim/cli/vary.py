@@ -90,7 +90,7 @@ def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
 
 def _check_chart(target: Path) -> None:
     if target.suffix.lower() not in (".svg", ".png", ".pdf"):
-        raise Refused(f"--chart {target}: wanted a name that ends in .svg, .png or .pdf")
+        raise Refused(f"--chart {target}: expected a name that ends in .svg, .png or .pdf")
     needs_extra("a chart", "Matplotlib")
     options.refuse_unwritable(target)
 

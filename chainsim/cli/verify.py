@@ -84,8 +84,8 @@ def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, s
     if scenario is None:
         if content.signatures == "fast":
             raise Refused(
-                f"this file can't be checked alone. {content.who_can_check}\n"
-                "To check it with its run: --run RUN"
+                f"this evidence can't be verified alone. {content.who_can_check}\nTo check it "
+                "with its run: --run RUN"
             )
         key_source = "those in the file; compare them with keys that you trust"
         return SCHEMES[content.signatures](), key_source
@@ -119,9 +119,9 @@ def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
     if (first is not None and first != genesis.committee.members) or not all(
         _has_run_key(member, keys) for member in members
     ):
-        return Verdict(False, f"the file's committee has other keys than that of {where}")
+        return Verdict(False, f"the validators' keys in the file differ from those of {where}")
     if content.window != scenario.consensus.window:
-        return Verdict(False, f"the file's window is not that of {where}")
+        return Verdict(False, f"the file's consensus.window differs from that of {where}")
     return None
 
 
@@ -141,7 +141,7 @@ def _show(
         output.write_json(result)
         return
     if not verdict.holds:
-        output.write(f"No proof: {verdict.why}.\n")
+        output.write(f"The file is not a valid proof: {verdict.why}.\n")
         return
     keys = {member.id: member.public_key for member in content.committee}
     rows = (

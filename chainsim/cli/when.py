@@ -120,12 +120,13 @@ def render(found: Likelihood) -> RenderableType:
         span = f"{first.at_us / 1e6:.3f} s and {last.at_us / 1e6:.3f} s"
         lines.append(
             Text(
-                f"The share rises most between {span}, from {first.share:.0%} to {last.share:.0%}:"
+                f"The failure rate rises most between {span}, from {first.share:.0%} to "
+                f"{last.share:.0%}:"
             )
         )
         lines += [Text(f"  {event}") for event in found.events or ("no recorded event",)]
     elif not found.interrupted:
         lines.append(
-            Text("The share never rises: the run fails from the start, whatever the random draws.")
+            Text("The failure rate never rises: the run fails regardless of random draws.")
         )
     return Group(*lines)

@@ -111,7 +111,7 @@ class App:
         elif self._overlay == "menu":
             self._choose(key)
         elif self._unavailable(key):
-            self.say("that needs a simulation: a real network can't be paused or rewound")
+            self.say("a real network can't be paused or rewound; only a simulation can")
         elif key in KEYS:
             KEYS[key].action(self)
         elif key == "escape":

@@ -59,7 +59,7 @@ def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = N
     if event == "height" and len(rest) == 1:
         rest = ["sequence", *rest]
     if len(rest) % 2:
-        raise BadBreakpoint(f"wanted EVENT [at NODE] [view N] [sequence N], like: {EXAMPLE}")
+        raise BadBreakpoint(f"expected EVENT [at NODE] [view N] [sequence N], like: {EXAMPLE}")
     node = ""
     numbers: dict[str, int] = {}
     for key, value in zip(rest[::2], rest[1::2], strict=True):
@@ -70,7 +70,7 @@ def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = N
         elif key in ("view", "sequence", "height") and value.isdecimal():
             numbers["view" if key == "view" else "sequence"] = int(value)
         else:
-            raise BadBreakpoint(f'can\'t read "{key} {value}"; like: {EXAMPLE}')
+            raise BadBreakpoint(f'can\'t read "{key} {value}"; write a breakpoint like: {EXAMPLE}')
     return _condition(event, node, numbers)
 
 
@@ -91,4 +91,4 @@ def _condition(event: str, node: str, numbers: dict[str, int]) -> Condition:
 def _unknown(what: str, word: str, known: Collection[str]) -> str:
     near = get_close_matches(word, list(known), n=1)
     hint = f'; did you mean "{near[0]}"?' if near else f"; one of {', '.join(known)}"
-    return f'no {what} is called "{word}"{hint}'
+    return f'unknown {what} "{word}"{hint}'

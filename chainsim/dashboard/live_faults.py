@@ -107,7 +107,7 @@ class FaultSwitch:
             raise Refused("the run is over")
         fault = choice.make(node, at_us)
         if isinstance(fault, ByzantineFault) and all(v.id != node for v in seats(run.scenario)):
-            raise Refused(f"{node} began as an observer: a scenario can't make it Byzantine")
+            raise Refused(f"{node} can't be made Byzantine: it began as an observer")
         index, when = self._running(fault), run.model.info.clock.at(at_us, exact=True)
         if index is not None:
             run.end_live(index)

@@ -26,7 +26,7 @@ def parse_speed(text: str) -> int | None:
     plain = text.strip().lower().removeprefix("x").removesuffix("x")
     speed = int(Decimal(plain) * 1_000) if re.fullmatch(r"[0-9]+|[0-9]*\.[0-9]{1,3}", plain) else 0
     if not 0 < speed <= 10**9:
-        raise BadSpeed(f'wanted a number of virtual seconds per second, or max; got "{text}"')
+        raise BadSpeed(f'expected a number of virtual seconds per second, or max; got "{text}"')
     return speed
 
 

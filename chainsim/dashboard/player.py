@@ -25,7 +25,7 @@ def parse_time(text: str, scenario: Scenario) -> int:
     if moment is None:
         return parse_duration(f"{text}s" if text.replace(".", "", 1).isdecimal() else text)
     if clock_of(scenario).first is None:
-        raise UnitError("this run has no dates; wanted a time like 12.5s")
+        raise UnitError("this run has no dates; expected a time like 12.5s")
     return timetable_of(scenario).time_of(moment)
 
 

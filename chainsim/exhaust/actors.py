@@ -179,7 +179,7 @@ class Actors:
             reached, taken = self._step(local, step)
             if reached is after:
                 return taken
-        raise AssertionError("one step leads from one state to the next")
+        raise AssertionError("no single step connects the two states")
 
     def _possible(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
         if self.bound.plain:

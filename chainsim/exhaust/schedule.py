@@ -100,7 +100,7 @@ def play(schedule: Schedule) -> Iterator[tuple[Move, str]]:
     try:
         scenario = load_text(schedule.scenario)
     except ScenarioErrors as error:
-        raise BadSchedule(f"its scenario: {error}") from None
+        raise BadSchedule(f"the schedule's scenario is invalid: {error}") from None
     replay = _Replay(schedule.bound, setting_of(scenario, schedule.bound))
     last = len(schedule.steps)
     for number, (step, fault) in enumerate(replay.play(schedule.steps), 1):
@@ -145,12 +145,16 @@ class _Replay:
         if event.startswith(TIMER):
             timer = event.removeprefix(TIMER)
             if timer not in host.timers:
-                raise BadSchedule(f'step {number}: no timer "{timer}" runs at {host.name}')
+                raise BadSchedule(
+                    f'step {number}: the timer "{timer}" is not running at {host.name}'
+                )
             host.fire(timer)
             return
         message = self._known.get((host.name, event))
         if message is None:
-            raise BadSchedule(f"step {number}: no replica has sent this to {host.name}: {event}")
+            raise BadSchedule(
+                f"step {number}: no replica has sent this message to {host.name}: {event}"
+            )
         host.receive(message)
 
     def _fault(self) -> str:

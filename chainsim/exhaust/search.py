@@ -146,7 +146,7 @@ class Search:
                     return self._found("safety", fault, len(self._states) - 1)
         facts = self.actors.facts
         if stuck and is_dead(self.bound, [(facts[local.facts], local.timers) for local in state]):
-            return self._found("liveness", "nothing can happen any more, and not all is done", at)
+            return self._found("liveness", "deadlock: work remains, but no step is possible", at)
         return None
 
     def _arriving(self, state: tuple[Local, ...], place: int) -> int:

@@ -79,5 +79,5 @@ def read_settings(path: Path) -> Settings:
         raise Refused(f"{path}: {error}; the settings are {fields} {codes}") from None
     threshold = settings.threshold
     if threshold is not None and not (threshold.is_finite() and 0 < threshold < 10**18):
-        raise Refused(f"{path}: threshold: wanted an amount above zero, got {threshold}")
+        raise Refused(f"{path}: threshold: expected an amount above zero, got {threshold}")
     return settings

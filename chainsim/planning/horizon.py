@@ -74,7 +74,7 @@ def horizon_of(
     elif isinstance(market_hours, Real) and 0.25 <= float(market_hours) <= 24:
         market_us = round(float(market_hours) * HOUR_US)
     else:
-        raise Refused(f"market hours: wanted a number from 0.25 to 24, got {market_hours!r}")
+        raise Refused(f"market hours: expected a number from 0.25 to 24, got {market_hours!r}")
     spec = merged(scenario)
     first, closed = first_business_day(scenario, spec), frozenset(holidays(spec.calendar))
     if first.year + (years or 1) > date.max.year:

@@ -132,20 +132,22 @@ def parse_limit(text: str) -> Limit:
     """Parses a limit such as ``finality_p99 <= 1s``. Raises ``ValueError``."""
     found = _LIMIT.fullmatch(text)
     if found is None:
-        raise ValueError(f'wanted METRIC OPERATOR VALUE, like "finality_p99 <= 1s", got "{text}"')
+        raise ValueError(f'expected METRIC OPERATOR VALUE, like "finality_p99 <= 1s", got "{text}"')
     name, sign, value = found.groups()
     if name not in METRICS:
-        raise ValueError(f'there is no metric "{name}"; docs/reference/figures.md lists them')
+        raise ValueError(f'unknown metric "{name}"; docs/reference/figures.md lists all')
     bound = comparable(name, int(value) if value.isdecimal() else value)
     if bound is None:
-        raise ValueError(f'{name}: wanted {METRICS[name].value}, got "{value}"')
+        raise ValueError(f'{name}: expected {METRICS[name].value}, got "{value}"')
     return Limit(name, sign, bound)
 
 
 def require_small_grid(sizes: Iterable[int]) -> None:
     """Raise ``Refused`` if the product of ``sizes`` is more runs than one table can hold."""
     if (count := prod(sizes)) > MAX_GRID:
-        raise Refused(f"--vary comes to {count:,} runs, wanted at most {MAX_GRID:,}: vary less")
+        raise Refused(
+            f"--vary needs {count:,} runs, but the limit is {MAX_GRID:,}: give fewer values"
+        )
 
 
 def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
@@ -220,11 +222,11 @@ class Search:
         one, other = _QUANTITY.fullmatch(low), _QUANTITY.fullmatch(high)
         if one is None or other is None or one[2] != other[2]:
             raise ValueError(
-                f'wanted two numbers of one unit, like "100/s..4000/s", got "{low}..{high}"'
+                f'expected two numbers of one unit, like "100/s..4000/s", got "{low}..{high}"'
             )
         self._low, self._high = Decimal(one[1]), Decimal(other[1])
         if self._low >= self._high:
-            raise ValueError(f'wanted the lower value first, got "{low}..{high}"')
+            raise ValueError(f'expected the lower value first, got "{low}..{high}"')
         self._unit = one[2] or ""
         is_share = (low, high) == ("0", "1")
         is_time = self._unit in ("s", "m", "h", "d")

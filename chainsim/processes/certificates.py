@@ -87,9 +87,9 @@ def peer_of(der: bytes | None) -> Peer:
         for key, signature in claim.signatures:
             Ed25519PublicKey.from_public_bytes(key).verify(signature, _claimed(claim.id, tls_key))
     except InvalidSignature:
-        raise PeerRejected("its certificate isn't signed by the key that it names") from None
+        raise PeerRejected("the peer's certificate isn't signed by the key that it names") from None
     except Exception:  # untrusted bytes, and the parser's errors have no common base
-        raise PeerRejected("its certificate is not that of a node") from None
+        raise PeerRejected("the peer's certificate is not a chainsim node certificate") from None
     return Peer(claim.id, tuple(key for key, _ in claim.signatures))
 
 

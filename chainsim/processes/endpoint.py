@@ -238,7 +238,7 @@ class Endpoint:
             await stream.do_handshake()
             peer = peer_of(stream.getpeercert(binary_form=True))
             if wanted not in (None, peer.id):
-                raise PeerRejected(f"{peer.id} answered instead of {wanted}")
+                raise PeerRejected(f"connected to {wanted}, but {peer.id} answered")
             await self._greet(peer, stream, calls=wanted is not None)
             return peer
         raise trio.TooSlowError
@@ -266,7 +266,7 @@ class Endpoint:
 
     def _check(self, peer: Peer) -> None:
         if not self._gate.admits(peer):
-            raise PeerRejected(f"this key of {peer.id} isn't in force")
+            raise PeerRejected(f"{peer.id} presented a key that is not currently valid")
 
     async def _exchange(self, peer: Peer, stream: trio.abc.Stream) -> None:
         """Sends and receives until the stream closes or a newer connection replaces it."""

@@ -36,7 +36,9 @@ class Frames:
         while len(buffer) - start >= _LENGTH.size:
             (length,) = _LENGTH.unpack_from(buffer, start)
             if length > self._max_bytes:
-                raise InvalidFrame(f"{length:,} bytes, and {self._max_bytes:,} are allowed")
+                raise InvalidFrame(
+                    f"a frame of {length:,} bytes exceeds the limit of {self._max_bytes:,}"
+                )
             end = start + _LENGTH.size + length
             if end > len(buffer):
                 break
@@ -50,7 +52,7 @@ async def receive_one(stream: trio.abc.ReceiveStream, max_bytes: int) -> bytes:
     """Reads exactly one frame's payload. Raises ``InvalidFrame`` and the stream's errors."""
     (length,) = _LENGTH.unpack(await _exactly(stream, _LENGTH.size))
     if length > max_bytes:
-        raise InvalidFrame(f"{length:,} bytes, and {max_bytes:,} are allowed")
+        raise InvalidFrame(f"a frame of {length:,} bytes exceeds the limit of {max_bytes:,}")
     return await _exactly(stream, length)
 
 
@@ -59,6 +61,6 @@ async def _exactly(stream: trio.abc.ReceiveStream, length: int) -> bytes:
     while len(data) < length:
         more = await stream.receive_some(length - len(data))
         if not more:
-            raise trio.BrokenResourceError("closed by the other side")
+            raise trio.BrokenResourceError("the peer closed the connection")
         data += more
     return bytes(data)

@@ -225,7 +225,7 @@ class Reader:
                 self._offset += len(data)
                 for payload in filter(None, self._frames.feed(data)):  # a power cut leaves zeros
                     if self._is_torn:
-                        raise InvalidFrame("an entry has a wrong checksum")
+                        raise InvalidFrame("a journal entry has a wrong checksum")
                     if payload[:4] != _checksum(payload[4:]):
                         self._is_torn = True
                         continue
@@ -245,5 +245,5 @@ class Reader:
 def _read(payload: Any, decoder: msgspec.msgpack.Decoder[Any]) -> Any:
     found = decoded(payload, decoder)
     if found is None:
-        raise InvalidFrame("an entry can't be read")
+        raise InvalidFrame("a journal entry can't be decoded")
     return found

@@ -119,8 +119,8 @@ def read_summary(folder: Path) -> RunSummary:
         return from_json((folder / run_folder.SUMMARY).read_bytes())
     except FileNotFoundError:
         raise NoSummary(
-            f"{folder} holds no {run_folder.SUMMARY}: the run died before it was over; "
-            "its scenario.toml can be run again"
+            f"{folder} has no {run_folder.SUMMARY}, because the run ended early; run its "
+            "scenario.toml again"
         ) from None
     except (OSError, msgspec.MsgspecError) as error:
         raise NoSummary(f"{folder / run_folder.SUMMARY} can't be read: {error}") from error

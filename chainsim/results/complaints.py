@@ -28,9 +28,9 @@ def complaints(
     ]
     violated = outcome_of(result).violated
     if expect.safety == "violated" and "safety" not in violated:
-        lines.append("expected a violation of safety, and nothing was violated")
+        lines.append("expected a safety violation, but none occurred")
     if expect.liveness == "stalls" and "liveness" not in violated:
-        lines.append("expected a stall, and the network lives")
+        lines.append("expected a stall, but the network made progress")
     return lines
 
 

@@ -199,13 +199,13 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     """Checks that the file's messages prove its claim, using the keys in the file."""
     what = content.misbehaviour
     if (what.culprit, what.kind) != (content.culprit, content.kind):
-        return Verdict(False, "the file's headings name another culprit or kind than its proof")
+        return Verdict(False, "the file's culprit or kind differs from that of its proof")
     if what.first.epoch != content.epoch:
         return Verdict(False, f"the messages are not of epoch {content.epoch}")
     if not content.committee or bool(content.epoch) != bool(content.committee_before):
-        return Verdict(False, "the file lacks the committee of the epoch, or of the one before")
+        return Verdict(False, "the file lacks the committee of its epoch, or of the previous epoch")
     if not 0 < content.window <= MAX_WINDOW:
-        return Verdict(False, f"no chain has a window of {content.window}")
+        return Verdict(False, f"the file's consensus window, {content.window}, is out of range")
     try:
         committee = Committee(content.epoch, content.committee)
         before = content.committee_before

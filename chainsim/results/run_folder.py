@@ -135,8 +135,8 @@ def _refuse_newer(folder: Path) -> None:
     found = _version(folder, "format")
     if found is not None and found > FORMAT:
         raise RunNotFound(
-            f"{folder} has format {found}, which takes a later chainsim: "
-            f"this is {__version__}, which reads formats up to {FORMAT}"
+            f"{folder} has format {found}, which needs a later chainsim: this is {__version__}, "
+            f"which reads formats up to {FORMAT}"
         )
 
 
@@ -147,7 +147,9 @@ def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
     if as_path.is_dir() and (as_path / SCENARIO).is_file():
         return as_path
     if "/" in argument:
-        what = "has no scenario.toml: it is no run" if as_path.is_dir() else "does not exist"
+        what = (
+            "is not a run folder: it has no scenario.toml" if as_path.is_dir() else "does not exist"
+        )
         raise RunNotFound(f"{argument} {what}")
     names = finished(runs)
     if argument in names:
@@ -160,12 +162,12 @@ def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
         raise RunNotFound(_several(argument, matching))
     near = get_close_matches(argument, names, n=1)
     hint = f'; did you mean "{near[0]}"?' if near else f"; {runs}/ holds {len(names)} runs"
-    raise RunNotFound(f'no run "{argument}"{hint}')
+    raise RunNotFound(f'run "{argument}" was not found{hint}')
 
 
 def _several(argument: str, matching: list[str]) -> str:
     shown = ", ".join(matching[:5]) + (" …" if len(matching) > 5 else "")
-    return f'"{argument}" begins the names of {len(matching)} runs: {shown}'
+    return f'"{argument}" is ambiguous; it matches {len(matching)} runs: {shown}'
 
 
 def finished(runs: Path = RUNS) -> list[str]:

@@ -341,4 +341,4 @@ def no_fast_path(_message: Message, _now_us: int) -> int:
 
 def dead_handler(_event: Event) -> list[do.Effect]:
     """The handler while the process is down; calling it is a bug."""
-    raise AssertionError("a dead process was given an event")
+    raise AssertionError("an event was delivered to a crashed process")

@@ -129,12 +129,12 @@ class World:
         if id_ in self.network.hosts:
             raise SimulationError(f'two nodes are called "{id_}"')
         if len(self.hosts) >= INSTANCES:
-            raise SimulationError(f"at most {INSTANCES - 1} nodes fit into a world")
+            raise SimulationError(f"a simulation can have at most {INSTANCES - 1} nodes")
         if kind == "validator" and len(self.validators) < len(self.hosts) - 1:
-            raise SimulationError(f'validator "{id_}" comes after nodes of other kinds')
+            raise SimulationError(f'validator "{id_}" must be added before other kinds of node')
         host = self._host(spec)
         if not self.settings.latency.knows(city):
-            raise SimulationError(f'node "{id_}": the latency matrix knows no city "{city}"')
+            raise SimulationError(f'node "{id_}": the latency matrix has no city "{city}"')
         self.hosts.append(host)
         self.network.has_downlinks |= host.downlink is not None
         self.network.hosts[id_] = host

@@ -66,7 +66,7 @@ def result_fault(facts: Facts, block: Block) -> str:
     parent (rule 7); "" if it doesn't."""
     found = (block.header, block.state, block.replies)
     if facts.results.get((block.parent, block.batch), found) != found:
-        return f"rule 7: its result at {block.sequence} differs from another validator's"
+        return f"rule 7: its result for block {block.sequence} differs from another validator's"
     return ""
 
 
@@ -77,7 +77,7 @@ def _requests_fault(facts: Facts, block: Block) -> str:
             continue
         who = f"request {request.number} of {request.client}"
         if request.of_honest and not request.submitted:
-            return f"rule 3: {who}, which it never signed, took effect"
+            return f"rule 3: {who} took effect, although the client never signed it"
         here = (block.sequence, index)
         first = facts.effective.get((request.client, request.number), here)
         if first != here and not facts.beyond_f:
@@ -90,7 +90,7 @@ def may_install(
 ) -> str:
     """Rule 22: a fetched state must equal one that an honest validator reached by execution."""
     if node.executed is not None and sequence < node.executed:
-        return f"rule 22: went back from {node.executed} to {sequence}"
+        return f"rule 22: state transfer went back from block {node.executed} to {sequence}"
     known = facts.states.get(header)
     if known is None:
         return "" if facts.beyond_f else f"rule 22: installed an unknown state at {sequence}"
@@ -102,9 +102,9 @@ def may_install(
 def may_stabilise(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
     """Rule 10: a stable checkpoint needs Q matching CHECKPOINTs, at an executed height."""
     if sequence % facts.interval:
-        return f"rule 9: stable at {sequence}, which {facts.interval} doesn't divide"
+        return f"rule 9: stable checkpoint {sequence} is not a multiple of {facts.interval}"
     if sequence > node.max_executed:
-        return f"rule 10: stable at {sequence}, executed only {node.max_executed}"
+        return f"rule 10: checkpoint {sequence} is stable, but it executed only {node.max_executed}"
     era = facts.era_at(sequence)
     signers = facts.backers(node, (CHECKPOINT, era.epoch, 0, sequence, digest))
     if sequence in node.self_executed:
@@ -122,7 +122,9 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
     """Rule 27: an epoch begins where the last one ended, at a stable checkpoint."""
     era = facts.era_at(sequence + 1)
     if era.epoch == 0:
-        return f"rule 27: an epoch began at {sequence}, where none ended"
+        return (
+            f"rule 27: an epoch began at block {sequence}, but the previous one did not end there"
+        )
     if node.place is not None and era.epoch <= node.place[0]:
         return f"rule 27: epoch {era.epoch} began in epoch {node.place[0]}"
     if sequence > node.max_executed:

@@ -268,7 +268,7 @@ class Specification:
         for sequence, digests in order.items():
             done = node.accepted.get((message.epoch, message.view, sequence))
             if done is not None and done not in digests:
-                return f"rule 14: accepted at {sequence} another digest than its NEW-VIEW holds"
+                return f"rule 14: accepted a digest at {sequence} that differs from its NEW-VIEW"
         return ""
 
     # Received messages

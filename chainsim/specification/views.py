@@ -26,7 +26,7 @@ def may_leave(facts: Facts, node: Validator, view: int) -> str:
     NEW-VIEW, and for any higher view that W others request or exceed."""
     place = node.place
     if place is not None and view <= place[1]:
-        return f"rule 12: a VIEW-CHANGE for {view} while in view {place[1]}"
+        return f"rule 12: sent a VIEW-CHANGE for view {view} while in view {place[1]}"
     if node.timer and (place is None or view == place[1] + 1):
         return ""
     eras = facts.eras if place is None else facts.eras[place[0] : place[0] + 1]
@@ -74,19 +74,19 @@ def view_change_fault(facts: Facts, message: ViewChange) -> str:
     last = message.stable
     for entry in message.prepared:
         if not last < entry.sequence <= message.stable + facts.window:
-            return f"rule 13: P holds {entry.sequence} out of order, or outside the window"
+            return f"rule 13: prepared entry {entry.sequence} is out of order or out of range"
         last = entry.sequence
         if not 0 <= entry.view < message.view:
-            return f"rule 13: P holds a certificate of view {entry.view}"
+            return f"rule 13: a prepared certificate has the invalid view {entry.view}"
         fault = certificate_fault(facts, era, entry)
         if fault:
-            return f"rule 13: P at {entry.sequence}: {fault}"
+            return f"rule 13: invalid prepared certificate at sequence {entry.sequence}: {fault}"
     return _stable_fault(facts, message)
 
 
 def _stable_fault(facts: Facts, message: ViewChange) -> str:
     if message.stable == 0:
-        return "rule 13: C proves the genesis" if message.proof else ""
+        return "rule 13: a CHECKPOINT is listed for the genesis" if message.proof else ""
     # The checkpoint that began this epoch was signed by the committee before (rule 27).
     era = facts.era_at(message.stable)
     signers = {
@@ -99,7 +99,7 @@ def _stable_fault(facts: Facts, message: ViewChange) -> str:
     }
     if len(signers) < era.quorum:
         return (
-            f"rule 13: C holds {len(signers)} CHECKPOINTs for {message.stable}, "
+            f"rule 13: the VIEW-CHANGE has {len(signers)} CHECKPOINTs for {message.stable}, "
             f"{era.quorum} are needed"
         )
     return ""
@@ -117,9 +117,9 @@ def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> 
             continue
         entry = shown.get(sequence)
         if entry is None or entry.view < view:
-            return f"rule 13: P lacks {sequence}, which it committed in view {view}"
+            return f"rule 13: its VIEW-CHANGE omits {sequence}, which it committed in view {view}"
         if entry.view == view and entry.digest != digest:
-            return f"rule 13: P holds another digest at {sequence} than it committed"
+            return f"rule 13: its VIEW-CHANGE contradicts its COMMIT at sequence {sequence}"
     return ""
 
 
@@ -150,27 +150,39 @@ def new_view_fault(
     """
     era = facts.era(message.epoch)
     if era is None or message.sender != era.primary(message.view):
-        return f"rule 15: a NEW-VIEW for {message.view} of {message.sender}", {}
+        return (
+            f"rule 15: NEW-VIEW {message.view} is from {message.sender}, not its primary",
+            {},
+        )
     voters: dict[str, ViewChange] = {}
     for sender, name in message.named:
         found = known.get((sender, name))
         if found is None:
-            return f"rule 15: V names a VIEW-CHANGE of {sender} that never came", {}
+            return f"rule 15: the NEW-VIEW names a VIEW-CHANGE of {sender} that never arrived", {}
         if (found.epoch, found.view) != (message.epoch, message.view):
-            return f"rule 15: V holds a VIEW-CHANGE of {sender} for view {found.view}", {}
+            return f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {found.view}", {}
         fault = view_change_fault(facts, found)
         if fault:
-            return f"rule 15: V holds a VIEW-CHANGE of {sender} that is invalid: {fault}", {}
+            return (
+                f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}",
+                {},
+            )
         voters[sender] = found
     if len(voters) < era.quorum:
-        return f"rule 15: V holds {len(voters)} senders, {era.quorum} are needed", {}
+        return (
+            f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs",
+            {},
+        )
     order = selected(facts, voters.values())
     offered = [(sequence, digest) for _, _, sequence, digest in message.proposals]
     if [sequence for sequence, _ in offered] != list(order):
-        return "rule 14: O holds other sequence numbers than follow from V", {}
+        return "rule 14: the NEW-VIEW's sequence numbers don't follow from its VIEW-CHANGEs", {}
     for sequence, digest in offered:
         if digest not in order[sequence]:
-            return f"rule 14: O holds another digest at {sequence} than follows from V", {}
+            return (
+                f"rule 14: the NEW-VIEW has a wrong digest at sequence {sequence}",
+                {},
+            )
     return "", {sequence: frozenset((digest,)) for sequence, digest in offered}
 
 

@@ -46,28 +46,35 @@ def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     if node.place is not None and node.place != (*here, True):
         epoch, current, active = node.place
         how = "in" if active else "changing to"
-        return f"rule 3: accepted in view {view} while {how} view {current} of epoch {epoch}"
+        return (
+            f"rule 3: accepted a proposal in view {view} while {how} view {current} of epoch "
+            f"{epoch}"
+        )
     if here not in node.entered:
-        return f"rule 3: accepted in view {view}, which it never entered"
+        return f"rule 3: accepted a proposal in view {view}, which it never entered"
     if here < node.left:
-        return f"rule 12: accepted in view {view} after its VIEW-CHANGE for {node.left[1]}"
+        return (
+            f"rule 12: accepted a proposal in view {view} after its VIEW-CHANGE for {node.left[1]}"
+        )
     if sequence > node.max_stable + facts.window:
-        return f"rule 3: accepted above H = {node.max_stable + facts.window}"
+        return (
+            f"rule 3: accepted a proposal above the high watermark {node.max_stable + facts.window}"
+        )
     if facts.scheduled is not None and sequence > facts.scheduled:
-        return f"rule 27: accepted above B = {facts.scheduled}"
+        return f"rule 27: accepted a proposal after the epoch's last block, {facts.scheduled}"
     if node.stable is not None and sequence <= node.stable:
-        return f"rule 3: accepted at or below h = {node.stable}"
+        return f"rule 3: accepted a proposal at or below the stable checkpoint {node.stable}"
     known = node.accepted.get((era.epoch, view, sequence))
     if known is not None and known != digest:
         return f"rule 3: accepted a second digest at ({view}, {sequence})"
     orders = node.prescribed.get(here, ())
     if orders and not any(_follows(order, sequence, digest) for order in orders):
-        return f"rule 15: accepted at {sequence} what the NEW-VIEW for {view} doesn't hold"
+        return f"rule 15: accepted a digest at {sequence} that NEW-VIEW {view} lacks"
     primary = era.primary(view)
     if node.name == primary:
         return ""
     if primary not in node.heard.get((PROPOSAL, era.epoch, view, sequence, digest), ()):
-        return f"rule 3: accepted what {primary}, the primary of view {view}, never proposed to it"
+        return f"rule 3: accepted a batch that {primary}, primary of view {view}, never sent it"
     return ""
 
 
@@ -80,7 +87,7 @@ def may_prepare(facts: Facts, node: Validator, view: int, sequence: int, digest:
     """Rule 4: preparing needs the accepted proposal and Q-1 PREPAREs of distinct backups."""
     era = facts.era_at(sequence)
     if node.accepted.get((era.epoch, view, sequence)) != digest:
-        return f"rule 4: prepared at ({view}, {sequence}) what it didn't accept"
+        return f"rule 4: prepared a digest at ({view}, {sequence}) that it had not accepted"
     voters = facts.backers(node, (PREPARE, era.epoch, view, sequence, digest))
     voters.discard(era.primary(view))
     if len(voters) < era.quorum - 1:
@@ -96,7 +103,7 @@ def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     era = facts.era_at(sequence)
     statement = (COMMIT, era.epoch, view, sequence, digest)
     if statement not in facts.justified[node.name]:
-        return f"rule 5: committed at ({view}, {sequence}) what it hadn't prepared"
+        return f"rule 5: committed a digest at ({view}, {sequence}) that it had not prepared"
     voters = facts.backers(node, statement)
     if len(voters) < era.quorum:
         return (
@@ -111,7 +118,7 @@ def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes |
     signer has left, and match ``known``, the digest signed earlier for that slot."""
     kind, epoch, view, sequence, digest = statement
     if known is not None and known != digest:
-        return f"rule 24: a second {kind} at ({view}, {sequence})"
+        return f"rule 24: signed a second {kind} at ({view}, {sequence})"
     if kind in (VIEW_CHANGE, NEW_VIEW):
         return ""
     if epoch != facts.era_at(sequence).epoch:
@@ -137,9 +144,9 @@ def guard_key(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int
 
 def _may_checkpoint(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
     if sequence % facts.interval:
-        return f"rule 9: a CHECKPOINT at {sequence}, which {facts.interval} doesn't divide"
+        return f"rule 9: signed a CHECKPOINT at {sequence}, not a multiple of {facts.interval}"
     if sequence > node.max_executed:
-        return f"rule 9: a CHECKPOINT at {sequence}, executed only {node.max_executed}"
+        return f"rule 9: signed a CHECKPOINT at {sequence}, but executed only {node.max_executed}"
     if not facts.beyond_f and facts.checkpoints.get(sequence, digest) != digest:
         return f"rule 9: its CHECKPOINT at {sequence} differs from another honest validator's"
     return ""

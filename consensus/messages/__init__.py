@@ -177,7 +177,7 @@ def read(data: bytes, decoder: msgspec.msgpack.Decoder[Any]) -> Message:
     """Decode a message from wire bytes. Raises ``msgspec.DecodeError`` if they are malformed or
     longer than ``MAX_MESSAGE_BYTES`` (rule 32)."""
     if len(data) > MAX_MESSAGE_BYTES:
-        raise msgspec.DecodeError(f"a message has at most {MAX_MESSAGE_BYTES:,} bytes")
+        raise msgspec.DecodeError(f"the message exceeds the limit of {MAX_MESSAGE_BYTES:,} bytes")
     try:
         message: Message = decoder.decode(data)
     except (ValueError, OverflowError, RecursionError) as error:

@@ -129,13 +129,13 @@ class Fault(
 
     def __post_init__(self) -> None:
         if self.at is not None and self.when is not None:
-            raise ValueError("wanted either at or when")
+            raise ValueError("expected either at or when")
         if self.at is None and self.when is None and not self.ALWAYS_BY_DEFAULT:
-            raise ValueError("wanted either at or when")
+            raise ValueError("expected either at or when")
         if self.every is not None:
             self._check_every()
         elif self.for_ is not None and self.until is not None:
-            raise ValueError("wanted for or until, not both (unless with every)")
+            raise ValueError("expected for or until, not both (unless with every)")
         if self.at is not None and self.until is not None and self.until <= self.at:
             raise ValueError("until must be later than at")
         if self.for_ == 0:
@@ -219,7 +219,7 @@ class NodeFault(Fault, frozen=True, kw_only=True):
     def __post_init__(self) -> None:
         super().__post_init__()
         if (self.node is None) == (not self.nodes):
-            raise ValueError("wanted either node or nodes")
+            raise ValueError("expected either node or nodes")
 
     def selectors(self) -> tuple[str, ...]:
         return self.nodes if self.node is None else (self.node,)
@@ -241,7 +241,7 @@ class LineFault(Fault, frozen=True, kw_only=True):
     def __post_init__(self) -> None:
         super().__post_init__()
         if not self.from_ and not self.to and not self._may_be_everywhere():
-            raise ValueError("wanted from, to or both")
+            raise ValueError("expected from, to or both")
 
     def _may_be_everywhere(self) -> bool:
         return False

@@ -120,9 +120,9 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     def _check_groups(self) -> None:
         by_view = self.behaviour == "twins" and len(self.groups) > 2
         if by_view and len(self.groups) % 2:
-            raise ValueError("wanted pairs of groups: two for each view")
+            raise ValueError("expected pairs of groups: two for each view")
         if not by_view and self.groups and (len(self.groups) != 2 or not all(self.groups)):
-            raise ValueError("wanted two groups, neither empty")
+            raise ValueError("expected two groups, neither empty")
 
     def meant_for(self, protocol: Declaration) -> ByzantineFault:
         own = tuple(map(protocol.own_type, self.types))

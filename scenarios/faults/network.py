@@ -94,9 +94,9 @@ class Link(LineFault, frozen=True, kw_only=True, tag="link"):
 
     def check(self) -> None:
         if not self.from_ and not self.to:
-            raise ValueError("wanted from, to or both")
+            raise ValueError("expected from, to or both")
         if all(getattr(self, name) is None for name in _CHANGES):
-            raise ValueError(f"wanted at least one of {', '.join(_CHANGES)}")
+            raise ValueError(f"expected at least one of {', '.join(_CHANGES)}")
 
     def is_outage(self) -> bool:
         return PPM in (self.loss, self.corrupt)
@@ -193,11 +193,11 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     def check(self) -> None:
         given = [name for name in _ACTIONS if getattr(self, name) not in (None, False)]
         if len(given) != 1:
-            raise ValueError(f"wanted exactly one of {', '.join(_ACTIONS)}")
+            raise ValueError(f"expected exactly one of {', '.join(_ACTIONS)}")
         if self.nth == 0:
             raise ValueError("nth counts from 1")
         if self.duplicate is not None and not 1 <= self.duplicate <= _MAX_COPIES:
-            raise ValueError(f"wanted 1 to {_MAX_COPIES} copies (duplicate)")
+            raise ValueError(f"expected 1 to {_MAX_COPIES} copies (duplicate)")
         if not self.probability:
             raise ValueError("probability must be above zero")
 

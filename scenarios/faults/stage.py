@@ -54,7 +54,7 @@ class Stage(Fault, frozen=True, kw_only=True, tag="stage"):
 
     def check(self) -> None:
         if self.for_ is None:
-            raise ValueError("wanted for, the longest time that the stage may last")
+            raise ValueError("expected for, the longest time that the stage may last")
         if self.cue is None and (self.count > 1 or self.linger):
             raise ValueError("count and linger require cue")
         if self.steps is None and self.spared:

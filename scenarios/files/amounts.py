@@ -117,7 +117,10 @@ def _converted(
     number, beside = (Decimal(0), "") if cell.value in NIL else found.number(cell)
     if beside in tokens:  # "1.625 USDC" that is too fine, or beside a column of assets
         if asset and currencies.get(asset) != beside:
-            text = f"the amount is in {beside} and its row in {currencies.get(asset, asset)}"
+            text = (
+                f"the amount is in {beside}, but its row's currency is "
+                f"{currencies.get(asset, asset)}"
+            )
             raise FileError(text, cell.line, cell.column)
         asset, beside = asset or beside, ""
     in_column = asset
@@ -170,7 +173,9 @@ def _asset_and_scale(
     named = next((place.currency for place in places if place.currency), ())
     named = next((it.currency for it in places if it.currency and {*it.currency} < {*named}), named)
     if named and own and own not in named:
-        raise FileError(f"the amount is in {named[0]} and its row in {own}", cell.line, cell.column)
+        raise FileError(
+            f"the amount is in {named[0]}, but its row's currency is {own}", cell.line, cell.column
+        )
     is_declined = "units" in options.units.get(key, "").split()
     if not named and not is_declined:
         named = _title_currency(found, key, own, usual, asks=key not in options.units)

@@ -101,7 +101,7 @@ class _Holders:
         row: Raw = {}
         owner, custodian = cells.get("owner"), cells.get("custodian")
         if owner is None and "account" not in cells:
-            raise FileError("the account or owner is missing", record.line)
+            raise FileError("the row names neither an account nor an owner", record.line)
         if "account" in cells:
             name = names.renamed(record.required("account"), self._options)
             row["account"] = directory.account(name)

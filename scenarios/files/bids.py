@@ -221,7 +221,7 @@ def _numbering(found: Table, options: Reading) -> Callable[[Record], int]:
         cell = record.required("number")
         number = found.number(cell)[0]
         if number != number.to_integral_value() or abs(number) >= 2**31:
-            text = "wanted a whole number below 2^31; to number the bids in order"
+            text = "expected a whole number below 2^31; to number the bids in order"
             raise OptionNeeded(text, cell.line, cell.column, ignore=[found.headers["number"]])
         return int(number)
 

@@ -112,7 +112,7 @@ class ClockTimes:
         try:
             local = datetime.combine(day, clock, zone).astimezone(self._market)
         except OverflowError:
-            raise FileError(f"{day} is out of range", cell.line, cell.column) from None
+            raise FileError(f"the date {day} is out of range", cell.line, cell.column) from None
         return local.date(), local.time()
 
     def _parsed(self, cell: Entry) -> tuple[date | None, time, tzinfo | None]:
@@ -164,7 +164,7 @@ class ClockTimes:
 
 def _not_a_time(text: str, cell: Entry, *, is_exception: bool) -> FileError:
     """The error for a cell; it suggests a format unless other cells needed none."""
-    wanted = f"wanted a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
+    wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
     if is_exception or sum(map(str.isdigit, text)) < 3:
         return FileError(wanted, cell.line, cell.column)
     if re.fullmatch(r"\d{4}-\d\d-\d\d", text):

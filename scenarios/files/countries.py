@@ -66,7 +66,7 @@ def _calendar(name: str, years: range) -> Any:
     if code.upper() not in names:
         example = "an ISO 3166 code, like DE" if is_country else "a code like ECB, NYSE or XLON"
         hint = did_you_mean(code.upper(), names)
-        raise FileError(f"unknown {kind} {quoted(code)}{hint}; wanted {example}")
+        raise FileError(f"unknown {kind} {quoted(code)}{hint}; expected {example}")
     build = getattr(holidays, names[code.upper()])
     plain = build()
     regions = {it.upper(): it for it in (*plain.subdivisions, *plain.subdivisions_aliases)}

@@ -55,7 +55,9 @@ class Marks(msgspec.Struct):
         rows, columns, cells, *_ = self.limits
         if self.height > rows or self.width > columns or self.height * self.width > cells:
             size = f"{self.height:,} rows and {self.width:,} columns"
-            raise WithRemedy(f'sheet "{self.name}" reaches {size}; delete stray cells, or {ALONE}')
+            raise WithRemedy(
+                f'sheet "{self.name}" is too large, with {size}; delete stray cells, or {ALONE}'
+            )
 
     def set_format(self, row: int, column: int, code: str) -> None:
         """Record a number format, if it contains text."""
@@ -120,11 +122,11 @@ class Scanner:
         self._elements += 1
         most = max(4 * self._limits.cells, 100_000)
         if self._elements + int(attributes.get("uniqueCount", 0)) > most:
-            raise WithRemedy(f"it has too many cells; {ALONE}")
+            raise WithRemedy(f"the file has too many cells; {ALONE}")
         name = tag.rpartition(":")[2]
         self._listed += name == "sheet" or tag == "table:table"
         if self._listed > self._limits.sheets:
-            raise WithRemedy(f"it has more than {self._limits.sheets} sheets; {ALONE}")
+            raise WithRemedy(f"the file has more than {self._limits.sheets} sheets; {ALONE}")
         if tag.startswith("table:"):
             self._start_open_document(name, attributes)
         elif name == "c":
@@ -175,7 +177,9 @@ class Scanner:
         if is_duration or (value < 0 and re.search(r"[dmyhs](?![^\[]*\])", code)):
             if abs(value) >= 10**9:
                 cell = f'sheet "{self._marks.name}", line {self._row}, column {self._column}'
-                raise WithRemedy(f"{cell} has {value:g} as a date; correct it or its format")
+                raise WithRemedy(
+                    f"{cell} has the invalid date {value:g}; correct the cell or its format"
+                )
             self._marks.errors[self._row, self._column] = "#NUM!"
 
     def _start_open_document(self, name: str, attributes: dict[str, str]) -> None:

@@ -108,7 +108,7 @@ class Numbers:
         """A cell's number and the unit written beside it. Raises ``Unclear``."""
         parts = written(text)
         if parts is None:
-            raise Unclear(f'wanted a number, got "{text[:40]}"')
+            raise Unclear(f'expected a number, got "{text[:40]}"')
         digits = parts.digits
         if any(mark in digits for mark in ".,"):
             digits = self._plain(text, digits)
@@ -117,16 +117,18 @@ class Numbers:
     def _plain(self, text: str, digits: str) -> str:
         if self._contrary:
             one, other = self._contrary
-            raise Misformatted(f'"{one}" has one decimal mark and "{other}" another; {_SAY_MARK}')
+            raise Misformatted(f'"{one}" and "{other}" use different decimal marks; {_SAY_MARK}')
         mark = self.mark or decimal_mark(digits)
         if mark == "?" and self._english and "." in digits:
             mark = "."  # commas between columns leave the point for decimals
         if mark == "?":
-            raise AmbiguousMark(f'"{text}" may have thousands or decimals; {_SAY_MARK}')
+            raise AmbiguousMark(
+                f'the separator in "{text}" may mark thousands or decimals; {_SAY_MARK}'
+            )
         whole, _, part = digits.partition(mark)
         other = "," if mark == "." else "."
         if other in part or mark in part or (other in whole and not _GROUPED.fullmatch(whole)):
-            raise Unclear(f'wanted a number, got "{text}"')
+            raise Unclear(f'expected a number, got "{text}"')
         return f"{whole.replace(other, '')}.{part or '0'}"
 
 
@@ -184,7 +186,7 @@ class Dates:
             raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
             )
-        raise Unclear(f'wanted a date, like 2026-01-05, got "{text[:40]}"')
+        raise Unclear(f'expected a date, like 2026-01-05, got "{text[:40]}"')
 
 
 def _date_alone(text: str) -> str:

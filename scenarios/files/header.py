@@ -108,7 +108,7 @@ def find(
     for (key, name), (other, again) in combinations(options.columns.items(), 2):
         if same(str(name), str(again)):
             raise FileError(
-                f'columns has "{name}" as both {key} and {other}; remove one of them',
+                f'the option columns maps "{name}" to both {key} and {other}; remove one of them',
                 remedy=Remedy.STATED,
             )
     sheets, skipped = list(sheets), SkippedLines(options)
@@ -160,7 +160,7 @@ def _refuse_bare(sheets: list[Sheet], columns: tuple[Column, ...], options: Read
     }
     text = "has no header; name its columns by position: header = "
     text += f"{inline(numbered(rows[0]))}, with {', '.join(wanted)} in their places; "
-    text += "without these it can't serve, so use another file"
+    text += "if it lacks these columns, use another file"
     raise header_needed(rows, wanted) or FileError(text, rows[0].line, remedy=Remedy.STATED)
 
 

@@ -60,7 +60,9 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
         regions.question_general(name, list(_dated(found, records, index)), options)
         records = [it for it in records if regions.applies(it.at(index), wanted)]
     if not records:
-        raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
+        raise FileError(
+            "no holiday matches the option where; choose another region", remedy=Remedy.STATED
+        )
     summary.rows = len(records)
     account_for(replace(found, records=tuple(records)), _COLUMNS, options, harmless=_NAMES)
 
@@ -131,6 +133,9 @@ def span(
     """Yield (date, line) for each day from ``first`` to ``last``. Raises ``FileError``."""
     length = (last - first).days + 1
     if not 1 <= length <= LONGEST:
-        raise FileError(f"a holiday from {first} to {last} lasts {length} days", line)
+        raise FileError(
+            f"a holiday of {length} days ({first} to {last}) is implausible",
+            line,
+        )
     for number in range(length):
         yield first + datetime.timedelta(number), line

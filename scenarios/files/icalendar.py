@@ -64,7 +64,7 @@ def from_icalendar(text: str, options: FileTable | None = None) -> Days:
                 remedy=Remedy.EVENT.unless_stated(error),
             ) from None
     if not events:
-        raise FileError("has no events", remedy=Remedy.EXPORT)
+        raise FileError("the calendar has no events", remedy=Remedy.EXPORT)
     reader.check_regions()
     days, summary = reader.days(), options.summary
     summary.rows = len(events)
@@ -85,7 +85,8 @@ def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
     lines = text.replace("\r\n", "\n").replace("\r", "\n").split("\n")
     if len(lines) > MAX_LINES:
         raise FileError(
-            f"has more than {MAX_LINES:,} lines; export fewer years", remedy=Remedy.STATED
+            f"the calendar has more than {MAX_LINES:,} lines; export fewer years",
+            remedy=Remedy.STATED,
         )
     starts = (n for n, line in enumerate(lines, 1) if line.strip().upper() == "BEGIN:VEVENT")
     # Hand-edited files have spaces after BEGIN and END lines.
@@ -96,16 +97,17 @@ def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
         walked = [(it, it.walk("VEVENT"), it.walk("VTIMEZONE")) for it in calendars]
     except Exception as error:  # the library raises various types for malformed input
         raise FileError(
-            f"can't be read as iCalendar: {str(error)[:200]}", remedy=Remedy.EXPORT
+            f"the file can't be read as iCalendar: {str(error)[:200]}", remedy=Remedy.EXPORT
         ) from None
     if not calendars or text.upper().count("BEGIN:VCALENDAR") > len(calendars):
         raise FileError(
-            "is cut short: END:VEVENT or END:VCALENDAR is missing", remedy=Remedy.EXPORT
+            "the calendar is truncated: END:VEVENT or END:VCALENDAR is missing",
+            remedy=Remedy.EXPORT,
         )
     chosen = _zone(options.timezone or "")
     if options.timezone and chosen is None:
         raise FileError(
-            f'unknown timezone {quoted(options.timezone)}; wanted one like "Asia/Dubai"'
+            f'unknown timezone {quoted(options.timezone)}; expected one like "Asia/Dubai"'
         )
     for calendar, events, defined in walked:
         only = defined[0].get("TZID", "") if len(defined) == 1 else ""

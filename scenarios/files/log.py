@@ -265,11 +265,13 @@ class _Reader:
                 self._check_quantity(what, own, record)
         elif "price" in cells:
             if code not in ("", own):
-                raise FileError(f"the row is in {code}, and {series} in {own}", record.line)
+                raise FileError(
+                    f"the row's currency is {code}, but {series} is issued in {own}", record.line
+                )
             cell = cells["price"]
             what[self._price_key(cell)] = price = found.number(cell)[0]
             if price <= 0:
-                text = "wanted a price per 100 of face value, above zero"
+                text = "expected a price per 100 of face value, above zero"
                 raise FileError(text, cell.line, cell.column)
         return what
 
@@ -336,7 +338,7 @@ class _Reader:
             cell = record.required("side")
             side = words(names.renamed(cell, self._options))
             if side not in _GIVES | _TAKES:
-                text = f"wanted buy, sell, debit or credit, got {quoted(cell.value)}; for a debit"
+                text = f"expected buy, sell, debit or credit, got {quoted(cell.value)}; for a debit"
                 raise OptionNeeded(text, cell.line, cell.column, names={str(cell.value): "debit"})
             pair = pair if side in _GIVES else pair[::-1]
         return names.renamed(pair[0], self._options), names.renamed(pair[1], self._options)
@@ -377,7 +379,7 @@ def _kind(row: dict[str, Any]) -> str:
 
 def _check_positive(amount: str, cell: Entry, options: Reading) -> None:
     if not 0 < parse_amount(amount, options.decimals).minor <= MAX_AMOUNT:
-        text = "wanted an amount above zero, of at most 10^17 minor units"
+        text = "expected an amount above zero, of at most 10^17 minor units"
         raise FileError(text, cell.line, cell.column)
 
 

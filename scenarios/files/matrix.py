@@ -292,7 +292,9 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     header = Header(sheet, index, {side: ("", ""), **{n: (name, "") for n, name in names.items()}})
     unit = words(options.units.get("latency", ""))
     if options.units.keys() - {"latency"}:
-        raise FileError("units has only the field latency", remedy=Remedy.OPTION)
+        raise FileError(
+            "units accepts only the key latency in a latency file", remedy=Remedy.OPTION
+        )
     found = table.read(header, columns, replace(options, units={}))
     account_for(found, (), options, used=others)
     corner = Row(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
@@ -303,7 +305,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     for record in found.records:
         city = str(record.cells[""].value) if "" in record.cells else ""
         if not city or words(city) in left:
-            text = f'"{city}" has a row already' if city else "the row names no city"
+            text = f'duplicate row for the city "{city}"' if city else "the row names no city"
             errors.append(FileError(text, record.line, side + 1))
         else:
             left[words(city)] = city
@@ -412,5 +414,5 @@ def _ms(found: Table, cell: Entry | None, unit: str) -> Decimal | None:
     if factor is None:
         raise FileError(f'unknown unit "{own_unit or unit}"', cell.line, cell.column)
     if number < 0:
-        raise FileError("a latency is 0 or more", cell.line, cell.column)
+        raise FileError("a latency can't be negative", cell.line, cell.column)
     return number * factor

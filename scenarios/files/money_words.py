@@ -102,7 +102,7 @@ def format_unit(code: str) -> MoneyUnit:
         country = place[2] or windows_locale.get(int(place[1], 16) & 0xFFFF, "")[-2:]
         unit = MoneyUnit(unit.scale, tuple(it for it in unit.currency if it.startswith(country)))
         if not unit.currency:
-            raise ValueError(f"unknown currency of {country}")
+            raise ValueError(f"the currency of {country} is unknown")
     is_divided = re.search(r"[0#],+(?![0#?,])", positive)  # the value itself has no scale
     return MoneyUnit(None if is_divided else unit.scale, unit.currency)
 

@@ -79,7 +79,7 @@ def series_and_currency(cells: Mapping[str, Entry], line: int, options: Reading)
             unknown.append((key, name, cell))
             continue
         if earlier not in ("", found):
-            raise FileError(f"the row names both {earlier} and {found}", line)
+            raise FileError(f"the row is ambiguous: it names both {earlier} and {found}", line)
     for key, name, cell in unknown:  # beside a known ISIN, a name is only a description
         is_other = key == "isin" and "isin" in directory.series.get(series, ())
         if not series or is_other or key == "currency":

@@ -126,7 +126,7 @@ class SkippedLines:
             ends = re.fullmatch(r"([1-9][0-9]{0,8})-([0-9]{1,9})", text)
             if ends is None or int(ends[1]) > int(ends[2]):
                 raise FileError(
-                    f'skip has "{text}"; write lines and ranges like [14, "23-80"]',
+                    f'invalid entry "{text}" in skip; write lines and ranges like [14, "23-80"]',
                     remedy=Remedy.STATED,
                 )
             self._ranges.append(range(int(ends[1]), int(ends[2]) + 1))

@@ -112,15 +112,19 @@ def file_bytes(path: Path, times: int = 1) -> bytes:
     try:
         if not path.is_file():
             raise FileError(
-                "is not a file" if path.exists() else "there is no such file", remedy=Remedy.PATH
+                "the path is not a regular file" if path.exists() else "there is no such file",
+                remedy=Remedy.PATH,
             )
         size = path.stat().st_size
         if size > limit:
-            raise FileError(f"{size:,} bytes is too large (at most {limit:,})", remedy=Remedy.SIZE)
+            raise FileError(
+                f"the file has {size:,} bytes, but the limit is {limit:,}", remedy=Remedy.SIZE
+            )
         return path.read_bytes()
     except (OSError, ValueError) as error:
         raise FileError(
-            f"can't be read: {getattr(error, 'strerror', None) or error}", remedy=Remedy.PATH
+            f"the file can't be read: {getattr(error, 'strerror', None) or error}",
+            remedy=Remedy.PATH,
         ) from None
 
 
@@ -132,10 +136,10 @@ def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Shee
     text = decoded(data, encoding)
     if text.lstrip()[:14].lower().startswith(("<!doctype", "<html", "<table", "<?xml")):
         raise FileError(
-            "holds a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
+            "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
         )
     if text.rstrip(",;\t\r\n ").count("\n") > (size + 1) * MAX_ROWS:
-        raise FileError(f"has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
+        raise FileError(f"the table has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
     return [Sheet("", tuple(_rows(text, mark, size)), mark) for mark in _separators(text)]
 
 
@@ -166,7 +170,8 @@ def decoded(data: bytes, encoding: str | None = None) -> str:
     text = _guessed(data)
     if text is None:
         raise FileError(
-            'has an unknown encoding; set one, like encoding = "cp1252"', remedy=Remedy.STATED
+            'the file\'s encoding is unknown; set one, like encoding = "cp1252"',
+            remedy=Remedy.STATED,
         )
     return text
 
@@ -215,7 +220,9 @@ def _decoded_as(data: bytes, encoding: str) -> str:
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         raise FileError(
-            f"is not {encoding.removesuffix('-sig').upper()} text", line, remedy=Remedy.ENCODING
+            f"the file is not {encoding.removesuffix('-sig').upper()} text",
+            line,
+            remedy=Remedy.ENCODING,
         ) from None
 
 
@@ -247,19 +254,27 @@ def _rows(text: str, separator: str, size: int) -> Iterator[Row]:
             count += len(cells)
             if count > size * MAX_CELLS:
                 raise FileError(
-                    f"has more than {size * MAX_CELLS:,} cells", row.line, remedy=Remedy.SIZE
+                    f"the table has more than {size * MAX_CELLS:,} cells",
+                    row.line,
+                    remedy=Remedy.SIZE,
                 )
             if _has_content(row) and not _SEPARATOR_LINE.fullmatch(separator.join(cells)):
                 yield _bounded(row, size)
     except csv.Error as error:
-        raise FileError(f"can't be read as a table: {error}", line, remedy=Remedy.EXPORT) from None
+        raise FileError(
+            f"the file can't be read as a table: {error}", line, remedy=Remedy.EXPORT
+        ) from None
 
 
 def _bounded(row: Row, size: int) -> Row:
     if row.line > (size + 1) * MAX_ROWS:
-        raise FileError(f"has more than {size * MAX_ROWS:,} rows", row.line, remedy=Remedy.SIZE)
+        raise FileError(
+            f"the table has more than {size * MAX_ROWS:,} rows", row.line, remedy=Remedy.SIZE
+        )
     if len(row.cells) > MAX_COLUMNS:
-        raise FileError(f"has more than {MAX_COLUMNS:,} columns", row.line, remedy=Remedy.COLUMNS)
+        raise FileError(
+            f"the table has more than {MAX_COLUMNS:,} columns", row.line, remedy=Remedy.COLUMNS
+        )
     return row
 
 

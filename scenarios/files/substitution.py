@@ -233,7 +233,9 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     options.refuse_others("this kind of table", *OPTIONS[use])
     found = sheets(data, options.encoding, size)
     if skipped.last_start > (end := max((it.rows[-1].line for it in found if it.rows), default=0)):
-        raise FileError(f"skip names a line after the last, {end}", remedy=Remedy.OPTION)
+        raise FileError(
+            f"the option skip names a line after the last one, line {end}", remedy=Remedy.OPTION
+        )
     return lambda it: KINDS[use](_chosen(found, it), it)
 
 
@@ -244,5 +246,7 @@ def _chosen(found: list[Sheet], options: FileTable) -> list[Sheet]:
         found = [sheet for sheet in found if sheet.name == options.sheet]
         if not found:
             there = f"its sheets are {known}" if known else "only workbooks have sheets"
-            raise FileError(f'has no sheet "{options.sheet}"; {there}', remedy=Remedy.OPTION)
+            raise FileError(
+                f'the file has no sheet "{options.sheet}"; {there}', remedy=Remedy.OPTION
+            )
     return [with_header(it, options.header) for it in found] if options.header else found

@@ -53,7 +53,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
     records = _records(header, rows, columns, options, remarks)
     if len(records) > size * MAX_ROWS:
-        raise FileError(f"has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
+        raise FileError(f"the table has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
     width = max(len(row.cells) for row in sheet.rows)
     names = [str(title[n])[:MAX_TEXT] if n < len(title) else "" for n in range(width)]
     names = [name or f"column {n + 1}" for n, name in enumerate(names)]
@@ -69,7 +69,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     skipped = [_record(it, places) for it in sheet.rows[header.index + 1 :] if it.line in skip]
     records = without_totals(found, columns, skipped, [it.line for it in remarks], options)
     if not records:
-        raise FileError("has a header and no rows", remedy=Remedy.EXPORT)
+        raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
     records = _selected(records, names, options)
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
@@ -89,7 +89,9 @@ def _check_options(found: Table, names: list[str], options: Reading) -> None:
             text = f"ignore names the unknown column {quoted(name)}{did_you_mean(name, names)}"
             raise FileError(text, remedy=Remedy.OPTION)
     for key in options.units.keys() - found.headers.keys() - options.defaults.keys():
-        raise FileError(f"units.{key} has no effect: no column is the {key}", remedy=Remedy.OPTION)
+        raise FileError(
+            f"units.{key} has no effect: no column contains the {key}", remedy=Remedy.OPTION
+        )
 
 
 def _record(row: Row, places: Places, section: str = "") -> Record:
@@ -127,7 +129,9 @@ def _records(
         else:
             record = _record(row, header.places, section)
             for index in summed.intersection(row.merged):
-                text = "the amount is merged with that above; give each row its own"
+                text = (
+                    "the amount's cell is merged with the one above; give each row its own amount"
+                )
                 raise FileError(text, row.line, index + 1)
             if header.sheet.separator == "," and any(row.cells[len(title) :]):
                 numeric = (record.cells.get(it.key) for it in columns if it.numeric)

@@ -154,7 +154,7 @@ def _question_complete(record: Record, label: str, sums: _Sums, options: Reading
         text = f"{quoted(label)} is the sum of its rows, but also a complete row; {_remedy(label)}"
         raise OptionNeeded(text, record.line, skip=[record.line])
     if count > 1:
-        options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of others")
+        options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of other rows")
 
 
 def _question_difference(

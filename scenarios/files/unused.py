@@ -83,7 +83,7 @@ def question(
         return
     if not options.is_strict:
         shown = (f"{quoted(it)} ({listed(_values(cells), 3)})" for it, cells in unused.items())
-        text = f"not read, and may change what the rows mean: {listed(shown, 4)}"
+        text = f"these unread columns may change what the rows mean: {listed(shown, 4)}"
         options.summary.warn(f"{text}; account for each column with ignore, where or columns")
         return
     rest = [it for it in unused if it not in proposed.values()]

@@ -22,7 +22,7 @@ def grids(data: bytes, limits: Limits) -> list[Grid]:
     except (ValueError, KeyboardInterrupt, MemoryError):
         raise
     except BaseException as error:  # the readers raise many types, and a panic is no Exception
-        raise ValueError(str(error) or "it is damaged") from None
+        raise ValueError(str(error) or "the file is damaged") from None
 
 
 def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
@@ -32,7 +32,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
     with ZipFile(BytesIO(data)) as packed:
         size = sum(part.file_size for part in packed.infolist())
         if size > limits.unpacked_bytes:
-            raise WithRemedy(f"it unpacks to {size:,} bytes, which is too large; {ALONE}")
+            raise WithRemedy(f"the file unpacks to {size:,} bytes, which is too large; {ALONE}")
         names = _sheet_names(packed)
         for part in sorted(packed.namelist(), key=lambda it: not it.endswith("styles.xml")):
             with packed.open(part) as file:
@@ -100,7 +100,9 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
 
 def _check_total(sheets: list[Marks], limits: Limits) -> None:
     if sum(it.height * it.width for it in sheets) > 4 * limits.cells:
-        raise WithRemedy(f"it has more than {4 * limits.cells:,} cells in all its sheets; {ALONE}")
+        raise WithRemedy(
+            f"the file has more than {4 * limits.cells:,} cells in all its sheets; {ALONE}"
+        )
 
 
 def _padded(rows: list[list[object]], marks: Marks) -> list[list[object]]:

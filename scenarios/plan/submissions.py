@@ -99,7 +99,7 @@ def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[Scenar
             if not licensors:
                 yield ScenarioError(path, f"genesis has no party with the role {LICENSOR}")
         elif whole(fault.by) and fault.by not in licensors:
-            message = f'"{fault.by}" may not set licences'
+            message = f'"{fault.by}" is not allowed to set licences'
             yield ScenarioError(f"{path}.by", f"{message}{did_you_mean(fault.by, licensors)}")
 
 

@@ -84,13 +84,13 @@ class Converter:
         if family is not None:
             return self._member(family, value, path)
         if not isinstance(value, dict):
-            return self.reject(path, f"wanted a table, got {kind_of(value)}")
+            return self.reject(path, f"expected a table, got {kind_of(value)}")
         return self._fields(cls, value, path, skip="")
 
     def _member(self, family: Mapping[str, type], value: Any, path: str) -> Any:
         """Convert a tagged table to the class of ``family`` that its ``kind`` selects."""
         if not isinstance(value, dict):
-            return self.reject(path, f"wanted a table with a kind, got {kind_of(value)}")
+            return self.reject(path, f"expected a table with a kind, got {kind_of(value)}")
         kind = value.get("kind")
         if kind is None:
             return self.reject(join(path, "kind"), f"missing; one of {', '.join(sorted(family))}")
@@ -116,7 +116,7 @@ class Converter:
                 if values[field.name] is FAILED and not field.required:
                     del values[field.name]
             elif field.required:
-                self.reject(join(path, key), f"missing; wanted {wanted(field.type)}")
+                self.reject(join(path, key), f"missing; expected {wanted(field.type)}")
                 values[field.name] = FAILED
         try:
             return cls(**values)
@@ -156,17 +156,17 @@ class Converter:
         if words is None or not isinstance(value, str):
             return self.value(type_.type, value, path)
         if _scalar_problem(type_.type, value):
-            return self.reject(path, f"wanted {words}, got {quoted(value)}")
+            return self.reject(path, f"expected {words}, got {quoted(value)}")
         return value
 
     def _array(self, item: inspect.Type, value: Any, path: str) -> Any:
         if not isinstance(value, list):
-            return self.reject(path, f"wanted an array, got {kind_of(value)}")
+            return self.reject(path, f"expected an array, got {kind_of(value)}")
         return tuple(self.value(item, v, f"{path}[{i}]") for i, v in enumerate(value))
 
     def _mapping(self, item: inspect.Type, value: Any, path: str) -> Any:
         if not isinstance(value, dict):
-            return self.reject(path, f"wanted a table, got {kind_of(value)}")
+            return self.reject(path, f"expected a table, got {kind_of(value)}")
         return {key: self.value(item, v, join(path, key)) for key, v in value.items()}
 
     def _union(self, type_: inspect.UnionType, value: Any, path: str) -> Any:
@@ -178,7 +178,7 @@ class Converter:
             return self._member({str(t.tag): t.cls for t in tables}, value, path)
         fitting = [t for t in members if _fits(t, value)]
         if not fitting:
-            return self.reject(path, f"wanted {wanted(type_)}, got {kind_of(value)}")
+            return self.reject(path, f"expected {wanted(type_)}, got {kind_of(value)}")
         return self.value(fitting[0], value, path)
 
 
@@ -240,7 +240,7 @@ def _scalar_problem(type_: inspect.Type, value: Any) -> str:
     hint = ""
     if isinstance(type_, inspect.LiteralType) and isinstance(value, str):
         hint = nearest(value, map(str, type_.values))
-    return f"wanted {wanted(type_)}, got {quoted(value)}{hint}"
+    return f"expected {wanted(type_)}, got {quoted(value)}{hint}"
 
 
 def _is_scalar(type_: inspect.Type, value: Any) -> bool:
@@ -267,14 +267,14 @@ def _is_scalar(type_: inspect.Type, value: Any) -> bool:
 
 def _string_problem(type_: inspect.StrType, value: Any) -> str:
     if not isinstance(value, str):
-        return f"wanted a string, got {kind_of(value)}"
+        return f"expected a string, got {kind_of(value)}"
     if type_.max_length is not None and len(value) > type_.max_length:
-        return f"wanted at most {type_.max_length} characters, got {len(value)}"
+        return f"expected at most {type_.max_length} characters, got {len(value)}"
     if type_.min_length is not None and len(value) < type_.min_length:
-        return f"wanted at least {type_.min_length} characters"
+        return f"expected at least {type_.min_length} characters"
     # fullmatch on the pattern between its anchors: "$" alone would let a newline through.
     if type_.pattern is not None and not re.fullmatch(type_.pattern.strip("^$"), value):
         choices = CHOICES.fullmatch(type_.pattern)
         hint = nearest(value, choices[1].split("|")) if choices else ""
-        return f"wanted {wanted(type_)}, got {quoted(value)}{hint}"
+        return f"expected {wanted(type_)}, got {quoted(value)}{hint}"
     return ""

@@ -62,7 +62,7 @@ def _major(amount: Amount) -> str:
     minor, rest = divmod(amount.minor, 10 ** CURRENCIES[amount.asset])
     if rest:
         why = "it is a series, or the chain began under rules version 1"
-        raise UnitError(f"wanted {amount.asset} in whole minor units, because {why}")
+        raise UnitError(f"expected {amount.asset} in whole minor units, because {why}")
     return show_amount(Amount(minor, amount.asset))
 
 

@@ -50,7 +50,7 @@ def apply(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioEr
         path, equals, text = override.partition("=")
         steps = parse_path(path.strip())
         if not equals or steps is None:
-            message = f'wanted PATH=VALUE, like "faults[0].at=3s", got "{override}"'
+            message = f'expected PATH=VALUE, like "faults[0].at=3s", got "{override}"'
             errors.append(ScenarioError("--set", message))
             continue
         problem = _set(document, steps, parse_value(text.strip()))
@@ -79,10 +79,10 @@ def _set(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:
 def _step_problem(here: Any, step: Step) -> str:
     if isinstance(step, int):
         if not isinstance(here, list):
-            return f"[{step}] needs an array, but that is {kind_of(here)}"
+            return f"the index [{step}] applies to an array, but the value is {kind_of(here)}"
         if step >= len(here):
             has = f"0 to {len(here) - 1}" if here else "none at all"
             return f"there is no [{step}]: the file has {has}"
     elif not isinstance(here, dict):
-        return f"{step} needs a table, but that is {kind_of(here)}"
+        return f"the key {step} applies to a table, but the value is {kind_of(here)}"
     return ""

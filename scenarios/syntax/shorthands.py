@@ -95,5 +95,5 @@ class CityPlacement:
             return msgspec.structs.replace(error, path=f"cities[{place}]")
         if error.path != "validators" or isinstance(self._given, list | None):
             return error
-        wanted = f"wanted [[validators]], or how many from 1 to {MAX_VALIDATORS}"
+        wanted = f"expected [[validators]] tables, or a count from 1 to {MAX_VALIDATORS}"
         return ScenarioError(error.path, f"{wanted}, got {quoted(self._given)}")

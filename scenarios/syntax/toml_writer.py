@@ -141,4 +141,4 @@ def inline(value: Any) -> str:
         return "[" + ", ".join(inline(v) for v in value) + "]"
     if isinstance(value, dict):
         return "{ " + ", ".join(f"{_key(k)} = {inline(v)}" for k, v in value.items()) + " }"
-    raise TypeError(f"TOML has no form for {type(value).__name__}")
+    raise TypeError(f"TOML can't represent a value of type {type(value).__name__}")

@@ -24,11 +24,11 @@ def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     model, got = declared(scenario).fault_model, clients.replies
     if got < (low := weak_quorum_size(n, model)):
         why = "Byzantine validators alone could make a client accept a wrong result"
-        wanted = f"wanted at least f+1 = {low} of {n} validators"
+        wanted = f"expected at least f+1 = {low} of {n} validators"
         yield ScenarioError("clients.replies", f"{wanted}, got {got}: {why}")
     elif got > (high := quorum_size(n, model)):
         why = "clients could wait for ever while the validators still decide blocks"
-        wanted = f"wanted at most a quorum, {high} of {n} validators"
+        wanted = f"expected at most a quorum, {high} of {n} validators"
         yield ScenarioError("clients.replies", f"{wanted}, got {got}: {why}")
 
 

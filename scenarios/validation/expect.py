@@ -68,9 +68,9 @@ def _receipts(expect: Expect) -> Iterator[ScenarioError]:
         yield from unknown(f"{path}.code", "code", row.code, CODES)
         bounds = row.min is not None or row.max is not None
         if row.count is not None and bounds:
-            yield ScenarioError(path, "wanted count, or min and max, not both")
+            yield ScenarioError(path, "give either count, or min and max, but not both")
         if row.count is None and not bounds:
-            yield ScenarioError(path, "wanted count, min or max")
+            yield ScenarioError(path, "the expectation needs count, min or max")
 
 
 def _metrics(expect: Expect) -> Iterator[ScenarioError]:
@@ -83,7 +83,7 @@ def _metrics(expect: Expect) -> Iterator[ScenarioError]:
             message = 'needs another run to compare with: expect.beside = "undisturbed"'
             yield ScenarioError(f"{path}.name", message)
         elif comparable(metric.name, metric.value) is None:
-            message = f"wanted {METRICS[metric.name].value}, got {quoted(metric.value)}"
+            message = f"expected {METRICS[metric.name].value}, got {quoted(metric.value)}"
             yield ScenarioError(f"{path}.value", message)
 
 

@@ -33,7 +33,7 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
     for path, fault in entries("faults", scenario.faults, Fault):
         when = fault.when
         if isinstance(when, When) and whole(when.event) and when.event not in events:
-            known = f"wanted one of {', '.join(events)}, got {quoted(when.event)}"
+            known = f"expected one of {', '.join(events)}, got {quoted(when.event)}"
             yield ScenarioError(f"{path}.when.event", known + nearest(when.event, events))
         if whole(fault):
             try:
@@ -46,7 +46,7 @@ def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report observers and membership changes, which an opaque protocol can't prove."""
     if not declared(scenario).opaque:
         return
-    reason = "needs certified checkpoints, which an opaque protocol lacks; remove it"
+    reason = "needs certified checkpoints, which this protocol lacks; remove it"
     if scenario.observers:
         yield ScenarioError("observers", f"an observer {reason}")
     for path, fault in entries("faults", scenario.faults, Fault):
@@ -94,7 +94,7 @@ def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
             elif fault.CHANGE == "remove":
                 members.remove(about)
         elif about in members:
-            yield ScenarioError(f"{path}.node", f'"{about}" is a validator already')
+            yield ScenarioError(f"{path}.node", f'"{about}" is already a validator')
         elif about in light:
             message = f'"{about}" is a light observer: it has no ledger to vote on'
             yield ScenarioError(f"{path}.node", message)

@@ -84,7 +84,9 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
             name = getattr(item, key, None)
             if name in seen and whole(name):
                 place = f"genesis.{field}[{index}].{key}"
-                yield ScenarioError(place, f'"{name}" is already genesis.{field}[{seen[name]}]')
+                yield ScenarioError(
+                    place, f'duplicate id "{name}"; genesis.{field}[{seen[name]}] also has it'
+                )
             seen.setdefault(name, index)
     yield from _number_problems(spec)
 
@@ -109,7 +111,7 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
         if isinstance(number, int | Decimal):
             try:
                 if ten_thousandths(number) < 0:
-                    raise UnitError("wanted a number of 0 or more")
+                    raise UnitError("expected a number of 0 or more")
             except UnitError as error:
                 yield ScenarioError(path, f"{error}, got {number}")
     if not whole(spec.currencies):
@@ -117,7 +119,7 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     for name, currency in POLICY_AMOUNTS.items():
         value, asset = getattr(spec.policies, name), currency or home_currency(spec)
         if isinstance(value, str) and parse_amount(value).asset != asset:
-            yield ScenarioError(f"genesis.policies.{name}", f"wanted an amount in {asset}")
+            yield ScenarioError(f"genesis.policies.{name}", f"expected an amount in {asset}")
 
 
 def _rate_problems(path: str, terms: TermsSpec) -> Iterator[ScenarioError]:
@@ -134,7 +136,7 @@ def _tax_problems(path: str, tax: TaxSpec) -> Iterator[ScenarioError]:
     for country, rate in tax.countries.items() if isinstance(tax.countries, dict) else ():
         rates[place := join(f"{path}.countries", country)] = rate
         if not re.fullmatch("[A-Z]{2}", country):
-            yield ScenarioError(place, "wanted a country of two capital letters")
+            yield ScenarioError(place, "expected a country code of two capital letters")
     yield from _outside(rates, "a percentage", 0, 100)
     price = {f"{path}.issue_price": tax.issue_price}
     yield from _outside(price, "a price per 100", Decimal("0.0001"), 100_000)
@@ -149,7 +151,7 @@ def _outside(
             if isinstance(number, int | Decimal):
                 ten_thousandths(number)
                 if not low <= number <= high:
-                    raise UnitError(f"wanted {what} from {low} to {high}")
+                    raise UnitError(f"expected {what} from {low} to {high}")
         except UnitError as error:
             yield ScenarioError(place, f"{error}, got {number}")
 
@@ -181,7 +183,7 @@ def _unit_problems(
     for name, value in {"denomination": series.denomination, **amounts}.items():
         if value is not None and parse_amount(value).asset not in allowed:
             got = as_written(value, spec.decimals or {})
-            message = f"wanted an amount in {' or '.join(allowed)}, got {got}"
+            message = f"expected an amount in {' or '.join(allowed)}, got {got}"
             yield ScenarioError(f"{path}.{name}", message)
 
 
@@ -199,24 +201,32 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     for party in spec.parties:
         if party.role is None:
             place = places["parties", party.id]
-            yield ScenarioError(f"{place}.role", f'missing: "{party.id}" is a new party')
+            yield ScenarioError(
+                f"{place}.role", f'missing; required because "{party.id}" is a new party'
+            )
     for account in spec.accounts:
         if account.owner is None:
             place = places["accounts", account.id]
-            yield ScenarioError(f"{place}.owner", f'missing: "{account.id}" is a new account')
+            yield ScenarioError(
+                f"{place}.owner", f'missing; required because "{account.id}" is a new account'
+            )
     for crowd in spec.crowds:
         yield from _crowd_problems(crowd, places["crowds", crowd.id], spec)
         for name in ("custodian" if crowd.investors else "owner", "count"):
             if getattr(crowd, name) is None:
                 place = places["crowds", crowd.id]
-                yield ScenarioError(f"{place}.{name}", f'missing: "{crowd.id}" is a new crowd')
+                yield ScenarioError(
+                    f"{place}.{name}", f'missing; required because "{crowd.id}" is a new crowd'
+                )
     for series in spec.series:
         for name in ("instrument", "issue_date", "maturity_date", "denomination", "issuer_account"):
             if name == "maturity_date" and series.metal:
                 continue
             if getattr(series, name) is None:
                 place = places["series", series.id]
-                yield ScenarioError(f"{place}.{name}", f'missing: "{series.id}" is a new series')
+                yield ScenarioError(
+                    f"{place}.{name}", f'missing; required because "{series.id}" is a new series'
+                )
 
 
 def _crowd_problems(crowd: CrowdSpec, place: str, spec: GenesisSpec) -> Iterator[ScenarioError]:
@@ -224,13 +234,15 @@ def _crowd_problems(crowd: CrowdSpec, place: str, spec: GenesisSpec) -> Iterator
         parties = [party.id for party in spec.parties]
         yield from unknown(f"{place}.custodian", "party", crowd.custodian, parties)
         if crowd.owner is not None:
-            yield ScenarioError(f"{place}.owner", "each investor owns its account: leave it out")
+            yield ScenarioError(
+                f"{place}.owner", "each investor owns its own account: remove owner"
+            )
         if len(crowd.id) > MAX_CROWD_ID:
-            yield ScenarioError(f"{place}.id", f"wanted at most {MAX_CROWD_ID} characters")
+            yield ScenarioError(f"{place}.id", f"expected at most {MAX_CROWD_ID} characters")
         return
     for name in ("country", "city"):
         if getattr(crowd, name) is not None:
-            yield ScenarioError(f"{place}.{name}", "applies only with investors = true")
+            yield ScenarioError(f"{place}.{name}", "this field requires investors = true")
 
 
 class _Places:

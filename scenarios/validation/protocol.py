@@ -52,7 +52,7 @@ def protocol_problems(
     if name in PROTOCOLS or genesis is None or wrongly_set:
         return
     if wrong := _replica_problem(name, genesis, keys, given):
-        yield ScenarioError(PATH, f'"{name}" is no protocol: {wrong}')
+        yield ScenarioError(PATH, f'"{name}" is not a protocol: {wrong}')
 
 
 def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -60,10 +60,12 @@ def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if rules is None or not whole((rules, timeout_us)):
         return
     if not declared(scenario).qbft_rules:
-        yield ScenarioError("consensus.qbft", 'needs protocol = "qbft"; set that, or leave it out')
+        yield ScenarioError(
+            "consensus.qbft", 'these options require protocol = "qbft"; set that, or remove them'
+        )
     cap_us = settings_of(QbftOptions, rules).max_round_timeout_us
     if cap_us is not None and cap_us < timeout_us:
-        wanted = f"wanted no less than request_timeout ({timeout_us // 1000} ms)"
+        wanted = f"expected no less than request_timeout ({timeout_us // 1000} ms)"
         yield ScenarioError("consensus.qbft.max_round_timeout", wanted)
 
 
@@ -74,7 +76,7 @@ def _external_problems(scenario: Scenario, command: str) -> Iterator[ScenarioErr
         yield ScenarioError(PATH, "the command has control characters")
     elif declaration is None:
         remedy = f"if you trust it, add --exec {shlex.quote(command)}"
-        yield ScenarioError(PATH, f"a command starts only if you name it: {remedy}")
+        yield ScenarioError(PATH, f"a scenario's command runs only with your consent: {remedy}")
     else:
         yield from tuning(declaration, scenario.consensus.tuning)[1]
     fixed = "an external protocol has a fixed set of validators and no observers"

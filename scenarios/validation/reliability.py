@@ -42,12 +42,14 @@ def reliability_problems(
     is_empty = not any(getattr(table, kind) or table.overrides(kind) for kind in OVERRIDES)
     if is_empty and not any(path.startswith("reliability.") for path in invalid):
         example = 'validator = { mtbf = "90d", mttr = "4h" }'
-        yield ScenarioError("reliability", f"wanted failure and repair times, like {example}")
+        yield ScenarioError("reliability", f"expected failure and repair times, like {example}")
 
 
 def _times(path: str, own: FailureTimes, default: FailureTimes) -> Iterator[ScenarioError]:
     for field, example in (("mtbf", "90d"), ("mttr", "4h")):
         if getattr(own, field) == 0:
-            yield ScenarioError(f"{path}.{field}", "wanted a time above zero")
+            yield ScenarioError(f"{path}.{field}", "expected a duration above zero")
         elif getattr(own, field) is None and own is default:
-            yield ScenarioError(f"{path}.{field}", f'missing; wanted a duration, like "{example}"')
+            yield ScenarioError(
+                f"{path}.{field}", f'missing; expected a duration, like "{example}"'
+            )

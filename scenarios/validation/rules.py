@@ -96,7 +96,9 @@ def _with_stand_ins(scenario: Scenario) -> Scenario:
 
 def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.validators == ():
-        yield ScenarioError("validators", "wanted at least one; four tolerate one fault")
+        yield ScenarioError(
+            "validators", "expected at least one validator; four tolerate one fault"
+        )
     seen: dict[str, str] = {}
     nodes = chain(
         entries("validators", scenario.validators, Validator),
@@ -106,7 +108,9 @@ def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
         if not whole(validator.id):
             continue
         if validator.id in seen:
-            yield ScenarioError(f"{path}.id", f'"{validator.id}" is already {seen[validator.id]}')
+            yield ScenarioError(
+                f"{path}.id", f'duplicate id "{validator.id}"; {seen[validator.id]} also has it'
+            )
         if validator.id in ("primary", "random", "role", "city"):
             yield ScenarioError(f"{path}.id", f'"{validator.id}" is reserved for fault selectors')
         seen.setdefault(validator.id, path)
@@ -191,14 +195,14 @@ def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
     settings = scenario.consensus
     if settings.window < 2 * settings.checkpoint_interval:
         need = 2 * settings.checkpoint_interval
-        wanted = f"wanted at least twice checkpoint_interval, {need}"
+        wanted = f"expected at least twice checkpoint_interval, {need}"
         yield ScenarioError("consensus.window", f"{wanted}, got {settings.window}")
     for name in ("request_timeout", "view_change_timeout", "status_interval", "block_interval"):
         if getattr(settings, name) == 0:
-            yield ScenarioError(f"consensus.{name}", "wanted a time above zero")
+            yield ScenarioError(f"consensus.{name}", "expected a duration above zero")
     round_trip = largest_round_trip_us(scenario) * (PPM + scenario.network.jitter) // PPM
     if 0 < settings.status_interval <= 2 * round_trip:
-        wanted = f"wanted more than twice the largest round trip ({2 * round_trip // 1000} ms)"
+        wanted = f"expected more than twice the largest round trip ({2 * round_trip // 1000} ms)"
         got = f"got {settings.status_interval // 1000} ms"
         if (matrix := _matrix(scenario)) and (pair := _furthest(scenario, matrix)):
             other = "itself" if pair[0] == pair[1] else pair[1]
@@ -217,13 +221,16 @@ def _latency(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError("network.latency", str(error))
         else:
             if not latency.pairs:
-                yield ScenarioError("network.latency.pairs", "wanted at least one")
+                yield ScenarioError("network.latency.pairs", "expected at least one pair of cities")
     for low, high in (("low", "high"), ("median", "p99")):
         if hasattr(latency, low) and whole(latency):
             if getattr(latency, low) > getattr(latency, high):
-                yield ScenarioError(f"network.latency.{high}", f"wanted no less than {low}")
+                yield ScenarioError(
+                    f"network.latency.{high}",
+                    f"must not be less than {low}",
+                )
             elif low == "median" and not latency.median:
-                yield ScenarioError("network.latency.median", "wanted a time above zero")
+                yield ScenarioError("network.latency.median", "expected a duration above zero")
 
 
 def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:
@@ -243,18 +250,20 @@ def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[Scenari
 
 def _times(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.duration == 0:
-        yield ScenarioError("duration", "wanted a time above zero")
+        yield ScenarioError("duration", "expected a duration above zero")
     if scenario.calendar.day == 0:
-        yield ScenarioError("calendar.day", "wanted a time above zero")
+        yield ScenarioError("calendar.day", "expected a duration above zero")
     elif text := scenario.calendar.hours:
         opens_us, closes_us = OpeningHours(text, scenario.calendar.day).of_day(0)
         if opens_us == closes_us:
-            yield ScenarioError("calendar.day", "too short to contain calendar.hours")
+            yield ScenarioError("calendar.day", "the day is too short to contain calendar.hours")
     for path, fault in entries("faults", scenario.faults, Fault):
         for name in ("at", "until"):
             value = getattr(fault, name)
             if isinstance(value, int) and value > scenario.duration:
-                yield ScenarioError(f"{path}.{name}", "later than the end of the run (duration)")
+                yield ScenarioError(
+                    f"{path}.{name}", "this time is after the end of the run (duration)"
+                )
 
 
 def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> str:
@@ -287,7 +296,7 @@ def _random_problem(count: str, n: int, fault_model: Tolerance) -> str:
     if count == "f":
         problem = f"{n} validators tolerate no fault, so f selects no node"
         return "" if max_faulty(n, fault_model) else problem
-    return "" if int(count) <= n else f"wanted at most {n}, the number of validators"
+    return "" if int(count) <= n else f"expected at most {n}, the number of validators"
 
 
 def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -344,6 +353,6 @@ def _evidence_senders(scenario: Scenario, genesis: Genesis, keys: Keys) -> Itera
         if workload.from_ in busy:
             remedy = "choose a party that sends nothing else"
             yield ScenarioError(
-                f"{path}.from", f'"{workload.from_}" has another workload; {remedy}'
+                f"{path}.from", f'"{workload.from_}" already sends another workload; {remedy}'
             )
         busy.add(workload.from_)

@@ -262,7 +262,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 continue
             account = accounts.get(logged.account)
             if account is None or account.custodian != dealer or account.owner in owners:
-                message = f"wanted the account of a client of {dealer} that has no other bid"
+                message = f"expected the account of a client of {dealer} that has no other bid"
                 yield ScenarioError(f"bids[{index}].account", message)
             elif logged.amount > ceiling:
                 most = show_amount(Amount(ceiling, series.currency), dict(genesis.decimals))
@@ -285,11 +285,11 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield from unknown("bids", "bid log", self.bids, bid_logs())
             if currency != PKR:
                 yield ScenarioError(
-                    "bids", f"the shipped logs are in {PKR}, the series in {currency}"
+                    "bids", f"the shipped bid logs are in {PKR}, but the series is in {currency}"
                 )
             return
         if not self.bids:
-            yield ScenarioError("bids", "wanted at least one bid")
+            yield ScenarioError("bids", "expected at least one bid")
         seen: dict[int, int] = {}
         by_rate = self._by_rate()
         for index, bid in enumerate(self.bids):
@@ -298,24 +298,31 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             place = f"bids[{index}]"
             number = index + 1 if bid.number is None else bid.number
             if number in seen:
-                yield ScenarioError(f"{place}.number", f"{number} is bids[{seen[number]}] already")
+                yield ScenarioError(
+                    f"{place}.number",
+                    f"duplicate bid number {number}; bids[{seen[number]}] also has it",
+                )
             seen.setdefault(number, index)
             amount = parse_amount(bid.amount)
             if amount.asset != currency or not amount.minor:
-                yield ScenarioError(f"{place}.amount", f"wanted an amount above zero in {currency}")
+                yield ScenarioError(
+                    f"{place}.amount", f"expected an amount above zero in {currency}"
+                )
             field, quote = ("rate", bid.rate) if by_rate else ("price", bid.price)
             try:
                 if bid.account is not None:
                     if bid.price is not None or bid.rate is not None:
-                        raise UnitError("wanted none in a non-competitive bid")
+                        raise UnitError("a non-competitive bid can't have a price or a rate")
                 elif quote is None:
                     yield ScenarioError(f"{place}.{field}", "missing")
                 elif field == "price" and not 0 < ten_thousandths(quote) <= _HIGHEST_PRICE_E4:
-                    raise UnitError("wanted a price per 100 of face value")
+                    raise UnitError("expected a price per 100 of face value")
                 elif field == "rate" and bid.price is not None:
-                    yield ScenarioError(f"{place}.price", "bids name prices or rates, not both")
+                    yield ScenarioError(
+                        f"{place}.price", "all bids must give prices, or all must give rates"
+                    )
                 elif field == "rate" and not 0 <= ten_thousandths(quote) <= MAX_COUPON_E4:
-                    raise UnitError("wanted a percentage from 0 to 100")
+                    raise UnitError("expected a percentage from 0 to 100")
             except UnitError as error:
                 yield ScenarioError(f"{place}.{field}", f"{error}, got {quote}")
 
@@ -326,9 +333,11 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             return
         rules = auction_rules(series)
         if rules.by_yield and not self._by_rate():
-            yield ScenarioError("bids", f"{series.id} is bid in yields: give each a rate")
+            yield ScenarioError("bids", f"{series.id} is auctioned by yield: give each bid a rate")
         elif self._by_rate() and not rules.by_yield and (series.coupon_e4 or not rules.sets_coupon):
-            yield ScenarioError("bids", f'{series.id} is bid in prices: set terms.bids = "yield"')
+            yield ScenarioError(
+                "bids", f'{series.id} is auctioned by price: for rates, set terms.bids = "yield"'
+            )
 
     def _dealer_problems(self, context: Context) -> Iterator[ScenarioError]:
         known = {p.id: p.role for p in context.genesis.parties}
@@ -342,7 +351,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             if dealer not in known:
                 yield from unknown(path, "party", dealer, known)
             elif known[dealer] != "dealer":
-                yield ScenarioError(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
+                yield ScenarioError(
+                    path, f'"{dealer}" has the role {known[dealer]}, but a bidder must be a dealer'
+                )
             else:
                 for name in (f"{dealer}/{self.cash}", f"{dealer}/{self.securities}"):
                     if name not in accounts:
@@ -352,9 +363,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     def _amount_problems(self, currency: str) -> Iterator[ScenarioError]:
         for field, money in (("target", self.target), ("accept", self.accept)):
             if money is not None and parse_amount(money).asset != currency:
-                yield ScenarioError(field, f"wanted an amount in {currency}")
+                yield ScenarioError(field, f"expected an amount in {currency}")
         if not parse_amount(self.target).minor:
-            yield ScenarioError("target", "wanted an amount above zero")
+            yield ScenarioError("target", "expected an amount above zero")
         if self.cut_off is not None:
             try:
                 ten_thousandths(self.cut_off)
@@ -372,18 +383,18 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         )
         for (earlier, first), (later, second) in pairwise(order):
             if second <= first:
-                yield ScenarioError(later, f"wanted a time later than {earlier}")
+                yield ScenarioError(later, f"expected a time later than {earlier}")
         if self.first_bid < self.closes <= last_bid:
             seconds = f"{last_bid // 1_000_000}.{last_bid % 1_000_000 // 1000:03d} s"
-            yield ScenarioError("closes", f"wanted a time later than the last bid, {seconds}")
+            yield ScenarioError("closes", f"expected a time later than the last bid, {seconds}")
         if self.settles > context.duration_us:
-            yield ScenarioError("settles", "later than the end of the run (duration)")
+            yield ScenarioError("settles", "this time is after the end of the run (duration)")
         days = next((it for it in context.workloads if isinstance(it, Days)), None)
         if self.settlement_days and days and whole(days) and context.day_us:
             number = (self.opens - days.start) // context.day_us + self.settlement_days
             if self.settles <= (begins_us := days.start + number * context.day_us):
                 day = f"day T+{self.settlement_days} opens"
-                message = f"wanted a time later than {show_duration(begins_us)}, when {day}"
+                message = f"expected a time later than {show_duration(begins_us)}, when {day}"
                 yield ScenarioError("settles", message)
 
 

@@ -117,7 +117,9 @@ class Context(msgspec.Struct, frozen=True):
         """Report each of ``roles`` that no genesis party has."""
         for role in roles:
             if not self.sender(role):
-                yield ScenarioError("", f"needs a party with the role {role} in genesis")
+                yield ScenarioError(
+                    "", f"this workload needs a party with the role {role} in genesis"
+                )
 
 
 HOUR_US: Final = 3_600_000_000
@@ -211,5 +213,5 @@ class Workload(
 def size_problems(path: str, body: AnyBody, remedy: str) -> Iterator[ScenarioError]:
     """Report a transaction that is too large for a request; validators would ignore it."""
     if len(Transaction(body).encode()) > MAX_OPERATION_BYTES:
-        limit = f"exceeds the {MAX_OPERATION_BYTES:,} bytes of a transaction"
+        limit = f"the transaction exceeds the limit of {MAX_OPERATION_BYTES:,} bytes"
         yield ScenarioError(path, f"{TYPES[type(body)]} {limit}; {remedy}", only_new_runs=True)

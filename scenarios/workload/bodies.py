@@ -231,7 +231,7 @@ def _unchecked(cls: type[msgspec.Struct], fields: dict[str, Any]) -> Any:
 
 def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]:
     if not isinstance(fields, dict):
-        report(path, f"wanted a table, got {kind_of(fields)}")
+        report(path, f"expected a table, got {kind_of(fields)}")
         return {}
     known, short = _fields_of(cls)
     plain: dict[str, Any] = {}
@@ -266,10 +266,10 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
             amount = parse_amount(value)
             return {"asset": amount.asset, "amount": amount.minor}
         if core.cls is Money and not isinstance(value, dict):
-            raise UnitError(f'wanted an amount with its unit, like "{_as_rupees(value)}"')
+            raise UnitError(f'expected an amount with its unit, like "{_as_rupees(value)}"')
         inner = value.get("amount") if core.cls is Money and isinstance(value, dict) else None
         if isinstance(inner, str) and parse_amount(inner).asset != value.get("asset"):
-            raise UnitError("wanted the amount in the asset that is named")
+            raise UnitError("the amount's unit differs from the field asset")
         return _struct(core.cls, value, path, report)
     if isinstance(core, inspect.VarTupleType) and isinstance(value, list):
         items = enumerate(value)
@@ -279,11 +279,11 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
     if isinstance(core, inspect.IntType):
         return _integer(core, name, value)
     if isinstance(core, inspect.StrType) and not isinstance(value, str):
-        raise UnitError("wanted a string")
+        raise UnitError("expected a string")
     if isinstance(core, inspect.BoolType) and not isinstance(value, bool):
-        raise UnitError("wanted true or false")
+        raise UnitError("expected true or false")
     if isinstance(core, inspect.DateType) and type(value) is not datetime.date:
-        raise UnitError("wanted a date without a time, like 2026-01-05")
+        raise UnitError("expected a date without a time, like 2026-01-05")
     return value
 
 
@@ -310,10 +310,10 @@ def _integer(type_: inspect.IntType, name: str, value: Any) -> Any:
         if name.endswith(_US):
             return parse_duration(value)
         if not _is_amount(type_, name):
-            raise UnitError("wanted a whole number")
+            raise UnitError("expected a whole number")
         return parse_amount(value).minor
     if isinstance(value, Decimal):
-        raise UnitError('wanted a whole number, or an amount like "1000000.00 PKR"')
+        raise UnitError('expected a whole number, or an amount like "1000000.00 PKR"')
     return value
 
 
@@ -397,4 +397,4 @@ def _bytes(value: Any) -> bytes:
     try:
         return bytes.fromhex(value)
     except (TypeError, ValueError) as error:
-        raise UnitError("wanted bytes in hexadecimal") from error
+        raise UnitError("expected bytes in hexadecimal") from error

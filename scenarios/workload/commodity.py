@@ -96,17 +96,17 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         accounts = [account.id for account in context.genesis.accounts]
         yield from unknown("account", "account", self.account, accounts)
         if self.account is None and (self.mint or self.redeem):
-            yield ScenarioError("account", "missing; mint and redeem need it")
+            yield ScenarioError("account", "an account is required when mint or redeem is set")
         for name in ("bars", "bar") if self.account is None else ("bars", "bar", "mint"):
             if getattr(self, name) < 1:
-                yield ScenarioError(name, "wanted at least 1")
+                yield ScenarioError(name, "expected a number of at least 1")
         if self.bar > 0:
             attestation = self._attestation(min(self.bars, MAX_OPERATION_BYTES) * self.bar)
             yield from size_problems("bars", attestation, "use fewer, heavier bars")
         if self.redeem < 0:
-            yield ScenarioError("redeem", "wanted 0 or more")
+            yield ScenarioError("redeem", "expected a number of 0 or more")
         try:
             if ten_thousandths(self.price) <= 0:
-                yield ScenarioError("price", "wanted a price above zero")
+                yield ScenarioError("price", "expected a price above zero")
         except UnitError as error:
             yield ScenarioError("price", str(error))

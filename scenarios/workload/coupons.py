@@ -132,22 +132,22 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         for index, name in enumerate(self.series):
             yield from context.series_problems(f"series[{index}]", name)
         if self.declare_after >= self.pay_after:
-            yield ScenarioError("pay_after", "wanted a time later than declare_after")
+            yield ScenarioError("pay_after", "expected a time later than declare_after")
         needed = (len(self._limits(context, it.series)) for it in self._served(context))
         pages = self.pages or max(needed, default=1)
         last_page = self.pay_after + (pages - 1) * self.page_interval
         if self.redeem_after <= last_page:
-            message = "wanted a time later than the last page"
+            message = "expected a time after the last page of payments"
             if self.pages is None and pages > 1:
                 message += f": the holders need {pages:,} pages, until {show_duration(last_page)}"
                 message += "; or raise page, or lower page_interval"
             yield ScenarioError("redeem_after", message)
         if self.redeem_after >= context.day_us:
-            yield ScenarioError("redeem_after", "wanted less than calendar.day")
+            yield ScenarioError("redeem_after", "expected a time shorter than calendar.day")
             return
         if context.duration_us // context.day_us > MAX_DAYS:
             message = f"the run would have more than {MAX_DAYS} business days"
             yield ScenarioError("", f"{message}: make calendar.day longer or duration shorter")
             return
         if not any(self._steps(context)):
-            yield ScenarioError("", "nothing falls due before the end of the run")
+            yield ScenarioError("", "no coupon or redemption falls due before the end of the run")

@@ -47,18 +47,20 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.role_problems("sbp")
         if self.fx_after >= context.day_us:
-            yield ScenarioError("fx_after", "wanted less than calendar.day")
+            yield ScenarioError("fx_after", "expected a time shorter than calendar.day")
         if self.start >= context.duration_us:
-            yield ScenarioError("start", "later than the end of the run (duration)")
+            yield ScenarioError("start", "this time is after the end of the run (duration)")
         rates = {} if self.pkr_per_usd is None else {"pkr_per_usd": self.pkr_per_usd}
         for code, rate in (self.per_usd or {}).items():
             yield from unknown("per_usd", "currency", code, context.genesis.currencies)
             if code == USD:
-                yield ScenarioError("per_usd", f"{USD} needs no rate")
+                yield ScenarioError(
+                    "per_usd", f"{USD} needs no exchange rate against itself; remove it"
+                )
             rates[f"per_usd.{code}"] = rate
         for field, rate in rates.items():
             try:
                 if not 0 < ten_thousandths(rate) <= 10**9:
-                    raise UnitError("wanted a rate above zero")
+                    raise UnitError("expected a rate above zero")
             except UnitError as error:
                 yield ScenarioError(field, str(error))

@@ -109,7 +109,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         yield from context.series_problems("series", self.series, self.start)
         yield from self.period_problems(context)
         if len(self.between) < 2:
-            yield ScenarioError("between", "wanted at least two parties")
+            yield ScenarioError("between", "expected at least two parties")
         accounts = [account.id for account in context.genesis.accounts]
         for index, party in enumerate(self.between):
             if party in self.between[:index]:
@@ -121,11 +121,13 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
                         f"between[{index}]", f'"{party}" has no account "{name}"{hint}'
                     )
         if self.units < 1:
-            yield ScenarioError("units", "wanted at least 1")
+            yield ScenarioError("units", "expected a number of at least 1")
         if self.cancel_one_in < 0:
-            yield ScenarioError("cancel_one_in", "wanted 0 or more")
+            yield ScenarioError("cancel_one_in", "expected a number of 0 or more")
         try:
             if not 0 < ten_thousandths(self.lowest) <= ten_thousandths(self.highest):
-                yield ScenarioError("highest", "wanted no less than lowest, both above zero")
+                yield ScenarioError(
+                    "highest", "lowest and highest must be above zero, and lowest at most highest"
+                )
         except UnitError as error:
             yield ScenarioError("lowest", str(error))

@@ -116,7 +116,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         if not whole(self.rows):
             return
         if context.genesis.rules_version < RULES_V2 and self.queue:
-            yield ScenarioError("queue", "needs genesis.rules_version = 2")
+            yield ScenarioError("queue", "a log workload needs genesis.rules_version = 2")
         planner = _Planner(self, context)
         found: dict[str, list[tuple[int, BadRow]]] = {}
         for index in range(len(self.rows)):
@@ -130,7 +130,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
             groups = [found.pop(cause) for cause in causes]
             index, first = groups[0][0]
             shown = ", ".join(unknown[:MAX_PROBLEMS]) + (", …" if unknown[MAX_PROBLEMS:] else "")
-            text = f"{len(unknown):,} names are no party or account: {shown}; add "
+            text = f"{len(unknown):,} names are not known parties or accounts: {shown}; add "
             text += f"them to genesis or a register, or translate them with names; {ADD_PARTIES}"
             yield first.at(index, text)
         for alike in list(found.values())[:MAX_PROBLEMS]:
@@ -194,7 +194,7 @@ class _Planner:
         elif row.amount is not None:
             moved = directory.cash(row.amount)
         else:
-            raise BadRow("amount", "missing; wanted an amount, a quantity or both")
+            raise BadRow("amount", "missing; expected an amount, a quantity or both")
         source = directory.account(row.from_, moved.asset, "from")
         target = directory.account(row.to, moved.asset, "to")
         if not self._log.queue or row.quantity is not None:
@@ -227,7 +227,8 @@ class _Planner:
         if due > day and not self._clock.opens_days:
             remedy = 'add a workload of kind = "days"'
             raise FixableRow(
-                "settlement_date", f"settles on a later day, but no day opens; {remedy}"
+                "settlement_date",
+                f"the row settles on a later day, but no later day is opened; {remedy}",
             )
         face = directory.securities(row.quantity)
         if row.amount is not None:

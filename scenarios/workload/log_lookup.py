@@ -139,7 +139,7 @@ class Directory:
         series = self._series[face.asset]
         field, price = ("clean_price", clean) if dirty is None else ("dirty_price", dirty)
         if price is None or not Decimal("0.0001") <= price <= 100_000 or series.metal:
-            raise BadRow(field, "wanted a price per 100 of face value, above zero")
+            raise BadRow(field, "expected a price per 100 of face value, above zero")
         price_e4 = Fraction(price) * UNIT_E4
         if dirty is None:
             try:
@@ -177,7 +177,7 @@ class Directory:
                 text = f"{quoted(name)} may be {' or '.join(sorted(ids))}; {remedy}"
             else:
                 hint = nearest(name, self._owned) if len(self._unknown) < 20 else ""
-                text = f"{quoted(name)} is no party or account{hint}"
+                text = f"{quoted(name)} is not a known party or account{hint}"
                 text += f"{' A' if hint else '; a'}dd it to genesis, or {remedy}; {ADD_PARTIES}"
             self._unknown[name] = text
         raise (FixableRow if ids else UnknownName)(field, self._unknown[name])
@@ -209,5 +209,5 @@ def _money(text: str, field: str) -> Money:
 
 def _checked(money: Money, field: str) -> Money:
     if not 0 < money.amount <= MAX_AMOUNT:
-        raise BadRow(field, "wanted an amount above zero, of at most 10^17 minor units")
+        raise BadRow(field, "expected an amount above zero, of at most 10^17 minor units")
     return money

@@ -165,12 +165,12 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             if name not in known and all(it.id != name for it in accounts):
                 yield from unknown(f"accounts[{index}]", "account or crowd", name, sorted(known))
         if self.minter is not None and self.deposit is None:
-            yield ScenarioError("minter", "has nothing to mint: add deposit")
+            yield ScenarioError("minter", "the minter has nothing to mint: add deposit")
         try:
             highest_e4 = _MAX_METAL_PRICE_E4 if metal else MAX_DEBT_PRICE_E4
             if not 0 < ten_thousandths(self.price) <= highest_e4 or (metal and self.price is _PAR):
                 per = "fine ounce" if metal else "100 of face value"
-                raise UnitError(f"wanted a price above zero, per {per}")
+                raise UnitError(f"expected a price above zero, per {per}")
         except UnitError as error:
             yield ScenarioError("price", str(error))
         if series:
@@ -184,19 +184,21 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             amount, is_face = parse_amount(text), name != "deposit"
             unit = series.id if is_face and series.metal else series.currency
             if amount.asset != unit and not (is_face and amount.asset == series.id):
-                yield ScenarioError(name, f"wanted an amount in {unit}")
+                yield ScenarioError(name, f"expected an amount in {unit}")
             elif not 0 < amount.minor <= MAX_AMOUNT:
-                yield ScenarioError(name, f"wanted from 1 to {MAX_AMOUNT:,} minor units")
+                yield ScenarioError(name, f"expected from 1 to {MAX_AMOUNT:,} minor units")
             elif is_face and amount.minor % series.denomination:
-                yield ScenarioError(name, f"wanted a multiple of the denomination of {series.id}")
+                yield ScenarioError(name, f"expected a multiple of the denomination of {series.id}")
             elif is_face and amount.minor > parse_amount(self.amount).minor:
-                yield ScenarioError(name, "wanted at most the amount on offer")
+                yield ScenarioError(name, "expected at most the amount on offer")
 
     def _size_problems(self, series: Series) -> Iterator[ScenarioError]:
         if self.max_order and _minor(self.max_order) < _minor(self.min_order):
-            yield ScenarioError("max_order", "wanted at least min_order")
+            yield ScenarioError("max_order", "max_order must be at least min_order")
         elif not self._sizes(series):
-            message = "allows no order that is the minimum plus a multiple of the increment"
+            message = (
+                "the limits allow no order of the minimum size plus a multiple of the increment"
+            )
             yield ScenarioError("max_order" if self.max_order else "min_order", message)
 
     def _time_problems(
@@ -204,9 +206,11 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     ) -> Iterator[ScenarioError]:
         settlement = self._settlement(context)
         if self.start >= self.close:
-            yield ScenarioError("close", "wanted a time later than start")
+            yield ScenarioError("close", "expected a time later than start")
         elif settlement is None:
-            yield ScenarioError("close", "no days workload opens a later day on which to settle")
+            yield ScenarioError(
+                "close", "the offer settles on a later day; add a days workload to open it"
+            )
         elif self.start <= min(it.start for it in context.workloads if isinstance(it, Days)):
             yield ScenarioError("start", "the offer would open before the first business day")
         elif series and not series.issue_date <= settlement[1] < series.maturity_date:

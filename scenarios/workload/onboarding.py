@@ -78,10 +78,10 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
             if party is None:
                 yield from unknown(f"exchanges[{index}]", "party", name, known)
             elif party.role != "vasp" or party.licence not in STARTS:
-                what = f'"{name}" is not an exchange on its way to a licence'
+                what = f'"{name}" is not an exchange that is still applying for a licence'
                 yield ScenarioError(f"exchanges[{index}]", what)
         if not self._exchanges(context):
-            yield ScenarioError("", "genesis has no exchange on its way to a licence")
+            yield ScenarioError("", "genesis has no exchange that is still applying for a licence")
         if self.start + 8 * self.step > context.duration_us:
             yield ScenarioError(
                 "step", "the last step would come after the end of the run (duration)"

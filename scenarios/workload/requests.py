@@ -39,4 +39,4 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
             if name not in known:
                 yield from unknown(f"senders[{index}]", "party", name, known)
         if not self._senders(context):
-            yield ScenarioError("", 'needs a party that sends: set genesis.include = "clients"')
+            yield ScenarioError("", 'no party can send requests: set genesis.include = "clients"')

@@ -138,7 +138,9 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
             for path, party in named:
                 yield from unknown(path, "party", party, parties)
             if whole(step.at) and step.at > context.duration_us:
-                yield ScenarioError(f"{base}.at", "later than the end of the run (duration)")
+                yield ScenarioError(
+                    f"{base}.at", "this time is after the end of the run (duration)"
+                )
             yield from unknown(f"{base}.expect_code", "code", step.expect_code, CODES)
             if whole(step.tx):
                 yield from _body_problems(step, base, context)

@@ -84,11 +84,12 @@ class Steady(Workload, frozen=True, kw_only=True):
             message = f"calendar.hours leave no time from start to stop{room} change the times"
             yield ScenarioError("", message)
         elif self.start >= self.stop:
-            yield ScenarioError("stop", "wanted a time later than start")
+            yield ScenarioError("stop", "expected a time later than start")
         elif self.stop > context.duration_us:
-            yield ScenarioError("stop", "later than the end of the run (duration)")
+            yield ScenarioError("stop", "this time is after the end of the run (duration)")
         if (count := clipped.steady_count(hours)) > MAX_SUBMISSIONS:
             planned = f"{show_rate(self.rate)} until stop comes to {count:,} submissions"
             yield ScenarioError(
-                "rate", f"{planned}, wanted at most {MAX_SUBMISSIONS:,}: lower it, or stop earlier"
+                "rate",
+                f"{planned}, expected at most {MAX_SUBMISSIONS:,}: lower it, or stop earlier",
             )

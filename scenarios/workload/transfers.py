@@ -90,11 +90,14 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         low, high = self._limits(context.genesis)
         yield from self.period_problems(context)
         if low.asset != high.asset:
-            yield ScenarioError("largest", f"wanted {low.asset} as in smallest, got {high.asset}")
+            yield ScenarioError(
+                "largest",
+                f"expected {low.asset} like smallest, got {high.asset}",
+            )
         elif low.minor > high.minor:
-            yield ScenarioError("largest", "wanted no less than smallest")
+            yield ScenarioError("largest", "largest must not be less than smallest")
         if low.minor < 1:
-            yield ScenarioError("smallest", "wanted an amount above zero")
+            yield ScenarioError("smallest", "expected an amount above zero")
         if self.deadline is not None and not self.queue:
             yield ScenarioError("deadline", "only queued payments expire: set queue = true")
         known = {account.id for account in context.genesis.accounts}
@@ -105,4 +108,6 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
                 yield ScenarioError(f"between[{index}]", f'"{name}" appears twice')
         if len(self.accounts(context.genesis)) < 2:
             where = "between" if self.between else ""
-            yield ScenarioError(where, f"needs two accounts that hold {low.asset} and may send it")
+            yield ScenarioError(
+                where, f"transfers need two accounts that hold {low.asset} and may send it"
+            )

@@ -145,7 +145,7 @@ def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> 
         person.press("/", "\x15", "\r")
         person.sees("─ Events ─")
         person.press("k", "prepared at v9\r")
-        person.sees('no validator or client is called "v9"')
+        person.sees('unknown validator or client "v9"')
         person.press("k", "prepared at v2 view 1\r")
         person.sees("stops at: prepared at v2 view 1")
         person.press(" ", "+", "+", "+")

@@ -250,7 +250,7 @@ def generate(seed):
 
 def _differs(subject, got, wanted):
     if got != wanted:
-        yield f"{subject}: got {got}, wanted {wanted}"
+        yield f"{subject}: got {got}, expected {wanted}"
 
 
 def _field(value, path):
@@ -299,7 +299,7 @@ def _timeline(summary, expected, scenario):
     needed = [*map(microseconds, stops), *(until_us for _, until_us in expected.no_quorum)]
     least_us = min(max([summary["virtual_time_us"], *needed]), duration_us)
     if not least_us <= length_us <= duration_us:
-        yield f"timeline length: got {length_us}, wanted {least_us} to {duration_us}"
+        yield f"timeline length: got {length_us}, expected {least_us} to {duration_us}"
     figures = summary.get("figures", {})
     if {"time_down", "time_slow"} <= figures.keys() and "hours" not in scenario["calendar"]:
         serving_us = sum(it.until_us - it.from_us for it in periods if it.state == "serving")
@@ -419,7 +419,7 @@ def _text(subject, text, name, expected):
     shown, is_bound = _shown(name, expected.figures[name]), name in expected.at_least
     match = re.fullmatch(rf"(\D*){re.escape(shown)}", text.strip())
     if not match or (name in LATENCIES and bool(match[1]) != is_bound):
-        yield f"{subject}, {name}: got {text!r}, wanted {'at least ' * is_bound}{shown}"
+        yield f"{subject}, {name}: got {text!r}, expected {'at least ' * is_bound}{shown}"
 
 
 def _terminal(folder, scratch, expected):
@@ -477,7 +477,7 @@ def _report(folder, scratch, summary, expected):
         if value or wanted is not None:
             yield from _differs(f"report, {path}", html.unescape(value), str(wanted))
         if name in expected.figures and wanted is not None and _shown(name, wanted) not in text:
-            yield f"report, text of {path}: got {text!r}, wanted {_shown(name, wanted)}"
+            yield f"report, text of {path}: got {text!r}, expected {_shown(name, wanted)}"
 
 
 def _exported(folder, scratch, tables):

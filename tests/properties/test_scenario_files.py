@@ -228,5 +228,5 @@ def test_probability_with_a_huge_exponent_is_rejected() -> None:
         "network.loss=1e99999999999999999999",
         "network.loss=-1e-99999999999999999999",
     ):
-        with pytest.raises(ScenarioErrors, match=r"network\.loss: wanted a probability"):
+        with pytest.raises(ScenarioErrors, match=r"network\.loss: expected a probability"):
             load("quick", [override])

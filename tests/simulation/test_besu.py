@@ -84,7 +84,7 @@ def test_preset_takes_besu_names_and_resolves_to_plain_settings():
             ["consensus.besu={emptyblockperiodseconds=6, xemptyblockperiodseconds=7}"],
             "xemptyblockperiodseconds: conflicts with",
         ),
-        (["consensus.qbft={}", "consensus.protocol=pbft"], 'needs protocol = "qbft"'),
+        (["consensus.qbft={}", "consensus.protocol=pbft"], 'require protocol = "qbft"'),
         (["consensus.qbft.max_round_timeout=10ms"], "no less than request_timeout"),
         (["consensus.qbft=3"], "consensus.qbft"),
     ],

@@ -269,7 +269,7 @@ def test_a_run_folder_of_a_later_format_is_refused(
     more = {"compare": (FORK,), "export": ("--format", "csv")}.get(command, ())
     done = chainsim(command, FORK, *more)
     assert done.returncode == 2
-    assert f"runs/{FORK} has format 2, which takes a later chainsim" in " ".join(
+    assert f"runs/{FORK} has format 2, which needs a later chainsim" in " ".join(
         done.stderr.split()
     )
 

@@ -90,7 +90,9 @@ class Collection:
         self.clients: Final = [each for each in clients if each.node in survey.first_us]
         self.validators: Final = [each for each in validators if each.node in survey.first_us]
         if not self.validators:
-            raise Unusable("no validator has left a complete trace there: chainsim node runs one")
+            raise Unusable(
+                "no folder has a complete validator trace; start a validator with chainsim node"
+            )
         survey.check()
         if not self.cut:
             survey.check_clocks(error_us)
@@ -257,7 +259,9 @@ def _folders(paths: Sequence[Path]) -> list[Folder]:
             if folder.spec.genesis.hash != first.spec.genesis.hash:
                 raise Unusable(f"{folder.path} and {first.path} belong to different networks")
             if not twin.path.samefile(folder.path):
-                raise Unusable(f"{twin.path} and {folder.path} are both {folder.id}: name one")
+                raise Unusable(
+                    f"{twin.path} and {folder.path} are both folders of {folder.id}: name only one"
+                )
     nodes = dict.fromkeys(id_ for each in found.values() for id_ in each.spec.directory)
     return [
         each if len(each.spec.directory) == len(nodes) else Folder(each.path, nodes)

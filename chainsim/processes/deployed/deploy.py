@@ -96,9 +96,11 @@ def sites_of(ids: list[NodeId], hosts: Sequence[str], port: int) -> dict[NodeId,
     """The addresses of the ledger nodes ``ids``. Raises ``Unusable``."""
     if hosts and len(hosts) != len(ids):
         wanted = f"one for each of {', '.join(ids)}, in this order"
-        raise Unusable(f"--hosts names {len(hosts)} machines; wanted {wanted}")
+        raise Unusable(f"--hosts names {len(hosts)} machines; expected {wanted}")
     if port + 2 * len(ids) > 1 << 16:
-        raise Unusable(f"--port: {2 * len(ids)} ports from {port} on don't exist; take a lower one")
+        raise Unusable(
+            f"--port: {2 * len(ids)} ports from {port} exceed 65535; choose a lower port"
+        )
     sites = {
         id_: Site(
             address(hosts[place] if hosts else LOOPBACK, "--hosts", port + place),

@@ -28,8 +28,8 @@ STEP_US: Final = 250_000
 def amnesia(folder: Folder, id_: NodeId, reason: str) -> Unusable:
     """The error for a node whose vote log is lost or outdated."""
     return Unusable(
-        f"{folder.path / DATA / id_}: {reason}. {id_} may have forgotten what it signed. If its "
-        "current disk is only not mounted, mount it. If it is lost, it needs another key: "
+        f"{folder.path / DATA / id_}: {reason}. {id_} may have lost the record of its votes. If "
+        "its current disk is merely unmounted, mount it. If it is lost, it needs another key: "
         f"chainsim node {folder.quoted} --new-key. {WITHOUT_QUORUM}"
     )
 

@@ -66,7 +66,7 @@ def address(text: str, where: str, port: int = 0) -> Address:
     found = re.fullmatch(rf"(?:\[([\da-fA-F:.]+)]|({name}))(?::(\d{{1,5}}))?", text.strip(), re.A)
     if found is None or not (_is_host(found[1], found[2]) and 0 < int(found[3] or port) < 1 << 16):
         raise Unusable(
-            f'{where}: wanted HOST:PORT, like 127.0.0.1:7400 or [::1]:7400, got "{text}"'
+            f'{where}: expected HOST:PORT, like 127.0.0.1:7400 or [::1]:7400, got "{text}"'
         )
     return Address(found[1] or found[2], int(found[3] or port))
 
@@ -123,7 +123,7 @@ class Folder:
         if not is_folder(path):
             inside = next((each for each in sorted(path.glob("*")) if is_folder(each)), None)
             hint = "chainsim deploy makes them" if inside is None else f"name one, like {inside}"
-            raise Unusable(f"{path} is not the folder of a node, it has no {SETTINGS}: {hint}")
+            raise Unusable(f"{path} is not a node's folder, because it has no {SETTINGS}: {hint}")
         self.settings: Final = self._toml(SETTINGS, Settings)
         self.id: Final = self.settings.id
         self.began_us: Final = round(self.settings.began.timestamp() * 1e6)
@@ -131,7 +131,7 @@ class Folder:
         genesis = self._read(GENESIS, lambda text: decode_json(text, Genesis))
         if genesis.rules_version > LATEST_RULES:
             rules = f"version {genesis.rules_version} of the ledger's rules"
-            raise Unusable(f"{path / GENESIS}: {rules} takes a later chainsim")
+            raise Unusable(f"{path / GENESIS}: {rules} needs a later chainsim")
         settings = loader.stored_settings(genesis.rules_version)
         try:
             scenario = loader.load(str((path / SCENARIO).absolute()), settings)
@@ -195,7 +195,7 @@ class Folder:
         signers = self._read(name, _signers)
         if file.stat().st_mode & 0o077:
             remedy = f"chmod 600 {shlex.quote(str(file))}"
-            raise Unusable(f"others can read or change the private key {file}: {remedy}")
+            raise Unusable(f"other users can read or change the private key {file}: {remedy}")
         return signers
 
     def next_signer(self) -> Signer | None:
@@ -228,7 +228,7 @@ class Folder:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise Unusable(
-                    f"another process runs {node} from {self.path}: wait until it exits"
+                    f"{node} is already running from {self.path}: wait until that process exits"
                 ) from None
             last = max((int(each.stem) for each in self.journals(node)), default=0)
             last = max(last, lock.tell())  # its length counts starts, even if traces are deleted
@@ -244,8 +244,8 @@ def validator_folder(path: Path) -> Folder:
     folder = Folder(path)
     if folder.id not in folder.spec.directory:
         raise Unusable(
-            f"{folder.id} is a party without a validator: chainsim submit sends its transactions. "
-            f"The validators are {', '.join(folder.spec.directory)}"
+            f"{folder.id} is a party without a validator; use chainsim submit for its "
+            f"transactions. The validators are {', '.join(folder.spec.directory)}"
         )
     return folder
 
@@ -263,6 +263,6 @@ def _signers(text: str) -> tuple[Signer, ...]:
         except (ValueError, TypeError, UnsupportedAlgorithm):
             key = None
         if not isinstance(key, Ed25519PrivateKey):
-            raise ValueError("wanted Ed25519 private keys in PEM, without a password")
+            raise ValueError("expected Ed25519 private keys in PEM, without a password")
         found.append(Ed25519Scheme().signer(key.private_bytes_raw()))
     return tuple(found)

@@ -181,7 +181,7 @@ class History:
         try:
             for entry in Reader(path, self.folder.spec.declared).more(self.journals[path]):
                 if isinstance(entry, Record) and entry.node != self.node:
-                    raise InvalidFrame(f"it belongs to {entry.node}")
+                    raise InvalidFrame(f"it contains a record of another node, {entry.node}")
                 yield entry
         except InvalidFrame as error:
             raise Unusable(f"{path} is damaged ({error}): copy it again, or remove it") from None

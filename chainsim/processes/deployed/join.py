@@ -41,7 +41,7 @@ def join(public: Path, name: str, out: Path, hosts: Sequence[str], port: int) ->
     try:
         msgspec.convert(name, Name)
     except msgspec.ValidationError:
-        raise Unusable(f'--join: wanted a name like "bank-e", got "{name}"') from None
+        raise Unusable(f'--join: expected a name like "bank-e", got "{name}"') from None
     if name in (*network.spec.directory, *(party.id for party in network.spec.genesis.parties)):
         raise Unusable(f"--join: the network has a member named {name}; choose another name")
     if path.exists():
@@ -79,5 +79,5 @@ def _site(network: Folder, hosts: Sequence[str], port: int) -> Site | None:
         if str(place) == str(peers):
             raise Unusable(f"--hosts: {id_} listens on {peers}; give another port")
     if peers.port + 1 == 1 << 16:
-        raise Unusable("--hosts: the next port is needed for metrics; take a lower one")
+        raise Unusable("--hosts: no port is left above this one for metrics; choose a lower one")
     return Site(peers, Address(LOOPBACK, peers.port + 1))

@@ -73,7 +73,7 @@ def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -
         and 0 < len(reference) <= MAX_REFERENCE
         and reference.isprintable()
     ):
-        raise Unusable(f"reference: wanted a text of 1 to {MAX_REFERENCE} printable characters")
+        raise Unusable(f"reference: expected a text of 1 to {MAX_REFERENCE} printable characters")
     if not isinstance(body, str):
         try:
             body = msgspec.json.Encoder(decimal_format="number").encode(body).decode()
@@ -90,14 +90,16 @@ def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -
     version, tokens = folder.spec.genesis.rules_version, tokens_of(folder.spec.genesis)
     operation = _encode(type_name, fields, version, tokens, folder.began_us, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
-        raise Unusable(f"--body: {len(operation):,} bytes leave no room for a reference")
+        raise Unusable(f"--body is too large to add a reference: it has {len(operation):,} bytes")
     return Order(operation, reference or "", written, tuple(warnings), relative)
 
 
 def orders_of(folder: Folder, items: list[tuple[str, Any]]) -> list[Order]:
     """Builds orders from (place, dict of type, body and reference). Raises ``Unusable``."""
     if len(items) > MAX_ORDERS:
-        raise Unusable(f"{len(items):,} transactions, and {MAX_ORDERS:,} are allowed: split them")
+        raise Unusable(
+            f"got {len(items):,} transactions, but the limit is {MAX_ORDERS:,}: split the file"
+        )
     orders, places = [], dict[str, str]()
     for place, item in items:
         if (
@@ -108,7 +110,7 @@ def orders_of(folder: Folder, items: list[tuple[str, Any]]) -> list[Order]:
         ):
             example = '{"reference": "invoice-1", "type": "TRANSFER", "body": {...}}'
             why = "the reference lets you repeat the call without paying twice"
-            raise Unusable(f"{place}: wanted {example}; {why}")
+            raise Unusable(f"{place}: expected {example}; {why}")
         try:
             order = order_of(folder, item["type"], item.get("body", {}), item["reference"])
         except Unusable as error:
@@ -139,7 +141,7 @@ def _items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
             value = json.loads(part, parse_float=Decimal)
         except (ValueError, RecursionError) as error:
             line = number + getattr(error, "lineno", 1) - 1
-            raise Unusable(f"{path}, line {line}: wanted one JSON object per line") from None
+            raise Unusable(f"{path}, line {line}: expected one JSON object per line") from None
         if is_array:
             yield from ((f"{path}, item {n}", item) for n, item in enumerate(value, 1))
         else:
@@ -155,7 +157,7 @@ def _fields(body: str) -> Any:
         return tomllib.loads(f"body = {table}", parse_float=Decimal)["body"]
     except (ValueError, RecursionError):
         example = """'source = "a/cash", target = "b/cash", amount = "10.00 PKR"'"""
-        raise Unusable(f"--body: wanted JSON, or fields in TOML like {example}") from None
+        raise Unusable(f"--body: expected JSON, or fields in TOML like {example}") from None
 
 
 def _encode(
@@ -203,7 +205,9 @@ def _encode(
     units = stated_units(type_name, fields, rules_version) or msgspec.UNSET
     operation = Transaction(read, units=units).encode()
     if len(operation) > MAX_OPERATION_BYTES:
-        raise Unusable(f"--body: {len(operation):,} bytes, and {MAX_OPERATION_BYTES:,} are allowed")
+        raise Unusable(
+            f"--body has {len(operation):,} bytes, but the limit is {MAX_OPERATION_BYTES:,}"
+        )
     return operation
 
 
@@ -226,7 +230,7 @@ def _block_time(place: str, value: Any, began_us: int, warnings: list[str]) -> i
         else:
             raise UnitError("no time")
     except UnitError:
-        raise Unusable(f'{place}: wanted {_TIMES}, got "{value}"') from None
+        raise Unusable(f'{place}: expected {_TIMES}, got "{value}"') from None
     if time_us < 0:
         raise Unusable(f'{place}: "{value}" is in the past, before the deployment')
     if time_us < now_us:

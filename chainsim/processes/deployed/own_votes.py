@@ -62,8 +62,9 @@ class OwnVotes:
                 )
             ):
                 return (
-                    f"{holder} holds its {vote.TYPE} for block {vote.sequence}, which its vote log "
-                    "lacks. The folder was restored from a backup, or a copy of it has run"
+                    f"{holder} has this validator's {vote.TYPE} for block {vote.sequence}, but the "
+                    "vote log lacks it. The folder was restored from a backup, or a copy of it has "
+                    "run"
                 )
         return ""
 

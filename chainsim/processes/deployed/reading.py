@@ -87,13 +87,13 @@ def _ask(
     signals: bool,
 ) -> Answer:
     if not (0 < len(subject) <= 256 and subject.isprintable()):
-        raise Unusable(f"{kind}: wanted a name of 1 to 256 printable characters")
+        raise Unusable(f"{kind}: expected a name of 1 to 256 printable characters")
     client.takes_signals = signals
     answer = event_loop.run(lambda: client.ask(kind, subject, timeout_us))
     if client.interrupted:
         raise KeyboardInterrupt
     if answer is None:
-        raise TimeoutError(f"No answer: {client.obstacle or _too_few(client)}")
+        raise TimeoutError(f"The query got no answer: {client.obstacle or _too_few(client)}")
     return answer
 
 
@@ -103,5 +103,5 @@ def _too_few(client: OperatorClient) -> str:
     needed = spec.clients.replies_needed(client.gate.committee)
     text = f"{needed} validators must agree; reached {', '.join(reached)}"
     if len(reached) >= needed and spec.genesis.rules_version == RULES_V1:
-        text += ". Validators that run release 0.2.0 don't answer questions"
+        text += ". Validators that run release 0.2.0 don't answer queries"
     return text

@@ -79,7 +79,8 @@ def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
             raise Unusable(f"--cosigner: {other.path} belongs to another network")
     if wall_clock.calendar_us() <= folder.began_us:
         raise Unusable(
-            f"this clock shows a time before {folder.settings.began}, the deployment: set it"
+            f"this machine's clock is earlier than the deployment ({folder.settings.began}): "
+            "correct it"
         )
     signers = folder.signers(PARTY_KEY)
     further = {other.id: other.signers(PARTY_KEY)[-1] for other in cosigners}

@@ -51,7 +51,7 @@ class Remote:
         return self.report.status.waits_for
 
     def handle(self, event: Event) -> list[Effect]:
-        raise AssertionError("its own process handles its events")
+        raise AssertionError("this node's events are handled in its own process")
 
 
 class Machine(Host):

@@ -56,7 +56,7 @@ def new_member(name: str, out: Path, place: str) -> Member:
     try:
         msgspec.convert(name, Name)
     except msgspec.ValidationError:
-        raise Unusable(f'--replace: wanted a name like "pvara", got "{name}"') from None
+        raise Unusable(f'--replace: expected a name like "pvara", got "{name}"') from None
     path = out / name
     if path.exists() and any(path.iterdir()):
         raise Unusable(f"{path} isn't empty, and keys are never overwritten: name another --out")
@@ -73,7 +73,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
     genesis, last = definition.genesis, definition.genesis.predecessor
     replies = StateTree().update(definition.replies)
     if not last or genesis.hash.hex() != definition.chain or replies.root != last.reply_root:
-        raise Unusable("the successor's definition was changed: copy it again")
+        raise Unusable("the successor network's definition was changed: copy it again")
     if not is_folder(path) and (path / MEMBER).is_file():
         member = read(path / MEMBER, Member)
         _check_keys(definition, member.id, [member.party_key], [member.node_key])
@@ -85,9 +85,9 @@ def apply(definition: Definition, path: Path) -> list[str]:
         return [warning] if genesis.rules_version == RULES_V1 else []
     folder = Folder(path)
     if folder.spec.genesis.hash == genesis.hash:
-        return [f"{path} belongs to the successor already."]
+        return [f"{path} already belongs to the successor network."]
     if folder.spec.genesis.hash != last.chain:
-        raise Unusable(f"{path} belongs neither to the successor nor to the chain that it follows")
+        raise Unusable(f"{path} belongs neither to the successor network nor to its predecessor")
     has_node = (path / NODE_KEY).exists()
     _check_keys(
         definition,
@@ -118,8 +118,8 @@ def _check_keys(definition: Definition, id_: str, party: list[bytes], node: list
     peer = definition.peers.get(id_)
     if registered.get(id_) not in party or (peer is not None and peer.key not in node):
         raise Unusable(
-            f"the successor doesn't know this folder's keys for {id_}. Before anybody applies it, "
-            f"have it defined again with the right folder or {MEMBER}"
+            f"the successor network doesn't know this folder's keys for {id_}. Before it is "
+            f"applied, repeat --recover with the right folder or {MEMBER}"
         )
 
 
@@ -132,8 +132,8 @@ def _check_blocks(definition: Definition, folder: Folder) -> None:
         own.chain.height == last.height and own.predecessor != last
     ):
         raise Unusable(
-            f"{folder.path} proves block {own.chain.height}, which the successor lacks. Don't "
-            "start it: have it defined again, with this folder among the survivors"
+            f"{folder.path} proves block {own.chain.height}, which the successor network lacks. "
+            "Don't start it: repeat --recover with this folder among the survivors"
         )
 
 

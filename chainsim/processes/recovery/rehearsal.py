@@ -31,7 +31,9 @@ def rehearse(
     the run count as destroyed. All keys are new, because a seed isn't secret."""
     successor, recorded = deployable(scenario), recorded_of(run)
     if recorded is None or recorded.real:
-        raise Unusable(f"{run} is no complete simulated run: name the survivors' own folders")
+        raise Unusable(
+            f"{run} is not a complete simulated run: name the surviving validators' folders"
+        )
     if out.exists() and any(out.iterdir()):
         raise Unusable(f"{out} isn't empty, and keys are never overwritten: name another --out")
     simulation = build(scenario, Recorder(), further=recorded.further)
@@ -40,11 +42,13 @@ def rehearse(
     disks = {host.id: host.disk.image() for host in simulation.world.validators if host.up}
     salvage = Salvage(simulation.spec, disks)
     if not salvage.has_disk:
-        raise Unusable(f"no validator survives in {run}: nothing can be proven")
+        raise Unusable(f"no validator survives in {run}, so no block can be recovered")
     salvage.notes.append(f"The survivors are {', '.join(disks)}. All keys are new.")
     seated = list(salvage.members)
     if len(seated) < FEWEST:
-        raise Unusable(f"{run} has {len(seated)} validators, and a successor needs {FEWEST}")
+        raise Unusable(
+            f"{run} has {len(seated)} validators, but a successor network needs {FEWEST}"
+        )
     sites = sites_of(seated, hosts, port)
     party_keys, peers = {}, {}
     for name in dict.fromkeys([*seated, *(it.id for it in salvage.ledger.values(PARTY))]):

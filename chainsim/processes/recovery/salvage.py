@@ -96,7 +96,7 @@ class Salvage:
         formats = durable.formats(self._spec.declared)
         found = durable.find(image, id_, {a: replace(f, binds=False) for a, f in formats.items()})
         if found.forgotten:
-            self.notes.append(f"{id_} has no readable data, and proves nothing.")
+            self.notes.append(f"{id_} has no readable data, so it contributes no blocks.")
         elif any(reading.damage for reading in found.files.values()):
             self.notes.append(f"The data of {id_} is damaged; only the part before that is used.")
         return found
@@ -105,9 +105,9 @@ class Salvage:
         known, other = self.hashes.setdefault(height, (block_hash, id_))
         if known != block_hash:
             raise Unusable(
-                f"the survivors conflict: block {height} is {known[:8].hex()} for {other} and "
-                f"{block_hash[:8].hex()} for {id_}, both signed by a quorum. Find out which "
-                "history the parties acted on, and name only the folders that have it"
+                f"the surviving validators conflict: block {height} is {known[:8].hex()} for "
+                f"{other} and {block_hash[:8].hex()} for {id_}, both signed by a quorum. Find out "
+                "which history the parties acted on, and name only the folders that have it"
             )
 
     def _verify_checkpoints(self) -> None:
@@ -177,8 +177,8 @@ class Salvage:
         )
         if header != block.header:
             raise Unusable(
-                f"the survivors conflict: block {height} of {id_} doesn't follow from the blocks "
-                f"before it. If the state of {id_} had diverged, leave its folder out"
+                f"the surviving validators conflict: block {height} of {id_} doesn't follow from "
+                f"the blocks before it. If the state of {id_} had diverged, leave its folder out"
             )
         self.chain.append(block)
 

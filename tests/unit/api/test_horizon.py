@@ -107,5 +107,5 @@ def test_traffic_of_a_business_day_matches_a_simulated_one() -> None:
     ],
 )
 def test_invalid_horizon_is_refused(options: dict[str, object]) -> None:
-    with pytest.raises(chainsim.Refused, match="wanted"):
+    with pytest.raises(chainsim.Refused, match="expected"):
         chainsim.costs(SMALL, **options)

@@ -41,7 +41,7 @@ def test_unknown_validator_gets_a_hint_without_clients(node, hint):
 
 def test_validate_applies_overrides():
     result = CliRunner().invoke(validate.command, ["quick", "--set", "duration=soon"])
-    assert "duration: wanted" in result.stderr
+    assert "duration: expected" in result.stderr
 
 
 def test_piped_search_takes_jobs_and_shows_progress_on_stderr():

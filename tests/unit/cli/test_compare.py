@@ -135,7 +135,7 @@ def test_compare_html_has_full_digests_and_marks_differing_rows(
     ("arguments", "complaint"),
     [
         (["@last"], "two runs or more"),
-        (["@last", "nothing"], 'no run "nothing"'),
+        (["@last", "nothing"], 'run "nothing" was not found'),
         (["@last", "@last", "-o", "no/such.html"], "can't write no/such.html"),
     ],
 )
@@ -152,7 +152,7 @@ def test_compare_rejects_a_run_without_a_summary(chainsim: Chainsim, runs: list[
     (Path(runs[1]) / "summary.json").unlink()
     done = chainsim("compare", runs[0], runs[1])
     assert done.returncode == 2
-    assert "holds no summary.json" in done.stderr
+    assert "has no summary.json" in done.stderr
 
 
 def test_compare_needs_bokeh_only_for_html(
@@ -206,7 +206,7 @@ def test_compare_html_draws_both_runs_in_each_chart(chainsim: Chainsim, runs: li
 
 
 @pytest.mark.parametrize(
-    ("labels", "complaint"), [(["a"], "give one per run"), (["a", "a"], "the same --label")]
+    ("labels", "complaint"), [(["a"], "one --label per run"), (["a", "a"], "the same --label")]
 )
 def test_compare_rejects_missing_or_duplicate_labels(
     chainsim: Chainsim, labels: list[str], complaint: str

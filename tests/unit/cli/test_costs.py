@@ -158,7 +158,7 @@ def test_costs_refuses_dvp_without_securities(chainsim: Chainsim) -> None:
 def test_costs_rejects_an_invalid_trade_rate(chainsim: Chainsim, trades: str) -> None:
     done = chainsim("costs", "quick", "--trades", trades)
     assert done.returncode == 2
-    assert "--trades requires" in done.stderr
+    assert "--trades must be between" in done.stderr
 
 
 def test_each_validator_has_its_own_traffic_and_the_primary_sends_the_most() -> None:

@@ -38,7 +38,7 @@ def test_version_option_prints_the_version(process: Chainsim) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["validat"], 'no command "validat"; did you mean "validate"?'),
+        (["validat"], 'unknown command "validat"; did you mean "validate"?'),
         (["--nonsense"], "No such option"),
         (["new"], "Missing argument 'NAME'"),
         (["list", "--tag"], "'--tag' requires an argument"),

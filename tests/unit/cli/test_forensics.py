@@ -127,4 +127,4 @@ def test_forensics_reports_saved_proofs_if_the_replay_diverges(
 def test_forensics_rejects_an_unknown_run(chainsim: Chainsim) -> None:
     done = chainsim("forensics", "nothing")
     assert done.returncode == 2
-    assert "no run" in done.stderr
+    assert "was not found" in done.stderr

@@ -21,7 +21,9 @@ def test_startup_check_names_a_shadowed_or_missing_package() -> None:
     assert installation.misplaced(folders) == ""
     wrong = installation.misplaced({**folders, "nodes": elsewhere / "nodes"})
     assert "'nodes' comes from /elsewhere/nodes, not from beside /here/chainsim" in wrong
-    assert "no package 'scenarios'" in installation.misplaced({**folders, "scenarios": None})
+    assert "package 'scenarios' is missing" in installation.misplaced(
+        {**folders, "scenarios": None}
+    )
 
 
 def test_python_without_assertions_is_refused() -> None:

@@ -71,7 +71,7 @@ def test_scenario_naming_a_non_protocol_is_rejected(
 ) -> None:
     done = chainsim("run", "quick", "--set", f"consensus.protocol={name}")
     assert done.returncode == 2
-    assert f'consensus.protocol: "{name}" is no protocol: {why}' in done.stderr
+    assert f'consensus.protocol: "{name}" is not a protocol: {why}' in done.stderr
 
 
 def test_error_in_a_later_command_is_not_blamed_on_the_custom_protocol(

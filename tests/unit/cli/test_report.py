@@ -70,7 +70,7 @@ def test_report_rejects_a_run_without_a_summary(chainsim: Chainsim) -> None:
     (folder / "summary.json").unlink()
     done = chainsim("report", "small")
     assert done.returncode == 2
-    assert "holds no summary.json" in done.stderr
+    assert "has no summary.json" in done.stderr
 
 
 def test_report_without_bokeh_gives_install_advice(

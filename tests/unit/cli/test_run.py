@@ -191,14 +191,14 @@ def test_stall_exits_4_unless_expected_or_ignored(
     [
         (["run", "smal"], 'no shipped scenario is called "smal"'),
         (["run", "./small.toml", "--set", "network.los=1"], 'did you mean "loss"?'),
-        (["run", "./small.toml", "--set", "nonsense"], "wanted PATH=VALUE"),
+        (["run", "./small.toml", "--set", "nonsense"], "expected PATH=VALUE"),
         (["run", "./small.toml", "--seed", "-1"], "seed"),
         (["run", "./small.toml", "--seed", "x"], "not a valid integer"),
         (["run", "./small.toml", "--trace", "all"], "'all' is not one of"),
         (["run", "./small.toml", "--out", "small.toml"], "is a file"),
         (["run", "./small.toml", "--out", "small.toml/x"], "can't write runs to small.toml/x"),
         (["replay", "@last"], "no runs yet in runs/"),
-        (["replay", "nothing"], 'no run "nothing"'),
+        (["replay", "nothing"], 'run "nothing" was not found'),
         (["replay", "./small.toml"], "does not exist"),
     ],
 )

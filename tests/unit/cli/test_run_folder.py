@@ -68,12 +68,12 @@ def test_a_run_is_found_by_path_name_prefix_and_last(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("argument", "message"),
     [
-        ("quick-1", "begins the names of 2 runs: quick-1-aaaa, quick-1-aaaa.2"),
-        ("quik-2-bbbb", 'no run "quik-2-bbbb"; did you mean "quick-2-bbbb"'),
-        ("zzz", 'no run "zzz"; .* holds 3 runs'),
-        ("", 'no run ""'),
+        ("quick-1", "matches 2 runs: quick-1-aaaa, quick-1-aaaa.2"),
+        ("quik-2-bbbb", 'run "quik-2-bbbb" was not found; did you mean "quick-2-bbbb"'),
+        ("zzz", 'run "zzz" was not found; .* holds 3 runs'),
+        ("", 'run "" was not found'),
         ("./nowhere", "./nowhere does not exist"),
-        ("/tmp/", "has no scenario.toml: it is no run"),
+        ("/tmp/", "is not a run folder: it has no scenario.toml"),
     ],
 )
 def test_failed_run_lookup_explains_the_reason(tmp_path: Path, argument: str, message: str) -> None:
@@ -125,5 +125,5 @@ def test_ambiguous_run_prefix_skips_runs_already_selected(tmp_path) -> None:
     simulated, real = (make_run(tmp_path, f"quick-1-{digest}") for digest in ("aaaa", "bbbb"))
     assert run_folder.find("quick", tmp_path, taken=[real]) == simulated
     assert run_folder.find("quick-1-b", tmp_path, taken=[real]) == real
-    with pytest.raises(run_folder.RunNotFound, match="begins the names of 2 runs"):
+    with pytest.raises(run_folder.RunNotFound, match="matches 2 runs"):
         run_folder.find("quick", tmp_path)

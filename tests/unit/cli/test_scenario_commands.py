@@ -31,7 +31,11 @@ def test_new_writes_a_valid_scenario_and_never_overwrites(tmp_path: Path) -> Non
 
 @pytest.mark.parametrize(
     ("name", "message"),
-    [("Wrong Name", "name: wanted lower-case"), ('a"b', "not valid TOML"), ("no/folder", "write")],
+    [
+        ("Wrong Name", "name: expected lower-case"),
+        ('a"b', "not valid TOML"),
+        ("no/folder", "write"),
+    ],
 )
 def test_new_rejects_an_invalid_name_or_path(tmp_path: Path, name: str, message: str) -> None:
     code, text = invoke("new", str(tmp_path / "there" / name))
@@ -47,7 +51,7 @@ def test_validate_lists_every_error_of_every_file(tmp_path: Path) -> None:
     code, text = invoke("validate", str(bad), str(good))
     assert code == 2
     assert f"{good}: good is a valid scenario" in text
-    for path in ("sped: unknown field", "validators: wanted", "duration: missing"):
+    for path in ("sped: unknown field", "validators: expected", "duration: missing"):
         assert path in text
     assert invoke("validate", str(good)) == (0, f"{good}: good is a valid scenario\n")
 

@@ -37,7 +37,7 @@ def test_seats_lists_coalitions_by_owner_if_owners_are_given(chainsim: Chainsim)
         (["--remove", "spb"], 'did you mean "sbp"'),
         (["--move", "sbp"], "requires ID:CITY"),
         (["--move", "spb:lahore"], 'did you mean "sbp"'),
-        (["--remove", "sbp", "--remove", "sbp"], 'no validator is called "sbp"'),
+        (["--remove", "sbp", "--remove", "sbp"], 'unknown validator "sbp"'),
     ],
 )
 def test_seats_rejects_an_invalid_membership_change(

@@ -196,13 +196,13 @@ def test_data_files_have_a_tokens_decimals(tmp_path: Path) -> None:
     [
         ("decimals.USDC=7", "genesis.decimals.USDC: must be from 0 to 6, so that one transaction"),
         ("decimals.USDC=-1", "genesis.decimals.USDC: must be from 0 to 6"),
-        ('decimals.USDC="2"', "genesis.decimals.USDC: wanted a whole number"),
-        ("decimals=2", "genesis.decimals: wanted a table"),
+        ('decimals.USDC="2"', "genesis.decimals.USDC: expected a whole number"),
+        ("decimals=2", "genesis.decimals: expected a table"),
         ("decimals.USD=6", "genesis.decimals.USD: must be one of the currencies, and no code"),
         ("decimals.USDT=6", "genesis.decimals.USDT: must be one of the currencies"),
         ("rules_version=2", "genesis.decimals.USDC: this needs rules version 3"),
-        ('accounts[0].balance=["1.625 USDC"]', "finer than its 2 decimal places"),
-        ('series[0].currency="USD"', "wanted an amount in USD or B, got 50.00 USDC"),
+        ('accounts[0].balance=["1.625 USDC"]', "more precise than its 2 decimal places"),
+        ('series[0].currency="USD"', "expected an amount in USD or B, got 50.00 USDC"),
     ],
 )
 def test_a_wrong_setting_is_refused(setting: str, error: str) -> None:

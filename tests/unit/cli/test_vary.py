@@ -68,13 +68,13 @@ def test_search_converges_on_the_highest_value_within_the_limit(
 
 @pytest.mark.parametrize("ends", [("1", "2s"), ("2", "1"), ("a", "b"), ("1s", "1s")])
 def test_search_rejects_an_invalid_range(ends: tuple[str, str]) -> None:
-    with pytest.raises(ValueError, match="wanted"):
+    with pytest.raises(ValueError, match="expected"):
         Search(*ends)
 
 
 @pytest.mark.parametrize("text", ["finality <= 1s", "finality_p99 1s", "finality_p99 <= 1", ""])
 def test_parse_limit_rejects_an_invalid_expression(text: str) -> None:
-    with pytest.raises(ValueError, match=r"wanted|no metric"):
+    with pytest.raises(ValueError, match=r"expected|unknown metric"):
         parse_limit(text)
 
 
@@ -168,7 +168,7 @@ def test_vary_csv_has_a_row_per_setting_and_seed(
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (["--vary", "network.loss=0,7"], "network.loss: wanted a probability"),
+        (["--vary", "network.loss=0,7"], "network.loss: expected a probability"),
         (["--vary", "network.loss=,"], "--vary requires PATH=A,B,C"),
         (["--vary", "seed=1,2", "--vary", "seed=3"], "is varied twice"),
         (["--vary", "network.loss"], "--vary requires PATH=A,B,C"),
@@ -176,7 +176,7 @@ def test_vary_csv_has_a_row_per_setting_and_seed(
         (["--vary", "network.loss=0,1", "--chart", "x.gif"], ".svg, .png or .pdf"),
         (["--limit", "finality_p99 <= 1s"], "require --vary"),
         (["--vary", "network.loss=0,1", "--burst"], "--burst requires --limit"),
-        (["--vary", "network.loss=0..0.5", "--limit", "speed <= 1s"], 'no metric "speed"'),
+        (["--vary", "network.loss=0..0.5", "--limit", "speed <= 1s"], 'unknown metric "speed"'),
     ],
 )
 def test_vary_rejects_invalid_options(

@@ -72,7 +72,7 @@ def test_scenario_has_assets_if_an_account_exists_or_can_be_opened(setting, expe
     ("setting", "message"),
     [
         ("genesis.rules_version=2", "needs genesis.rules_version = 3"),
-        ("genesis.include=none", "needs a party that sends"),
+        ("genesis.include=none", "no party can send requests"),
         ('workload[0].senders=["c9"]', 'unknown party "c9"'),
     ],
 )

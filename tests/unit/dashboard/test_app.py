@@ -165,9 +165,9 @@ def test_breakpoint_matches_only_the_specified_records(
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("prepaired", 'no event is called "prepaired"; did you mean "prepared"?'),
+        ("prepaired", 'unknown event "prepaired"; did you mean "prepared"?'),
         ("prepared at v", 'did you mean "v3"?'),
-        ("prepared at", "wanted EVENT [at NODE] [view N] [sequence N]"),
+        ("prepared at", "expected EVENT [at NODE] [view N] [sequence N]"),
         ("prepared view x", 'can\'t read "view x"'),
         ("", f"one of {', '.join(EVENTS)}"),
     ],

@@ -70,7 +70,7 @@ def test_json_output_reports_coverage_and_violations(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "why"),
     [
-        (("--memory", "lots"), "--memory: wanted a size"),
+        (("--memory", "lots"), "--memory: expected a size"),
         (("--time", "soon"), "--time"),
         (("--set", "consensus.protocol=tests.unit.testing.none:x"), ""),
     ],

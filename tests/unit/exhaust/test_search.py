@@ -235,12 +235,12 @@ def test_invalid_schedule_raises_bad_schedule_with_the_reason(tmp_path: Path) ->
     empty = Schedule(
         check="agreement", kind="safety", detail="", steps=(), bound=done.bound, scenario=""
     )
-    with pytest.raises(BadSchedule, match="its scenario"):
+    with pytest.raises(BadSchedule, match="scenario is invalid"):
         list(play(empty))
     for to, event, why in (
         ("r0", "PREPARE of r1: 0, 1, A", "no honest replica"),
-        ("r1", "PREPARE of r2: 0, 1, A", "no replica has sent this to r1"),
-        ("r1", "timer request", 'no timer "request" runs'),
+        ("r1", "PREPARE of r2: 0, 1, A", "no replica has sent this message to r1"),
+        ("r1", "timer request", 'the timer "request" is not running'),
     ):
         wrong = schedule_of(done, made, found_nothing())
         wrong = Schedule(

@@ -62,7 +62,7 @@ def test_accepting_a_proof_of_the_wrong_checkpoint_violates_the_specification() 
     scenario = load_text(by_hand.written(faults, seed=2, at=steps))
     with planted(Planted(MODULE, number)):
         (found,) = run_scenario(scenario, further=(SPECIFICATION,)).found
-    assert "rule 13: C holds 0 CHECKPOINTs for 14" in found.detail
+    assert "rule 13: the VIEW-CHANGE has 0 CHECKPOINTs for 14" in found.detail
     assert run_scenario(scenario, further=(SPECIFICATION,)).found == ()
 
 

@@ -159,7 +159,7 @@ def test_a_flat_curve_is_reported_as_failing_from_the_start(
     found = Likelihood(check="c", detail="d", failed_us=2, points=points, events=())
     output.console().print(when.render(found))
     told = capsys.readouterr().out
-    assert "The share never rises: the run fails from the start" in told
+    assert "The failure rate never rises: the run fails regardless" in told
     assert "rises most" not in told
 
 
@@ -174,7 +174,7 @@ def test_the_when_command_plots_a_failing_run_and_rejects_a_passing_one(
         found = json.loads(chainsim(*asked, "--json").stdout)
     assert plot.returncode == 0, plot.stderr
     assert "100%" in plot.stdout
-    assert "The share rises most between" in plot.stdout
+    assert "The failure rate rises most between" in plot.stdout
     assert found["check"] == "agreement"
     assert found["points"][-1]["share"] == 1.0
     assert len(found["rise_us"]) == 2

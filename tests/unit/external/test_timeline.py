@@ -100,7 +100,7 @@ def test_filters_select_node_index_and_period(
     assert 0.5 <= min(times) < max(times) <= 0.9
     assert folded.count("→ decide") == whole.count("→ decide")
     assert cli("replay", fork, "--node", "e") == 2
-    assert 'no validator "e"; one of a, b, c, d' in capsys.readouterr().err
+    assert 'unknown validator "e"; choose from a, b, c, d' in capsys.readouterr().err
 
 
 def test_idle_polls_are_folded(capsys: pytest.CaptureFixture[str]) -> None:

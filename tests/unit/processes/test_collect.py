@@ -327,4 +327,4 @@ def test_a_cut_does_not_explain_requests_that_the_folder_never_made(
     cut_before(party, Final)
     text = collected(tmp_path, party, *(copies / "new" / name for name in VALIDATORS))
     assert "of dealer-a that are in no trace. If the copies are complete" in text
-    assert "of dealer-b, whose folders were not collected" in text
+    assert "of dealer-b are not judged or counted" in text

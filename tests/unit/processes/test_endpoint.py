@@ -82,7 +82,7 @@ async def test_a_connection_answered_by_the_wrong_node_is_refused(
     network, autojump_clock, v0, logged
 ) -> None:
     assert not (await connect_peer(network, wanted="v1")).connected
-    assert "v0 answered instead of v1" in logged.getvalue()
+    assert "connected to v1, but v0 answered" in logged.getvalue()
 
 
 async def test_a_connection_without_tls_is_refused(network, autojump_clock, v0) -> None:

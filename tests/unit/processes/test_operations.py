@@ -61,17 +61,17 @@ def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -
         ("deploy quick", "keys are never overwritten"),
         ("deploy quick --out x --hosts a,b", "one for each of mof, sbp"),
         ("deploy quick --out x --hosts a:1,a:1,c,d", "two servers would listen on a:1"),
-        ("deploy quick --out x --hosts a:x,b,c,d", "wanted HOST:PORT"),
-        ("deploy quick --out x --port 65535", "take a lower one"),
+        ("deploy quick --out x --hosts a:x,b,c,d", "expected HOST:PORT"),
+        ("deploy quick --out x --port 65535", "choose a lower port"),
         ("node net", "name one, like net/"),
         ("node nowhere", "chainsim deploy makes them"),
         ("node net/dealer-a", "party without a validator"),
         ("submit net/dealer-a TRANSFR", "TRANSFER"),
         ("submit net/dealer-a TRANSFER", "body.source: missing"),
-        ("submit net/dealer-a TRANSFER --body a=b", "wanted JSON, or fields in TOML"),
+        ("submit net/dealer-a TRANSFER --body a=b", "expected JSON, or fields in TOML"),
         ('submit net/sbp PARTY_REGISTER --body id="x"', "public_key is missing"),
         ("submit net/dealer-a --timeout soon", "--timeout"),
-        ("collect net", "no validator has left a complete trace"),
+        ("collect net", "no folder has a complete validator trace"),
         ("submit net/mof REGULATIONS_COMMENCE --cosigner net/mof", "leave it out"),
     ],
 )
@@ -86,7 +86,7 @@ def test_an_invalid_deployment_command_exits_2_with_a_remedy(
     ("spoil", "words"),
     [
         (lambda: Path("net/mof/node.key").chmod(0o640), "chmod 600 net/mof/node.key"),
-        (lambda: Path("net/mof/node.key").write_text("x"), "node.key: wanted Ed25519"),
+        (lambda: Path("net/mof/node.key").write_text("x"), "node.key: expected Ed25519"),
         (lambda: shutil.rmtree("net/mof/data"), "chainsim node net/mof --new-key"),
         (lambda: Path("net/mof/genesis.json").write_text("{"), "genesis.json"),
         (lambda: edit("net/mof/peers.toml", ":7402", ""), "the address of pvara"),
@@ -105,7 +105,7 @@ def test_node_exits_2_with_a_remedy_for_a_damaged_folder(chainsim, spoil, words:
     "host", ["[127.0..1]", "[:::1]", "[.]", "127.0.1", "127.0.0.256", "1.2.3.4.5", "l27.0.0.1"]
 )
 def test_a_mistyped_ip_address_is_refused(host: str) -> None:
-    with pytest.raises(Unusable, match="wanted HOST:PORT"):
+    with pytest.raises(Unusable, match="expected HOST:PORT"):
         address(f"{host}:7400", "here")
 
 
@@ -126,7 +126,7 @@ def test_a_command_that_cannot_begin_on_a_full_disk_exits_2(
 
 def test_node_refuses_a_folder_or_port_that_is_in_use(chainsim) -> None:
     with Folder(Path("net/mof")).locked("mof"):
-        assert "another process runs mof" in chainsim("node", "net/mof")[1]
+        assert "mof is already running" in chainsim("node", "net/mof")[1]
     with socket.create_server(("127.0.0.1", 0)) as taken:
         edit("net/mof/settings.toml", ":7400", f":{taken.getsockname()[1]}")
         assert "listen: can't use 127.0.0.1" in chainsim("node", "net/mof")[1]

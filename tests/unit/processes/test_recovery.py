@@ -139,7 +139,7 @@ def disks_after(rate: int):
 
 def test_survivors_of_different_histories_are_refused() -> None:
     (spec, one), (_, other) = disks_after(3), disks_after(5)
-    with pytest.raises(Unusable, match="survivors conflict"):
+    with pytest.raises(Unusable, match="surviving validators conflict"):
         Salvage(spec, {"v0": one["v0"], "v1": other["v1"]})
     stranger = replace(spec, genesis=replace(spec.genesis, chain="another"))
     assert Salvage(stranger, one).chain.height == 0 < Salvage(spec, one).chain.height

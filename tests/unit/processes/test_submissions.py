@@ -174,7 +174,11 @@ def test_json_bodies_carry_dates_and_scaled_fields() -> None:
 
 async def test_a_file_with_a_wrong_line_is_refused_whole(network, autojump_clock, tmp_path) -> None:
     line = json.dumps({"reference": "a", "type": "PAUSE"})
-    for second, told in ((line, "same reference"), ('{"type": "PAUSE"}', "wanted"), ("{", "JSON")):
+    for second, told in (
+        (line, "same reference"),
+        ('{"type": "PAUSE"}', "expected"),
+        ("{", "JSON"),
+    ):
         (tmp_path / "file").write_text(f"{line}\n\n{second}\n")
         with pytest.raises(Unusable, match=f"line 3: .*{told}"):
             read_orders(network.folders["dealer-a"], tmp_path / "file")

@@ -90,7 +90,7 @@ async def test_without_validators_a_receipt_comes_from_the_folder(
     await submit(party, *paying(1))
     await network.kill("v1", "v2", "v3")
     code, text = await submit(party, "--receipt", "other", "--timeout", "1s")
-    assert (code, text) == (4, "No answer: 2 validators must agree; reached v0\n")
+    assert (code, text) == (4, "The query got no answer: 2 validators must agree; reached v0\n")
     await network.kill("v0")
     code, text = await submit(party, "--receipt", "r1", "--timeout", "1s")
     assert (code, "0.2.0" in text) == (0, False)
@@ -195,5 +195,7 @@ async def test_a_tokens_amounts_are_read_and_shown_with_its_decimals(
         "1.625000 USDC"
         in (await submit(party, "TRANSFER", "--body", body, "--request", request))[1]
     )
-    with pytest.raises(Unusable, match=r"body\.amount: finer than its 6 decimal places"):
+    with pytest.raises(
+        Unusable, match=r"body\.amount: the value can't be more precise than its 6 decimal places"
+    ):
         order_of(Folder(party), "TRANSFER", body.replace("625", "6250001"))

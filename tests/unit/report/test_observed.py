@@ -126,7 +126,7 @@ def test_observe_refuses_a_missing_or_unreadable_summary(folder: Path, tmp_path:
     with pytest.raises(NoSummary, match="can't be read"):
         observe(load(str(copy / "scenario.toml")), copy)
     (copy / "summary.json").unlink()
-    with pytest.raises(NoSummary, match="holds no summary"):
+    with pytest.raises(NoSummary, match="has no summary"):
         observe(load(str(copy / "scenario.toml")), copy)
 
 

@@ -103,7 +103,7 @@ def test_regional_holidays_are_refused_with_options_that_work() -> None:
         (ics(f"{DAY}|RRULE:FREQ=YEARLY;COUNT=0"), "isn't supported"),
         (ics(f"{DAY}|RRULE:FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30"), "matches no day"),
         (ics("DTSTART:20210323T120000"), "a time but no end"),
-        (ics(DAY, DAY)[:-30], "cut short|can't be read"),
+        (ics(DAY, DAY)[:-30], "truncated|can't be read"),
         (ics(), "no events"),
     ],
     ids=range(9),

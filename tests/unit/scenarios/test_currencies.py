@@ -133,7 +133,7 @@ def test_terms_survive_the_resolved_scenario() -> None:
         ("terms.spread = 1", 'need "floating"'),
         ('terms.day_count = "ACT/364"', "ACT/365"),
         ("terms.frequency = 5", "frequency"),
-        ('[genesis.policies]\nncb_floor = "1.00 PKR"', "wanted an amount in JPY"),
+        ('[genesis.policies]\nncb_floor = "1.00 PKR"', "expected an amount in JPY"),
     ],
 )
 def test_wrong_terms_are_reported(more: str, message: str) -> None:

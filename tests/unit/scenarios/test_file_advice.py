@@ -69,7 +69,7 @@ def test_one_remedy_skips_all_further_tables(tmp_path: Path, second: str) -> Non
 
 def test_malformed_range_of_lines_is_refused(tmp_path: Path) -> None:
     error = refusal(tmp_path, MATRIX, CITIES % '{ file = "t.markdown", skip = ["9-3"] }')
-    assert 'skip has "9-3"' in str(error)
+    assert 'invalid entry "9-3" in skip' in str(error)
 
 
 def test_large_diagonal_cell_is_named(tmp_path: Path) -> None:

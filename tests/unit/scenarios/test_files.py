@@ -111,19 +111,22 @@ def test_bid_file_parses_equally_in_all_encodings_and_layouts(
     [
         (PLAIN.replace("250.500", "about 250"), 'bids.csv, line 3, column 2: unknown unit "about"'),
         (PLAIN.replace("250.500", ""), "bids.csv, line 3: the amount is missing"),
-        (PLAIN.replace("250.500", "(250.5)"), "column 2: wanted an amount, not a negative one"),
-        (PLAIN.replace("250.500", "#REF!"), 'line 3, column 2: wanted a number, got "#REF!"'),
-        (PLAIN.replace("250.500", "#DIV/0!"), 'line 3, column 2: wanted a number, got "#DIV/0!"'),
-        (PLAIN.replace("94.1", "94.12345"), "line 3, column 3: wanted at most four decimals"),
-        (PLAIN.replace("94.1", '"94,1"'), '"95.6713" has one decimal mark and "94,1" another'),
-        (PLAIN.replace("\n2,", "\n1,"), "line 3, column 1: 1 is bids[0] already"),
+        (PLAIN.replace("250.500", "(250.5)"), "column 2: an amount can't be negative"),
+        (PLAIN.replace("250.500", "#REF!"), 'line 3, column 2: expected a number, got "#REF!"'),
+        (PLAIN.replace("250.500", "#DIV/0!"), 'line 3, column 2: expected a number, got "#DIV/0!"'),
+        (PLAIN.replace("94.1", "94.12345"), "line 3, column 3: expected at most four decimals"),
+        (PLAIN.replace("94.1", '"94,1"'), '"95.6713" and "94,1" use different decimal marks'),
+        (
+            PLAIN.replace("\n2,", "\n1,"),
+            "line 3, column 1: duplicate bid number 1; bids[0] also has it",
+        ),
         (PLAIN.replace("price", "prise"), 'line 1: no column for price; did you mean "prise"?'),
         (PLAIN.replace("remarks", "Bid Price"), '"price" and "Bid Price" may both be the price'),
         ("bid;amount;price\n1;1.500.000;95.671\n", "bids.csv"),
-        ("bid;amount_m;price\n1;1.500;95\n", '"1.500" may have thousands or decimals; say which'),
-        ("bid,amount,price\n", "bids.csv: has a header and no rows"),
+        ("bid;amount_m;price\n1;1.500;95\n", '"1.500" may mark thousands or decimals; say which'),
+        ("bid,amount,price\n", "bids.csv: the table has a header, but no rows"),
         ("", "bids.csv: is empty"),
-        ("<html><table><tr><td>1</td></tr></table></html>", "bids.csv: holds a web page"),
+        ("<html><table><tr><td>1</td></tr></table></html>", "bids.csv: the file is a web page"),
         (b"PK\x03\x04 broken", "bids.csv: can't be read as a workbook"),
     ],
     ids=range(16),
@@ -143,7 +146,7 @@ def test_file_options_resolve_ambiguity_and_are_validated(tmp_path: Path) -> Non
     assert slip == 'unknown field; did you mean "decimal"?'
     sheet = problem(tmp_path, text, '{ file = "bids.csv", sheet = "Bids" }')
     assert (
-        sheet == 'bids.csv: has no sheet "Bids"; only workbooks have sheets; '
+        sheet == 'bids.csv: the file has no sheet "Bids"; only workbooks have sheets; '
         "correct or remove that option"
     )
 
@@ -167,17 +170,17 @@ def test_oversized_missing_or_special_file_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(reading, "MAX_BYTES", 50)
-    assert "is too large (at most 50)" in problem(tmp_path, PLAIN)
+    assert "but the limit is 50" in problem(tmp_path, PLAIN)
     monkeypatch.undo()
     monkeypatch.setattr(reading, "MAX_ROWS", 1)
     assert "more than 1 rows" in problem(tmp_path, PLAIN)
     monkeypatch.undo()
     monkeypatch.setattr(reading, "MAX_CELLS", 12)
-    assert "line 4: has more than 12 cells" in problem(tmp_path, PLAIN)
+    assert "line 4: the table has more than 12 cells" in problem(tmp_path, PLAIN)
     write_workbook(tmp_path / "bids.csv", far=[*([[1] * 6] * 2), [7] * 6])
     assert "3 rows and 6 columns" in problem(tmp_path, (tmp_path / "bids.csv").read_bytes())
     for name in ("nothing.csv", "../", "/dev/zero"):
-        with pytest.raises(ScenarioErrors, match=r"not a file|no such file"):
+        with pytest.raises(ScenarioErrors, match=r"not a regular file|no such file"):
             scenario(AUCTION.replace("FILE", f'"{name}"'), tmp_path)
 
 
@@ -299,7 +302,7 @@ def test_data_files_resolve_relative_to_the_scenario_file(tmp_path: Path) -> Non
 
 def test_inline_bids_are_parsed_and_validated() -> None:
     rows = '[{ amount = "1500000000.00 PKR", price = 95.6713 }, { amount = "1.00 PKR", price = 0 }]'
-    with pytest.raises(ScenarioErrors, match=r"bids\[1\].price: wanted a price"):
+    with pytest.raises(ScenarioErrors, match=r"bids\[1\].price: expected a price"):
         load_text(BASE + AUCTION.replace("FILE", rows))
     made = load_text(BASE + AUCTION.replace("FILE", rows.replace("price = 0", "price = 90")))
     assert made.workload[0].bids[0].price == Decimal("95.6713")
@@ -404,7 +407,7 @@ def test_scenario_loads_from_utf16_utf32_and_utf8_with_bom(tmp_path: Path, encod
 
 def test_undecodable_scenario_file_is_reported(tmp_path: Path) -> None:
     (tmp_path / "own.toml").write_bytes(BASE.encode("utf-16") + b"\0")
-    with pytest.raises(ScenarioErrors, match="not UTF-16 text, which TOML must be"):
+    with pytest.raises(ScenarioErrors, match="not UTF-16 text; save the scenario as UTF-8"):
         load(str(tmp_path / "own.toml"))
 
 

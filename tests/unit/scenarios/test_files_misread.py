@@ -72,7 +72,7 @@ def test_holiday_list_skips_titles_and_footnotes(text: str) -> None:
         ("latency", "from,to,ms\nx,y,24,8", "line 2, column 3: .* more cells"),
         ("latency", ",x,y\nx,0,2,5\ny,2,5,0", "line 2, .* more cells"),
         ("balances", 'account,amount,note\na,5,"big\nb,6,x\n', "line 2, column 3: .* closed"),
-        ("balances", "account,amount,currency\na,5 USD,PKR", "line 2, column 2: .* USD .* PKR"),
+        ("balances", "account,amount,currency\na,5 USD,PKR", "line 2, column 2: .* USD, .* PKR"),
         ("balances", "in millions\naccount,amount\na,5\nin billions", "line 4: .* unit"),
         ("calendar", "2021-05-13,2021-05-15,Eid", "line 1, column 2: .* header"),
         ("calendar", "2021-02-30\n2021-03-23", "line 1"),

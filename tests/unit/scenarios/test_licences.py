@@ -67,5 +67,5 @@ def test_multiple_revocations_are_planned_in_time_order() -> None:
 def test_a_malformed_node_is_reported_where_validation_needs_the_plan(kind: str) -> None:
     desk = '[[workload]]\nkind = "evidence"\nfrom = "secp"\n'
     fault = f'[[faults]]\nkind = "{kind}"\nnode = "exchange-"\nat = "5s"\n'
-    with pytest.raises(ScenarioErrors, match=r"faults\[0\]\.node: wanted an id"):
+    with pytest.raises(ScenarioErrors, match=r"faults\[0\]\.node: expected an id"):
         load_text(TEXT + desk + fault)

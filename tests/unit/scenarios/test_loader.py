@@ -180,7 +180,7 @@ def test_cities_are_assigned_round_robin_to_unplaced_validators() -> None:
     ("cities", "wrong"),
     [
         ('["karachi","duba"]', ['cities[1]: unknown city "duba"; did you mean "dubai"?']),
-        ('["karachi",3]', ["cities[1]: wanted a string, got an integer"]),
+        ('["karachi",3]', ["cities[1]: expected a string, got an integer"]),
     ],
 )
 def test_invalid_entry_in_cities_is_reported_once(cities: str, wrong: list[str]) -> None:
@@ -276,7 +276,7 @@ class TestOverrides:
 
     def test_an_error_in_an_overridden_value_names_no_line(self) -> None:
         (error,) = errors(SMALL, "duration=20")
-        assert error.startswith("duration: wanted a duration")
+        assert error.startswith("duration: expected a duration")
         assert "(line" not in error
 
 

@@ -253,10 +253,10 @@ TRADE = f"time,seller,buyer,amount,isin,quantity\n9:00,north,south,99000,{BOND},
         ),
         (
             PAY + "9:00,DEUTDEFF,south,1,EUR\n" * 2,
-            "no party.*2 such rows",
+            "not a known party.*2 such rows",
             'names = { DEUTDEFF = "north" }',
         ),
-        (PAY + "093000,north,south,1,EUR\n", "wanted a time", 'time_format = "%H%M%S"'),
+        (PAY + "093000,north,south,1,EUR\n", "expected a time", 'time_format = "%H%M%S"'),
         (PAY + "9:00 IST,north,south,1,EUR\n", "ambiguous", 'time_format = "%H:%M IST"'),
         (PAY + "3/4/2026 9:00,north,south,1,EUR\n", "day or the month", None),
         (PAY + "25:00,north,south,1,EUR\n", "not a valid time", None),
@@ -369,7 +369,7 @@ def test_script_columns_fill_nested_fields_and_lists(tmp_path: Path) -> None:
     for wrong, message in (
         (
             content.replace("99.00 EUR", "99"),
-            "line 2, column 12: wanted an amount with its currency",
+            "line 2, column 12: expected an amount with its currency",
         ),
         (content.replace(",south/bonds,", ",,"), "line 2: delivery.target: missing"),
     ):
@@ -401,7 +401,7 @@ def test_columns_shared_by_payments_and_trades_are_read_after_one_remedy(
 
 
 def test_column_mapped_to_two_fields_is_refused_with_both(tmp_path: Path) -> None:
-    with pytest.raises(ScenarioErrors, match='"to" as both from and to'):
+    with pytest.raises(ScenarioErrors, match='"to" to both from and to'):
         loaded(tmp_path, PAY + "9:00,north,south,1,EUR\n", 'columns = { from = "to", to = "to" }')
 
 

@@ -85,7 +85,7 @@ def test_submit_reads_amounts_in_the_notation_of_the_chain(version: int, minor: 
     assert transaction is not None
     assert isinstance(transaction.body, Transfer)
     assert transaction.body.amount == Money("EUR", minor)
-    with pytest.raises(Unusable, match=r"body\.amount: wanted EUR in whole minor units"):
+    with pytest.raises(Unusable, match=r"body\.amount: expected EUR in whole minor units"):
         operation_of("TRANSFER", body.replace("100", "1.50"), 1)
 
 

@@ -32,14 +32,14 @@ def test_each_investor_has_one_order_and_pages_cover_them_all(sent_by: str, send
 @pytest.mark.parametrize(
     ("override", "message"),
     [
-        (f'{SALE}.amount="40000.00 USD"', "wanted an amount in EUR"),
+        (f'{SALE}.amount="40000.00 USD"', "expected an amount in EUR"),
         (f'{SALE}.min_order="150.00 EUR"', "a multiple of the denomination"),
         (f'{SALE}.max_order="100.00 EUR"', "at least min_order"),
         (f'{SALE}.accounts=["savers"]', 'unknown account or crowd "savers"'),
         (f"{SALE}.price=0", "a price above zero"),
-        (f"{SALE}.close=155s", "no days workload opens a later day"),
+        (f"{SALE}.close=155s", "add a days workload"),
         (f"{SALE}.start=100ms", "before the first business day"),
-        ("genesis.crowds[0].owner=bank", "each investor owns its account"),
+        ("genesis.crowds[0].owner=bank", "each investor owns its own account"),
         ("genesis.crowds[0].custodian=exchang", 'unknown party "exchang"'),
         ("genesis.crowds[0].count=1000001", "1000000"),
     ],

@@ -35,5 +35,5 @@ def test_hours_are_kept_in_one_form():
     "text", ["9-15", "22:00-06:00", "09:00-09:00", "09:00-24:01", "9:60-15:00", 6]
 )
 def test_other_hours_are_refused(text):
-    with pytest.raises(UnitError, match="wanted"):
+    with pytest.raises(UnitError, match="expected"):
         UNITS["hours"].parse(text)

@@ -82,7 +82,7 @@ def test_unclear_register_is_refused_with_a_mapping_that_works(
     ("text", "mapping", "cause"),
     [
         (f"Account,Balance (USD)\n{X},5", "", r'genesis.currencies = \["PKR", "EUR", "USD"\]'),
-        (f"Account,ISIN,Nominal (EUR m)\n{X},{ISIN},5", "", "in EUR and its row in PKR"),
+        (f"Account,ISIN,Nominal (EUR m)\n{X},{ISIN},5", "", "row's currency is PKR"),
         (f"in EUR m\nAccount,ISIN,Nominal\n{X},{ISIN},5", "", "the title says EUR"),
         (f"Account,ISIN,Series,Nominal\n{X},{ISIN},{BILL},5", "", "names both"),
         (f"Account,ISIN,Nominal (m)\n{X},{ISIN},5\n{Y},,5", "", "line 3: .* names none"),

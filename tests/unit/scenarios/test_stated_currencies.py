@@ -76,7 +76,7 @@ def test_every_bare_amount_is_refused_in_another_currency(type_name, make):
     "field", ['currency = "PKR", denomination = "100000.00 USD"', 'rules.max_balance = "5.00 USD"']
 )
 def test_genesis_series_with_an_amount_in_another_currency_does_not_load(field: str):
-    with pytest.raises(ScenarioErrors, match="wanted an amount in PKR or PIB-5Y-05MAR2024"):
+    with pytest.raises(ScenarioErrors, match="expected an amount in PKR or PIB-5Y-05MAR2024"):
         load_text(f'{HEAD}genesis.series = [{{id = "PIB-5Y-05MAR2024", {field}}}]')
 
 
@@ -88,7 +88,7 @@ def test_genesis_series_with_an_amount_in_another_currency_does_not_load(field: 
     ],
 )
 def test_currency_that_a_field_cannot_hold_is_reported(type_name: str, body: str):
-    with pytest.raises(Unusable, match="wanted"):
+    with pytest.raises(Unusable, match=r"expected|differs"):
         operation_of(type_name, body)
 
 

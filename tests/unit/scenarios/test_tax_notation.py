@@ -47,16 +47,16 @@ def test_a_bill_has_an_issue_price_per_100() -> None:
 @pytest.mark.parametrize(
     ("setting", "error"),
     [
-        ("rate=101", "rate: wanted a percentage from 0 to 100, got 101"),
-        ("rate=-1", "rate: wanted a percentage from 0 to 100"),
-        ("rate=1.00001", "rate: wanted at most four decimals"),
-        ("issue_price=0", "issue_price: wanted a price per 100 from 0.0001"),
+        ("rate=101", "rate: expected a percentage from 0 to 100, got 101"),
+        ("rate=-1", "rate: expected a percentage from 0 to 100"),
+        ("rate=1.00001", "rate: expected at most four decimals"),
+        ("issue_price=0", "issue_price: expected a price per 100 from 0.0001"),
         ('account="sbp/none"', 'account: unknown account "sbp/none"'),
-        ("countries={ uae = 1 }", "countries.uae: wanted a country of two capital letters"),
-        ("countries={ AE = 200 }", "countries.AE: wanted a percentage"),
+        ("countries={ uae = 1 }", "countries.uae: expected a country code of two capital letters"),
+        ("countries={ AE = 200 }", "countries.AE: expected a percentage"),
         ('countries=[{ country = "AE" }]', "countries[0].rate: missing"),
-        ('countries=[{ country = "AE", rate = 200 }]', "countries[0].rate: wanted a percentage"),
-        ('countries="AE"', "countries: wanted"),
+        ('countries=[{ country = "AE", rate = 200 }]', "countries[0].rate: expected a percentage"),
+        ('countries="AE"', "countries: expected"),
     ],
 )
 def test_a_wrong_tax_is_refused_at_its_field(setting: str, error: str) -> None:

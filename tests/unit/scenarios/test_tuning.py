@@ -28,7 +28,7 @@ def test_tuning_setting_is_converted_to_the_protocols_unit() -> None:
     ("settings", "error"),
     [
         ([OWN, "consensus.tuning.gathr=1s"], 'did you mean "gather"'),
-        ([OWN, "consensus.tuning.gather=5"], "wanted a duration with its unit"),
+        ([OWN, "consensus.tuning.gather=5"], "expected a duration with its unit"),
         (["consensus.tuning.gather=1s"], "this protocol has none of its own"),
     ],
 )

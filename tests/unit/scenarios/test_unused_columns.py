@@ -134,7 +134,10 @@ def test_warning_is_in_the_closing_line_the_summary_and_the_stored_run(tmp_path:
         run = chainsim.run(MARKET + LOG, settings, out=tmp_path)
     stored = json.loads((run.folder / "summary.json").read_bytes())
     assert stored["warnings"] == list(run.warnings)
-    assert 'warning: t.csv: not read, and may change what the rows mean: "Status"' in run.verdict
+    assert (
+        'warning: t.csv: these unread columns may change what the rows mean: "Status"'
+        in run.verdict
+    )
     assert chainsim.open_run(run.folder).verdict == run.verdict
 
 

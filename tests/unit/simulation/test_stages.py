@@ -116,7 +116,7 @@ def test_stage_without_requests_decides_nothing() -> None:
     ("fields", "message"),
     [
         ('for = "1s", at = "1s"', "takes no at"),
-        ('cue = "election"', "wanted for"),
+        ('cue = "election"', "expected for"),
         ('for = "1s", cue = "election", steps = 1', "require linger"),
         ('for = "1s", spared = ["n1"]', "requires steps"),
         ('for = "1s", isolated = ["n9"]', "n9"),

@@ -41,7 +41,7 @@ def test_invalid_node_lists_are_rejected() -> None:
     world = stage.world
     with pytest.raises(SimulationError, match='two nodes are called "a"'):
         world.add_node(NodeSpec("a", lambda: Dummy("a", quiet, []), kind="client"))
-    with pytest.raises(SimulationError, match="comes after"):
+    with pytest.raises(SimulationError, match="must be added before"):
         world.add_node(NodeSpec("d", lambda: Dummy("d", quiet, []), kind="validator"))
     with pytest.raises(KeyError):
         world.submit(0, "nobody", b"")

@@ -94,7 +94,9 @@ def test_rule_13_a_view_change_that_omits_a_committed_batch_is_rejected() -> Non
     scene.prepared(0, 1, A)
     node = scene["r1"]
     lacking = scene.view_change("r1", 1)
-    assert scene.rules.sends_view_change(node, lacking).startswith("rule 13: P lacks 1")
+    assert scene.rules.sends_view_change(node, lacking).startswith(
+        "rule 13: its VIEW-CHANGE omits 1"
+    )
     whole = scene.view_change("r1", 1, scene.certificate(0, 1, A))
     assert scene.rules.sends_view_change(node, whole) == ""
 
@@ -123,7 +125,7 @@ def test_rule_13_a_checkpoint_proof_needs_a_quorum() -> None:
     scene.decided(0, 2, A)
     scene.vouched(2, "r0", "r1")
     short = scene.view_change("r3", 1, stable=2)
-    assert "C holds 2 CHECKPOINTs" in view_change_fault(scene.facts, short)
+    assert "has 2 CHECKPOINTs" in view_change_fault(scene.facts, short)
     scene.vouched(2, "r2")
     assert view_change_fault(scene.facts, short) == ""
 
@@ -148,7 +150,7 @@ def test_rule_15_entering_a_new_view_that_contradicts_its_view_changes_is_reject
     entry = scene.certificate(0, 1, A, "r2", "r3")
     changes = [scene.leaves(n, 1, entry) for n in ("r0", "r2", "r3")]
     scene.receives_new_view(scene.new_view(1, changes, B))
-    assert scene.rules.enters(scene["r2"], 1).startswith("rule 14: O holds another digest")
+    assert scene.rules.enters(scene["r2"], 1).startswith("rule 14: the NEW-VIEW has a wrong digest")
     scene.receives_new_view(scene.new_view(1, [*changes[:2], changes[0]], A))
     assert scene.rules.enters(scene["r2"], 1).startswith("rule 1")
     scene.receives_new_view(scene.new_view(1, changes, A))
@@ -161,7 +163,7 @@ def test_rule_15_a_new_view_needs_a_quorum_of_distinct_senders() -> None:
     scene = Scene(byzantine=["r1"])
     changes = [scene.leaves("r2", 1), scene.leaves("r3", 1)]
     scene.receives_new_view(scene.new_view(1, [*changes, changes[0]]))
-    assert "V holds 2 senders" in scene.rules.enters(scene["r2"], 1)
+    assert "has 2 of 3 needed" in scene.rules.enters(scene["r2"], 1)
 
 
 def test_rule_15_entering_a_view_below_an_own_view_change_is_rejected() -> None:
@@ -202,7 +204,9 @@ def test_rule_27_proposing_or_executing_beyond_the_epoch_boundary_is_rejected() 
             for name in scene.names:
                 assert scene.rules.stabilises(scene[name], sequence, digest) == ""
     assert scene.facts.scheduled == 6, "the least multiple of 2 that is at least 3 + 4 - 1"
-    assert scene.proposes(0, 7, A).startswith("rule 27: accepted above B = 6")
+    assert scene.proposes(0, 7, A).startswith(
+        "rule 27: accepted a proposal after the epoch's last block, 6"
+    )
     assert scene.executes("r0", 7, A).startswith("rule 27")
 
 

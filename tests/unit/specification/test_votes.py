@@ -34,9 +34,9 @@ def test_rule_03_accepting_needs_a_proposal_received_from_the_primary() -> None:
     scene = Scene()
     scene.proposes(0, 1, A, to=("r1",))
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
-    assert scene.rules.accepts(scene["r2"], 0, 1, A).startswith("rule 3: accepted what r0")
+    assert scene.rules.accepts(scene["r2"], 0, 1, A).startswith("rule 3: accepted a batch that r0")
     scene.heard("r1", "pre-prepare", 0, 1, B)
-    assert scene.rules.accepts(scene["r3"], 0, 1, B).startswith("rule 3: accepted what r0")
+    assert scene.rules.accepts(scene["r3"], 0, 1, B).startswith("rule 3: accepted a batch that r0")
 
 
 def test_rule_03_accepting_a_second_digest_for_one_slot_is_rejected() -> None:
@@ -51,7 +51,7 @@ def test_rule_03_accepting_a_second_digest_for_one_slot_is_rejected() -> None:
 def test_rule_03_accepting_outside_the_window_or_view_is_rejected() -> None:
     scene = Scene(byzantine=["r0"])
     scene.proposes(0, 5, A)
-    assert "above H = 4" in scene.rules.accepts(scene["r1"], 0, 5, A)
+    assert "high watermark 4" in scene.rules.accepts(scene["r1"], 0, 5, A)
     scene.proposes(1, 1, A)
     assert "while in view 0" in scene.rules.accepts(scene["r2"], 1, 1, A)
 
@@ -114,7 +114,7 @@ def test_rule_05_commit_takes_a_prepared_certificate_and_q_commits() -> None:
     scene.heard("r2", "commit", 0, 1, A)  # it isn't prepared there
     scene.heard("r3", "commit", 0, 1, A)
     assert "with 2 COMMITs" in scene.rules.commits(scene["r1"], 0, 1, A)
-    assert "hadn't prepared" in scene.rules.commits(scene["r2"], 0, 1, A)
+    assert "had not prepared" in scene.rules.commits(scene["r2"], 0, 1, A)
     assert "on 2 COMMITs" in scene.executes("r1", 1, A, signers=("r1", "r2", "r3"))
 
 
@@ -144,7 +144,9 @@ def test_rules_09_and_10_premature_conflicting_or_unproven_checkpoints_are_rejec
     assert "with 2 CHECKPOINTs" in scene.rules.stabilises(scene["r0"], 2, b"cp")
     scene.vouched(2, "r2")
     assert scene.rules.stabilises(scene["r0"], 2, b"cp") == ""
-    assert scene.rules.accepts(scene["r0"], 0, 2, B).startswith("rule 3: accepted at or below")
+    assert scene.rules.accepts(scene["r0"], 0, 2, B).startswith(
+        "rule 3: accepted a proposal at or below"
+    )
 
 
 def test_rule_22_installing_a_state_that_no_validator_executed_is_rejected() -> None:

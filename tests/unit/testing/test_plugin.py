@@ -234,7 +234,7 @@ def test_seeds_option_overrides_the_seeds_of_the_marker(
 def test_malformed_seeds_option_is_a_usage_error(pytester: pytest.Pytester, option: str) -> None:
     result = run(pytester, SEEDS, f"--chainsim-seeds={option}")
     assert result.ret == pytest.ExitCode.USAGE_ERROR
-    result.stderr.fnmatch_lines(["*wanted N or N:M*"])
+    result.stderr.fnmatch_lines(["*expected N or N:M*"])
 
 
 @pytest.mark.parametrize(

@@ -131,7 +131,9 @@ class RequestFile:
         signer = folder.signers(PARTY_KEY)[-1]
         if folder.id == self.sender:
             if not isinstance(body, KeyRotate):
-                raise Unusable(f"{folder.id} is the sender, and signs when it sends with --send")
+                raise Unusable(
+                    f"{folder.id} is the sender, not a co-signer: --send adds its signature"
+                )
             signer = folder.next_signer() or signer
             if signer.public_key != body.new_public_key:
                 raise Unusable(f"{folder.path} doesn't hold the new key that {self.path} names")

@@ -35,7 +35,7 @@ def check_new_validator(folder: Folder, operation: bytes, cosigners: Sequence[Fo
         check_node_key(cosigner, transaction)
     signed = [*(each.id for each in cosigners), *transaction.approvers]
     if lacking := _unconfirmed_validator(folder, transaction, signed):
-        raise Unusable(f"nothing was sent: this addition must be signed by {lacking}")
+        raise Unusable(f"nothing was sent: adding a validator must be signed by {lacking}")
 
 
 def check_node_key(signer: Folder, transaction: Transaction) -> None:
@@ -46,7 +46,7 @@ def check_node_key(signer: Folder, transaction: Transaction) -> None:
     held = signer.signers(NODE_KEY) if signer.id in signer.spec.directory else ()
     if all(each.public_key != body.public_key for each in held):
         raise Unusable(
-            f"{signer.path} holds no node with this public_key, so {signer.id} could never vote"
+            f"{signer.path} has no node with this public_key, so {signer.id} could never vote"
         )
 
 
