@@ -25,7 +25,7 @@ class ExitCode(IntEnum):
     LIVENESS = 4
     """A liveness property is violated."""
     DIVERGED = 5
-    """A replay differs from what was recorded."""
+    """A replay differs from its recording."""
     INTERNAL = 70
     """A bug in chainsim or in a user's protocol, a full disk, or no workers left for a sweep."""
     INTERRUPTED = 130

@@ -135,7 +135,7 @@ class _FastSigner:
 
     def __init__(self, secret: bytes, public_key: bytes, verifier: _FastVerifier) -> None:
         self._keyed: Final = blake2b(key=secret, digest_size=16)
-        """Copying this state takes half as long as keying a new one."""
+        """The keyed hash state; copying it takes half as long as keying a new one."""
         self.public_key: Final = public_key
         self._remember: Final = verifier.remember
 

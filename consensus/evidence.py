@@ -40,7 +40,7 @@ class Rules(msgspec.Struct, frozen=True):
     committee: Committee
     """The committee of the epoch that the messages name."""
     window: Sequence
-    """L: how far above its stable checkpoint a VIEW-CHANGE may reach."""
+    """The log window L: how far above its stable checkpoint a VIEW-CHANGE may reach."""
     authentic: Authentic
     """Checks a message's chain, epoch and signature."""
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool]

@@ -19,14 +19,14 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     """A node's declaration that it only repeats itself. Times are readings of its own clock."""
 
     state: object
-    """A comparable copy of all that its repetitions depend on. Time is skipped only if it stays the
-    same for a whole period."""
+    """A comparable copy of the state that determines the node's repeated messages. Time is skipped
+    only if it stays the same for a whole period."""
     timers: Mapping[TimerKey, int]
     """The timers that drive the repetitions, each with its period. Any other timer ends a skip."""
     period_us: int = 1
-    """Skipped time must be a multiple of this."""
+    """The period of the node's repetitions; skipped time must be a multiple of it."""
     until_us: int | None = None
-    """When the mere passing of time ends the idleness; None: never."""
+    """When the node stops being idle even if nothing arrives; None: never."""
 
 
 class Skip(msgspec.Struct, frozen=True, kw_only=True):
@@ -38,4 +38,4 @@ class Skip(msgspec.Struct, frozen=True, kw_only=True):
     """How far each of the node's ``Idle.timers`` has moved: ``length_us``, rounded up to whole
     periods of the timer."""
     periods: Mapping[NodeId, Mapping[TimerKey, int]]
-    """The number of those periods, for all nodes."""
+    """The number of periods skipped for each timer of each node."""

@@ -16,8 +16,8 @@ class LeaderTimeout(NamedTuple):
     """The path of the scenario setting from which it derives."""
 
     def outlasted_by(self, round_trip_us: int, fsync_us: int) -> Literal["", "round-trip", "disk"]:
-        """The larger part of a vote that takes longer than the time-out; empty if the vote is in
-        time. A vote takes a round trip, and an fsync at each end."""
+        """Names the main cause, round trip or disk, if a vote takes longer than the time-out; else
+        empty. A vote takes a round trip, and an fsync at each end."""
         if round_trip_us + 2 * fsync_us < self.length_us:
             return ""
         return "disk" if round_trip_us < min(self.length_us, 2 * fsync_us) else "round-trip"

@@ -20,12 +20,12 @@ class Promises(msgspec.Struct, frozen=True, kw_only=True):
     checkpoints: dict[Sequence, Digest | None]
     """The sign guard's digest for each own CHECKPOINT above ``stable``."""
     turn: tuple[Sequence, View, bool]
-    """(height, view, whether it was entered); the height is 0 if views span heights."""
+    """The replica's position: (height, view, is entered); the height is 0 if views span heights."""
     votes: dict[tuple[str, Sequence], Digest]
-    """The statements that bind it during this turn, by description and sequence."""
+    """The digests that the replica signed in this view, by message type and sequence."""
     locks: dict[Sequence, tuple[View, Digest | None]]
     """The view and the stored batch of the highest prepared certificate of each slot."""
     settled: Sequence
-    """The slot up to which it signs no more votes, and so needs neither votes nor locks."""
+    """The slot up to which the replica signs no more votes, and so needs no votes or locks."""
     voted: Sequence = 0
-    """The highest height that it voted at or knows as decided; 0 if views span heights."""
+    """The highest height that the replica voted at or knows as decided; 0 if views span heights."""

@@ -15,7 +15,7 @@ class Chain:
         self._genesis_hash: Final = genesis_hash
         self._blocks: list[Block] = []
         self._weight = 0
-        """The number of retained blocks and their transactions."""
+        """The number of retained blocks plus that of their transactions."""
         self._base: Header | None = None
         """The header of the last installed state, the tip while there are no blocks; else None."""
 
@@ -81,5 +81,5 @@ class Chain:
 
 
 def weight_of(blocks: list[Block]) -> int:
-    """The number of blocks plus that of their transactions."""
+    """The number of blocks plus the number of their transactions."""
     return sum(1 + len(block.batch.requests) for block in blocks)

@@ -47,7 +47,7 @@ finality after a fault heals."""
 REPEATS_PER_TIMEOUT: Final = 8
 """The budget for repeated retransmissions of requests that wait behind the oldest."""
 SILENCE_SHARE: Final = 32
-"""In a long outage, the interval grows to this fraction of it, up to ``max_retry_us``."""
+"""In a long outage, the retransmission interval grows to the outage's length divided by this."""
 QUEUE_LIMIT: Final = DEFAULT_LIMITS.client_queue
 MAX_UNANSWERED: Final = 4
 """Unanswered transmissions after which a client suspects that its committee was replaced."""
@@ -87,8 +87,8 @@ class _Outstanding:
         self.since_us = self.due_us = due_us
         self.sent = 1
         self.skipped = self.made_up = False
-        """Whether the budget suppressed the last retransmission, and whether one such was already
-        made up for."""
+        """Whether the rate limit skipped the last retransmission, and whether one was resent
+        since."""
         self.answers: dict[NodeId, bytes] = {}
         """Each validator's first answer; a later one never replaces it (rule 32)."""
         self.views: dict[NodeId, View] = {}
@@ -142,12 +142,12 @@ class Client:
         self._timer_due_us: int | None = None
         self._highest_final = 0
         self._quiet_until_us = 0
-        """Half a time-out after the last result: until then, the backlog counts as moving."""
+        """Half a time-out after the last result; until then the network counts as moving."""
         self._next_repeat_us = 0
         """When the budget allows the next repeated retransmission."""
         self._has_skipped = self._has_backed_off = False
         self._late_us = 0
-        """How long after its due time the oldest request was last looked at."""
+        """How late the last check of the oldest request was, relative to its due time."""
 
     @property
     def committee(self) -> Committee:

@@ -91,7 +91,7 @@ class Roster:
         self.tries = 0
         """The number of nodes that failed to answer the current query."""
         self.declines = 0
-        """The number of those that answered that they don't have the data."""
+        """The number of nodes that answered the current query by saying that they lack the data."""
         self.turn = 0
         """The committee position of the member to query."""
         self._next_non_member = 0
@@ -167,7 +167,7 @@ class Observer:
         self._polled_us: dict[int, int] = {}
         """When a poll last began with each member."""
         self._cycle_us = 0
-        """The time after which the last poll's member was asked first again; 0 if unknown."""
+        """The duration of the last full cycle of polls through the members; 0 if unknown."""
         self._out: list[Effect] = []
         self._verifications = 0
 

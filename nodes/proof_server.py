@@ -61,7 +61,7 @@ class ProofServer:
     ) -> None:
         self.leases: Final = Leases(2 * interval_us)
         self.leased: tuple[Sequence, ...] = ()
-        """The checkpoints that observers had leased at the last stable checkpoint."""
+        """The checkpoints that observers were still verifying at the last stable checkpoint."""
         self._limits: Final = limits
         self._id: Final = id_
         self._chain: Final = chain
@@ -86,7 +86,7 @@ class ProofServer:
             del self._trees[height]
 
     def settle(self, now_us: int) -> tuple[Sequence, ...]:
-        """Note and return the leased checkpoints, when another one has become stable."""
+        """At a new stable checkpoint, record and return those that observers still use."""
         self.leased = self.leases.heights(now_us)
         return self.leased
 

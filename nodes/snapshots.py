@@ -66,7 +66,7 @@ class Snapshots:
         self._held: Final[SortedDict[Sequence, Snapshot]] = SortedDict()
         self._stable: list[Sequence] = []
         self.leased: tuple[Sequence, ...] = ()
-        """The heights that peers had leased at the last stable checkpoint."""
+        """The checkpoints that peers were still fetching at the last stable checkpoint."""
         self._target: CheckpointState | None = None
         self._header: Header | None = None
         self._entries: Puzzle | None = None

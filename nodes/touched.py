@@ -40,7 +40,7 @@ class Touched:
         self.chances = 0
         """The number of opportunities that the fault had to act."""
         self.covered = 0
-        """The number of times that another fault had already caused the effect."""
+        """The number of times that another fault had already caused this fault's effect."""
         self.why = ""
         """The reason why the fault has no effect, if known."""
 

@@ -21,10 +21,10 @@ FROM_MIDNIGHT: Final = {
     "coupons": ("declare_after", "pay_after", "redeem_after"),
     "offer": ("settle_after",),
 }
-"""By kind of workload, the durations from the beginning of a day. They move together or not at all,
-which keeps their order."""
+"""For each kind of workload, its fields that count from the start of a day. Their defaults move
+together or not at all, which keeps their order."""
 STARTS_LATER: Final = ("offer", "onboarding")
-"""The kinds of workload without a rate whose ``start`` is business, and not that of a day."""
+"""The kinds of workload without a rate whose default ``start`` moves into the opening hours."""
 
 
 def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:

@@ -22,15 +22,15 @@ class ScenarioError(msgspec.Struct, frozen=True):
     message: str
     line: int | None = None
     has_remedy: bool = False
-    """Whether the message says what to do; if not, a data file's row is offered for skipping."""
+    """Whether the message says what to do; if not, the loader suggests skipping a file's row."""
     file_option: str = ""
     """The option of a data file, as TOML, that the message suggests with ``option_advice``."""
     only_new_runs: bool = False
-    """Whether the scenario can run nonetheless, so that a stored run with this error opens."""
+    """Whether the error stops only new runs, so that a stored run with it still opens."""
     has_lines: bool = False
     """Whether the message consists of lines that are each safe to print."""
     file: str = ""
-    """The extended scenario that has the ``line``; empty for the scenario itself."""
+    """The base scenario file that contains ``line``; empty for the scenario itself."""
 
     def __str__(self) -> str:
         where = f"{self.path}: " if self.path else ""

@@ -64,7 +64,7 @@ NOTHING: Final = "none"
 DEFAULT_CITY: Final = "karachi"
 
 USUAL_START: Final = datetime.date(2026, 1, 5)
-"""First business date where neither the scenario nor its calendar says otherwise."""
+"""The default first business date, unless the scenario or its calendar gives another."""
 
 KEYS: Final = {
     "parties": "id",
@@ -457,7 +457,7 @@ POLICY_AMOUNTS: Final = {
 }
 """The policies that are amounts, with the currency of each; empty for the home currency."""
 _NEUTRAL_AMOUNTS: Final = {"pro_rata_step": 1, "ncb_floor": 0, "ncb_limit": MAX_AMOUNT}
-"""The defaults of a market without PKR, in place of the State Bank's amounts."""
+"""The default policy amounts for a market without PKR."""
 
 
 def _policies(spec: PolicySpec, home: str) -> Policies:

@@ -73,7 +73,7 @@ MAX_USUAL_LOSS_PPM: Final = 200_000
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
 
 MANY_INTERVALS: Final = 1_000_000
-"""The status intervals, about twelve days by default, from which an unskipped run is slow."""
+"""The length of a run, in status intervals, from which it is slow unless idle time is skipped."""
 
 
 def load(
@@ -197,7 +197,7 @@ def _idle_warning(scenario: Scenario) -> str:
 
 
 def _add_remarks(scenario: Scenario, summaries: list[FileSummary | str]) -> None:
-    """Add to the summary of each log how its workload places the rows."""
+    """Add to each log file's summary the notes on how its rows are placed in the run."""
     by_field = {it.field: it for it in summaries if isinstance(it, FileSummary)}
     for index, workload in enumerate(scenario.workload):
         summary = by_field.get(f"workload[{index}].rows")
@@ -208,8 +208,8 @@ def _add_remarks(scenario: Scenario, summaries: list[FileSummary | str]) -> None
 
 
 def stored_settings(rules_version: int | None) -> list[str]:
-    """The overrides with which to load the scenario of a stored chain. One that began under the
-    first rules doesn't say so, but its amounts are in their notation."""
+    """The overrides with which to load a stored chain's scenario. A scenario of rules version 1
+    doesn't state its version, but writes amounts in that version's notation."""
     return [f"genesis.rules_version={RULES_V1}"] if rules_version == RULES_V1 else []
 
 

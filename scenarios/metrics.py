@@ -33,24 +33,24 @@ class Metric(NamedTuple):
     unit: Unit
     meaning: str
     label: str = ""
-    """Its name in the report, in ``compare`` and in Python; the CSV of ``--vary`` gains it too."""
+    """The figure's name in the report, ``compare``, Python and the CSV of ``--vary``."""
     row: str = ""
-    """Its row in the terminal's summary and the dashboard, where it is called ``short``."""
+    """The figure's row in the summary and the dashboard, where it is labelled ``short``."""
     short: str = ""
     column: str = ""
-    """Its heading in the table of ``--vary``."""
+    """The figure's column heading in the table of ``--vary``."""
     plain: str = ""
-    """The words that follow its value in reports and comparisons, for non-technical readers."""
+    """The words after the figure's value in reports and comparisons, for non-technical readers."""
     field: str = ""
-    """A place in ``summary.json`` that has it, besides ``figures``."""
+    """A further place in ``summary.json`` that holds the figure, besides ``figures``."""
     shows_zero: bool = True
-    """Whether summaries show it when it is zero."""
+    """Whether summaries show the figure when it is zero."""
     repeats: str = ""
-    """Another figure; summaries omit this one where the two read alike."""
+    """The name of a similar figure; summaries omit this one if both show the same value."""
 
     @property
     def value(self) -> str:
-        """The form in which a scenario writes a bound."""
+        """Describes how a scenario writes a bound on this figure, for error messages."""
         return {"duration": DURATION, "rate": RATE}.get(self.unit, NUMBER)
 
 

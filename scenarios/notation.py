@@ -61,12 +61,12 @@ class Notation:
         self._document: Final = document
         self._tokens: Final = token_decimals(document.get("genesis"))
         self._faces: Final[dict[tuple[str, str], str]] = {}
-        """(series, stated currency) -> the path of the first such face value."""
+        """(series, stated currency) -> the path of the first face value that is written so."""
         self._decimals: Final[dict[str, tuple[str, str]]] = {}
         """Series -> the path and text of its first amount in minor units with a decimal point."""
 
     def plain(self, unit: str, value: Any, path: str) -> Any:
-        """``value`` as ``UNITS[unit]`` can parse it. Raises ``UnitError``."""
+        """Rewrite ``value`` in the notation that ``UNITS[unit]`` parses. Raises ``UnitError``."""
         if unit == "time" and (moment := parse_moment(value)) is not None:
             return show_duration(self._time_of(moment, path))
         if unit == "money" and isinstance(value, str):
@@ -138,7 +138,7 @@ class Notation:
 
     @cached_property
     def _openings(self) -> dict[str, Any]:
-        """The fields that open a day: path -> the date, or None for the first day."""
+        """The paths of the fields that open a business day, each with its date if it states one."""
         tables = _tables(self._document, "workload")
         starts = (f"{path}.start" for path, it in tables if it.get("kind") in ("days", "market"))
         return dict.fromkeys(starts) | {

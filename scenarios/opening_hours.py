@@ -26,7 +26,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def clock_us(self) -> int:
-        """The length of one day's opening hours on the clock."""
+        """The length of a day's opening hours in clock time, before any compression."""
         opens_us, closes_us = self._times_us
         return closes_us - opens_us
 

@@ -9,7 +9,7 @@ from scenarios.units import Duration
 
 Kind = Literal["validator", "city", "owner"]
 OVERRIDES: Final[dict[Kind, str]] = {"validator": "validators", "city": "cities", "owner": "owners"}
-"""The table of overrides for each kind of thing that can fail."""
+"""The name of the override table for validators, cities and owners."""
 ADDED_PREFIX: Final = "new-"
 """The start of the ids that ``chainsim seats --add`` assigns."""
 

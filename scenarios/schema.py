@@ -144,7 +144,7 @@ class LatencyPair(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     to: str
     """The receiver's city."""
     ms: Decimal
-    """Milliseconds."""
+    """The latency in milliseconds."""
 
 
 class MatrixLatency(Table, frozen=True, kw_only=True, tag_field="kind", tag="matrix"):
@@ -349,7 +349,7 @@ def declared(scenario: Scenario) -> Declaration:
 
 
 def conduct(scenario: Scenario) -> Conduct:
-    """How the scenario's honest validators behave."""
+    """The behaviour that the checks may expect of the scenario's honest validators."""
     return declared(scenario).conduct(settings_of(Parameters, scenario.consensus))
 
 

@@ -85,7 +85,7 @@ class Source:
         return msgspec.structs.replace(error, line=line, file=source._name)  # noqa: SLF001
 
     def _origin(self, path: str) -> tuple[int, Source, int | None]:
-        """The source that has the longest part of ``path``, after that length, and its line."""
+        """Find the file that defines most of ``path``; return (matched length, source, line)."""
         if any(path.startswith(f"{it}[") for it in self._mixed):
             return len(path), self, None
         steps = [it.start() for it in re.finditer(r"[.\[]|$", path)]
@@ -153,7 +153,7 @@ def _parse(text: str, source: str) -> dict[str, Any]:
 
 
 def _depth(document: dict[str, Any]) -> int:
-    """The levels of tables and arrays. Dotted keys nest without limit, and later stages recurse."""
+    """The nesting depth of a document's tables and arrays, which later stages recurse through."""
     depth = 0
     level: list[Any] = [document]
     while level:

@@ -320,7 +320,7 @@ def decimals_advice(token: str) -> str:
 
 
 _USUAL_MONEY: Final = re.compile(r"([0-9]{1,15})\.([0-9]+) ([A-Z]{3})")
-"""The form of ``show_amount``, which needs no decimal arithmetic; logs have it in every row."""
+"""Matches the output of ``show_amount``, which can be parsed without decimal arithmetic."""
 
 
 def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
@@ -367,7 +367,7 @@ def as_loaded(text: str, decimals: Decimals) -> str:
 
 
 def as_written(text: str, decimals: Decimals) -> str:
-    """The inverse of ``as_loaded``."""
+    """Rewrite a token amount in minor units, "163 USDC", in major units: "1.63 USDC"."""
     return show_amount(parse_amount(text), decimals) if _is_token(text, decimals) else text
 
 

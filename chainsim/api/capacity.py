@@ -77,7 +77,7 @@ def search(
 
 
 def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterator[OneSeed]:
-    """Gives the runs of all searches to ``executor``, and yields each search's result."""
+    """Runs all seeds' searches on ``executor``, and yields the result of each."""
     running: dict[Future[Row], Steps[OneSeed]] = {}
     for steps in searches:
         running[executor.submit(measure, *next(steps))] = steps
@@ -133,7 +133,7 @@ class Capacity(Variation):
         if not self.is_finished:
             self.exit_code, self.verdict = ExitCode.INTERRUPTED, self._bounds()
         self.details: Final = tuple(self._explained())
-        """The evidence for the verdict, the bottleneck and the spread, as (label, text)."""
+        """(label, text) lines on the evidence, the bottleneck and the spread between seeds."""
 
     def _conclusion(self) -> str:
         if self.passed is None:

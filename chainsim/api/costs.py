@@ -85,7 +85,7 @@ class Costs(Outcome):
         """One row per year: its transactions and traffic, and the disk space at its end."""
         summed = ("business_days", "transactions", "traffic_bytes", "between_cities_bytes")
         self.total: Final = replace(report.years[-1], **{it: sum(self.table[it]) for it in summed})
-        """The same figures for the whole horizon."""
+        """The totals of ``table`` over all years."""
         self.overload: Final = "" if report.sustained else _overload(report)
         """A warning if the network fell behind, so that the figures are too low."""
         self.assumptions: Final = tuple(_assumptions(report, scenario))

@@ -1,4 +1,4 @@
-"""Runs sweeps and has their findings saved, for ``explore`` and ``chainsim.sweep``."""
+"""Runs sweeps and saves their findings, for ``explore`` and ``chainsim.sweep``."""
 
 from __future__ import annotations
 

@@ -33,7 +33,7 @@ from scenarios.workload.script import Script
 SMALLEST: Final = "smallest.toml"
 """File name of the shrunk scenario in a run folder."""
 STEP_US: Final = 1_000_000
-"""The time that a network gets for each step of a script that was shrunk on a ledger alone."""
+"""Virtual time per script step when a failure of a standalone ledger is rerun on a network."""
 
 
 class Observer:
@@ -49,11 +49,11 @@ class Observer:
     def watching_sweep(
         self, _title: str, _total: int, /
     ) -> AbstractContextManager[Callable[[Sweep], None]]:
-        """A context with the progress callback of one sweep."""
+        """A context manager that yields the progress callback of one sweep."""
         return nullcontext(lambda _found: None)
 
     def watching_shrink(self, _limit_s: float, /) -> AbstractContextManager[Callable[[Step], None]]:
-        """A context with the progress callback for shrinking one failure."""
+        """A context manager that yields the progress callback for shrinking one failure."""
         return nullcontext(lambda _step: None)
 
 
@@ -74,7 +74,7 @@ class Saver:
         return run_folder(scenario, self._out, self._job.further)
 
     def record(self, group: Group) -> None:
-        """Save the first of a group of similar failures, unless that is done."""
+        """Save the first run of a group of similar failures, unless it is already saved."""
         if group.run_dir or group.repeat:
             return
         scenario = self.scenario_of(group)
@@ -87,8 +87,8 @@ class Saver:
         group.repeat = self._on_ledger(file, scenario)
 
     def shrink(self, group: Group, limit_s: float) -> None:
-        """Shrink a group's first failure. One on a ledger alone becomes an ordinary run, if the
-        shrunk scenario fails in the same way on a network."""
+        """Shrink a group's first failure. A failure of a standalone ledger is saved as an ordinary
+        run if the shrunk scenario fails in the same way on a network."""
         scenario, observer = self.scenario_of(group), self._observer
         run = run_on_ledger if group.ledger_only else None
         with observer.watching_shrink(limit_s) as tell:
@@ -122,7 +122,7 @@ class Saver:
             observer.note(f"Shrinking ran out of time. Continue with: {line}")
 
     def _on_ledger(self, file: Path, scenario: Scenario) -> str:
-        """The command that runs a saved scenario on a ledger alone."""
+        """The command that runs a saved scenario on a standalone ledger, without a network."""
         options = f"--strategy {LEDGER} --seeds {scenario.seed}:{scenario.seed + 1}"
         options += flag(scenario.consensus.protocol)
         return f"{self._observer.invocation()} explore {shlex.quote(as_argument(file))} {options}"
@@ -141,7 +141,7 @@ def run_folder(scenario: Scenario, out: Path, further: tuple[str, ...] = ()) -> 
 
 
 def _with_time_for_steps(scenario: Scenario) -> Scenario:
-    """A ledger alone ignores the duration, but on a network each step waits for the last one."""
+    """Lengthen the scenario so that a network has time for every step of its scripts."""
     steps = sum(len(each.steps) for each in scenario.workload if isinstance(each, Script))
     return replace(scenario, duration=scenario.duration + steps * STEP_US)
 

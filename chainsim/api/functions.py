@@ -194,7 +194,7 @@ def sweep(
 
 
 def _choices(path: str, choices: object) -> dict[str, object]:
-    """The values of a varied setting, keyed by their text."""
+    """Maps the text of each value of a varied setting to that value."""
     found = {}
     if isinstance(choices, Iterable) and not isinstance(choices, str | Mapping):
         found = {as_text(choice, path): choice for choice in choices}
@@ -211,7 +211,7 @@ def _seconds(time: str | timedelta) -> float:
 
 
 def _attackers(attackers: int | Iterable[str] | None) -> str | None:
-    """The argument of ``sweep`` as the text of ``--attackers``."""
+    """Converts the ``attackers`` argument of ``sweep`` to the text of ``--attackers``."""
     if isinstance(attackers, Iterable):
         return _joined(attackers)
     return None if attackers is None else str(whole_number("attackers", attackers, MAX_VALIDATORS))

@@ -42,12 +42,12 @@ class Suite(NamedTuple):
 
 
 def unfinished(name: str, status: Status, message: str) -> Suite:
-    """The suite of a run or sweep that gave no result."""
+    """A JUnit suite with one case, for a run or sweep that gave no result."""
     return Suite(name, [Case("run", status, message)])
 
 
 def of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
-    """A case for each check and each expectation of a run."""
+    """A JUnit suite with a case for each check and each expectation of a run."""
     cases = [_check(check, expect) for check in summary.checks]
     cases += [_expectation(line, summary) for line in summary.expectations]
     if summary.ended == "interrupted":
@@ -86,7 +86,7 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
 
 
 def of_rows(name: str, rows: Iterable[Row]) -> Suite:
-    """A case for each run of ``run --vary``."""
+    """A JUnit suite with a case for each run of ``run --vary``."""
     return Suite(name, [_row(row) for row in rows])
 
 
@@ -103,7 +103,7 @@ def _row(row: Row) -> Case:
 
 
 def of_sweep(name: str, report: SweepReport) -> Suite:
-    """A case for each kind of property, and one for the sweep's own completion."""
+    """A JUnit suite with a case for each kind of property, and one for the sweep's completion."""
     cases = [_kind(report, kind) for kind in report.property_kinds]
     if report.failures_by_kind.get("error"):
         cases.append(Case("run", "error", _findings(report, "error")))
@@ -136,7 +136,7 @@ def _kind(report: SweepReport, kind: str) -> Case:
 
 
 def _findings(report: SweepReport, kind: str) -> str:
-    """Groups are filed under their worst violation, so a milder kind may have none of its own."""
+    """Lists a sweep's failure groups of one kind, or all groups if none has that kind."""
     groups = [group for group in report.groups if group.kind == kind] or report.groups
     count = f"{report.failures_by_kind[kind]} of {report.runs} runs fail"
     return "\n".join((count, *map(_group, groups)))
@@ -149,7 +149,7 @@ def _group(group: Group) -> str:
 
 
 def to_xml(suites: Sequence[Suite]) -> bytes:
-    """The suites as one UTF-8 document."""
+    """Serialises the suites as one JUnit XML document in UTF-8."""
     root = ElementTree.Element("testsuites", {"name": "chainsim", **_totals(suites)})
     del root.attrib["skipped"]  # Jenkins' schema allows it only on a suite
     for suite, name in zip(suites, _distinct(suite.name for suite in suites), strict=True):

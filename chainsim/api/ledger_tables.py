@@ -96,8 +96,8 @@ class Ledger:
         return Table.of((*head, *middle, *tail, *last), converted())
 
     def table(self, name: str, columns: Sequence[str] = ()) -> Table:
-        """A table as it is stored, or these of its columns, which are empty where an earlier
-        release lacks them. Dates and local times are objects of ``datetime``."""
+        """Reads a stored table, or only its ``columns``; those that an earlier release lacks are
+        empty. Dates and local times become ``datetime`` objects."""
         stored = [row[1] for row in self._select(f"PRAGMA table_info({name})")]
         if not stored:
             raise not_recorded(name)
@@ -152,7 +152,7 @@ class Ledger:
         return (*sides, None, None, None)
 
     def _amount(self, minor: int | str | None, asset: str) -> tuple[int | None, Decimal | None]:
-        """(minor units, major units); the database has text for integers beyond 64 bits."""
+        """Converts a stored amount, which is text beyond 64 bits, to (minor, major) units."""
         if minor is None:
             return None, None
         places = self._places.get(asset)
@@ -179,7 +179,7 @@ def _local(stamp: str) -> datetime.date:
 
 
 def not_recorded(what: str) -> Refused:
-    """The error for a table that the version which stored a run didn't record."""
+    """The error for a table that is missing because an earlier version stored the run."""
     return Refused(
         f"this run has no {what}, because an earlier version of chainsim recorded it; "
         "chainsim.run(run.scenario) runs it again"

@@ -74,7 +74,7 @@ def _loaded(
 def _generated(
     text: str, name: str, overrides: list[str], seed: int | None, report: Report | None
 ) -> Scenario:
-    """Loads text that the user has never seen, so its errors have no line numbers."""
+    """Loads generated scenario text; errors omit line numbers, since the user never saw it."""
     try:
         return loader.load_text(text, name, overrides, seed, report=report)
     except ScenarioErrors as found:

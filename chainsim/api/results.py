@@ -28,7 +28,7 @@ from scenarios.schema import Scenario
 
 
 class Outcome:
-    """The verdict that all results share, and their display."""
+    """Base class of the API's results: their verdict, exit code and display."""
 
     exit_code: ExitCode
     """The exit code that the command line gives for the same result."""
@@ -90,7 +90,7 @@ class Run(Outcome):
         self.inputs: Final = tuple(inputs)
         """The rows, totals and assumptions of each data file that the call of ``run`` read."""
         self.warnings: Final = summary.warnings
-        """Doubts about the data files, such as columns that nothing accounts for."""
+        """Warnings about the data files, such as columns that were not read."""
         self.digest: Final = summary.digest
         self.exit_code = ExitCode(summary.exit_code)
         self.verdict = verdict(summary)
@@ -212,7 +212,7 @@ class Variation(Outcome):
 
 
 def _medians(runs: Sequence[Row]) -> dict[str, object]:
-    """The median of each figure, and in ``rising`` the names of those that are lower bounds."""
+    """The median of each figure over ``runs``; the key ``rising`` names the lower bounds."""
     found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.label}
     rising = " ".join(sorted(name for name, it in found.items() if it and it.at_least))
     return {_with_unit(name): it and it.value for name, it in found.items()} | {"rising": rising}

@@ -34,7 +34,7 @@ class Seats:
         self.sets: Final = {"current": current} | (
             {} if changed == current else {"changed": changed}
         )
-        """The validators of each set."""
+        """The validator sets ``current`` and, after a change, ``changed``."""
         self.downtime: Final = {
             name: yearly_downtime(scenario, members, times)
             for name, members in self.sets.items()

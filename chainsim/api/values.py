@@ -32,7 +32,7 @@ def overrides(settings: Settings) -> tuple[str, ...]:
 
 
 def _entries(settings: Mapping[str, object]) -> Iterator[tuple[str, object]]:
-    """The settings; a DataFrame as a table's ``file`` leaves the table's other options alone."""
+    """Yields the settings; a DataFrame given as ``file`` keeps the table's other options."""
     for path, value in settings.items():
         if path.endswith(".file") and is_frame(value):
             yield path, FRAME
@@ -42,7 +42,7 @@ def _entries(settings: Mapping[str, object]) -> Iterator[tuple[str, object]]:
 
 
 class _Text(UserString):
-    """A string that is passed on in quotes, and not as if typed."""
+    """A string that is quoted in an override, so that it isn't parsed as a TOML value."""
 
 
 def as_text(value: object, path: str) -> str:
@@ -51,7 +51,7 @@ def as_text(value: object, path: str) -> str:
 
 
 def plain(value: object, path: str) -> Any:
-    """``value`` in TOML's types; entries that are None are left out. Raises ``Refused``."""
+    """Converts ``value`` to TOML's types, dropping None entries. Raises ``Refused``."""
     if isinstance(value, str | bool | datetime.date | datetime.time):
         return value
     if isinstance(value, datetime.timedelta):

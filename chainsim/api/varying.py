@@ -25,7 +25,7 @@ FIGURES: Final = (
 
 
 def seeded(first: Scenario, count: int) -> list[Scenario]:
-    """The scenario with ``count`` consecutive seeds, from its own. Raises ``Refused``."""
+    """Copies of the scenario with ``count`` consecutive seeds. Raises ``Refused``."""
     if first.seed + count - 1 > MAX_SEED:
         raise Refused(
             f"--seeds: {count} seeds from {first.seed} exceed the largest seed, {MAX_SEED}"

@@ -68,7 +68,7 @@ def worst_of(
 
 
 def _differs(attack: Attack, worse: Attack) -> bool:
-    """Whether an attack shares no method with a worse one, or shows what one does alone."""
+    """Whether an attack shares no method with ``worse``, or uses just one of its methods."""
     methods = attack.methods
     return methods.isdisjoint(worse.methods) or (len(methods) == 1 and methods != worse.methods)
 
@@ -123,7 +123,7 @@ def _saved(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> Worst
 
 
 def _sentence(fault: Fault, actors: tuple[str, ...]) -> str:
-    """Describe a fault with its phrase, or a behaviour with the first line of its module."""
+    """Describe a fault or a Byzantine behaviour of an attack in one sentence."""
     who = " and ".join(actors)
     phrase = fault.PHRASE.format(who=who, was="were" if actors[1:] else "was", kind=fault.kind)
     if isinstance(fault, ByzantineFault):

@@ -99,7 +99,7 @@ def suite_name(source: str, scenario: Scenario) -> str:
 
 
 def _loaded(sources: Sequence[str], load: Callable[[str], Scenario]) -> list[tuple[str, Scenario]]:
-    """Raises ``Refused`` with the errors of all sources."""
+    """Loads all scenarios. Raises ``Refused`` with the errors of all of them."""
     loaded, problems = [], []
     for source in sources:
         try:

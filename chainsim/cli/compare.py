@@ -111,7 +111,7 @@ def _fields(compared: Comparison) -> dict[str, object]:
 
 
 def _place(row: Row) -> tuple[str, str]:
-    """A row's heading and its name below it. The long paths of the settlement are split."""
+    """Splits a row's name into its section heading and the label shown below that."""
     parent, dot, name = row.name.rpartition(".")
     if row.section == "settlement" and dot:
         return f"{row.section}: {parent}", name

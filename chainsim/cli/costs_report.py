@@ -47,7 +47,7 @@ def show(result: Priced, overrides: Sequence[str]) -> None:
 
 
 def _traffic(costs: Costs) -> Table:
-    """A business day's traffic, and with a horizon that of all its years."""
+    """A table of the traffic per business day and, with a horizon, over all its years."""
     horizon = costs.horizon
     day, whole = costs.traffic(horizon.business_day), costs.traffic(horizon.whole)
     between = sorted(filter(is_between_cities, day), key=lambda link: -day[link])

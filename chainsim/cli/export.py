@@ -73,7 +73,7 @@ class _Source(NamedTuple):
     database: Path
     genesis: Callable[[], Genesis]
     gap: str = ""
-    """A description of the blocks that are missing."""
+    """A description of the blocks that the exported chain lacks."""
 
 
 @contextmanager

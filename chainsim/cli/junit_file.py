@@ -1,4 +1,4 @@
-"""The file of ``--junit``, which a command writes however it ends."""
+"""Writes the file of ``--junit``, even if the command fails."""
 
 from __future__ import annotations
 

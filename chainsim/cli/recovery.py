@@ -17,7 +17,7 @@ from chainsim.results import run_folder
 
 
 def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -> None:
-    """Defines the successor of a deployment or of a simulated run, and says what it lacks."""
+    """Defines the successor network of a deployment or run, and prints what was not recovered."""
     first = paths[0]
     if len(paths) == 1 and (str(first) == run_folder.LAST or (first / run_folder.SUMMARY).exists()):
         run = run_folder.find(str(first))
@@ -36,7 +36,7 @@ def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -
 
 
 def replace(name: str, out: Path, hosts: Sequence[str], port: int) -> None:
-    """Creates the folder of an institution that has lost its own."""
+    """Creates a new folder and keys for an institution whose folder was destroyed."""
     if len(hosts) > 1:
         raise Refused("--hosts: with --replace, name only this validator's machine")
     move.new_member(name, out, str(address(hosts[0], "--hosts", port)) if hosts else "")
@@ -45,7 +45,7 @@ def replace(name: str, out: Path, hosts: Sequence[str], port: int) -> None:
 
 
 def apply(file: Path, folder: Path) -> None:
-    """Moves one folder to the successor."""
+    """Moves one node's folder to the successor network that ``file`` defines."""
     found = definition.read(file, Definition)
     answers = move.apply(found, folder)
     _describe(found)

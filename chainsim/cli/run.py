@@ -187,7 +187,7 @@ class Runner:
             raise Refused("--spec doesn't work with --live")
 
     def load(self, source: str) -> Scenario:
-        """Raises ``Refused`` if the scenario is invalid or can't run with these options."""
+        """Loads a scenario. Raises ``Refused`` if it is invalid or conflicts with the options."""
         files = output.note if self.as_json else output.line
         loaded = load(source, self.overrides, self.seed, to_run=not self.real, files=files)
         self._further(loaded)

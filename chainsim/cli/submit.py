@@ -308,7 +308,7 @@ def _final_text(folder: Folder, result: Result) -> str:
 
 
 def _name(folder: Folder, result: Result) -> str:
-    """The transaction that a result belongs to, on one line."""
+    """Describes, on one line, the transaction that a result belongs to."""
     reference = f" (reference {result.reference})" if result.reference else ""
     fields = _fields_text(result.body, folder)
     return f"{result.type} {fields}".strip() + reference

@@ -25,7 +25,7 @@ VERDICTS: Final = get_args(Verdict)
 
 
 MAX_LABEL_SHARE: Final = 2
-"""The settings' labels are shortened to take at most one part in so many of the width."""
+"""The settings' labels take at most 1 / ``MAX_LABEL_SHARE`` of the table's width."""
 
 
 def _per_block(total: Callable[[Row], int]) -> Callable[[Row], int | None]:
@@ -49,7 +49,7 @@ COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
     "signed": _per_block(lambda row: row.signatures),
     "checked": _per_block(lambda row: row.verifications),
 }
-"""The columns after the figures, in tenths; docs/reference/commands.md describes them."""
+"""The per-block cost columns, in tenths; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
 BRIEF: Final = ("verdict", "result", "p99", "p50", "final", "load", "down", "wait", "views", "MB")
 """The columns of the brief table; the last ones are left out first if it is too wide."""
@@ -57,7 +57,7 @@ RESULTS: Final = {"": "passes", "limit": "misses", "backlog": "grows"}
 """The table's word for each ``Trial.failure``."""
 
 Column = tuple[str, ...]
-"""A heading, then a cell per setting."""
+"""A table column: its heading, then one cell per setting."""
 
 
 def search_columns(trials: Iterable[Trial]) -> list[Column]:
@@ -91,8 +91,8 @@ def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> I
 def _columns(
     rows: Sequence[Row], width: int, further: Iterable[Column]
 ) -> tuple[list[Column], list[Column]]:
-    """The columns of the settings, and those of their worst verdict, ``further`` and the median
-    figures."""
+    """Returns (the columns of the settings, the result columns: worst verdict, ``further`` and
+    median figures)."""
     points = by_point(rows)
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))

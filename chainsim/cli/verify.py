@@ -70,7 +70,7 @@ def _scenario(evidence: Path, run: str | None) -> Scenario | None:
 
 
 def source_of_keys(folder: Path) -> Scenario | None:
-    """The scenario from whose seed the keys of a run derive; None for a deployed network."""
+    """The scenario whose seed generates a run's keys; None for a deployed network."""
     if (folder / run_folder.GENESIS).exists():
         return None
     return load_recorded(folder)

@@ -22,7 +22,7 @@ TWO_COLUMNS: Final = 110
 THREE_COLUMNS: Final = 170
 GROWS: Final = 0
 FIGURE_CELLS: Final = 240
-"""The space that all rows of figures need, side by side."""
+"""The width, in terminal cells, needed to show all rows of figures side by side."""
 
 
 class Place(msgspec.Struct, frozen=True):

@@ -123,7 +123,7 @@ class LiveRun:
             self._after(wall_clock.now_ns() - start_ns, slice_us)
 
     def _idle_us(self) -> int:
-        """The time from now in which no event will run, because it is being skipped."""
+        """The virtual time from now to the next event, if idle time is being skipped; else 0."""
         skipper, end_us = self.simulation.world.skipper, self.scenario.duration
         if not skipper.is_suspended:
             return 0

@@ -104,7 +104,7 @@ def _linked(
     quorum: int,
     fault_model: Tolerance,
 ) -> tuple[NodeId, ...]:
-    """The members of a halted ``group`` whose own links would be enough to take part."""
+    """The members of a halted ``group`` that have working links to and from a quorum."""
     if fault_model == "crash":  # one such member could lead a quorum
         return ()
     return tuple(

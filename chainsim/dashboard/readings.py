@@ -18,11 +18,11 @@ from scenarios.metrics import METRICS
 ROWS_PER_FRAME: Final = 1_000
 """While a run advances, its tables are read so rarely that a frame averages this many rows."""
 SERVICE: Final = "service"
-"""The row whose figures need only the service timeline, and so are measured in every frame."""
+"""The dashboard row whose figures are cheap enough to be measured in every frame."""
 
 
 class Reading:
-    """The tables of a run at one moment, and the figures that declare a row."""
+    """A measurement of the run at one moment: its tables, and the figures for the dashboard."""
 
     def __init__(self, run: LiveRun) -> None:
         result, measurement = run.result, run.simulation.measurement
@@ -37,7 +37,7 @@ class Reading:
         self._frames_left = (size + sum(self.owed.counts.values())) // ROWS_PER_FRAME
 
     def for_frame(self, run: LiveRun, *, is_idle: bool) -> Reading:
-        """This reading if it will do for the next frame, else a new one. An idle run is exact."""
+        """Returns the measurement for the next frame: this one if recent enough, else a new one."""
         place = _place(run)
         self._frames_left -= 1
         may_lag = not is_idle and self._frames_left >= 0 and place[0] == self._place[0]

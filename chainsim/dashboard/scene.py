@@ -67,7 +67,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     service: Service
     reading: Reading
     figures: dict[str, list[Measured]]
-    """By the row that they declare."""
+    """The figures to show, keyed by the name of their dashboard row."""
     now_us: int
     mode: str
     """The playback state; see ``Player.mode``."""

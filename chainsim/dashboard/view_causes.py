@@ -15,7 +15,7 @@ PAST: Final = {"is": "was", "has": "had"}
 
 
 class Why(NamedTuple):
-    """A clause about the old leader or, without a verb, a circumstance such as ``during clog``."""
+    """A cause of a view change: a clause about the old leader, or one like ``during clog``."""
 
     verb: str
     rest: str

@@ -142,9 +142,9 @@ class Host:
                 self._execute(effect)
 
     def _conflict(self, report: Report) -> bool:
-        """Whether the report shows two different messages for one slot, which ``_send`` detects at
-        their sender. Here the first may stem from another path to a merged state, because votes of
-        a decided height are not part of a replica's label."""
+        """Whether a report of misbehaviour shows two different messages for one slot. The search
+        ignores these: ``_send`` detects real conflicts at their sender, and here the first message
+        may come from another path to a merged state."""
         first, second = report.misbehaviour.first, report.misbehaviour.second
         one, other = (getattr(it, "digest", it.digest_bytes) for it in (first, second))
         same_slot = (first.TYPE, first.slot()) == (second.TYPE, second.slot())

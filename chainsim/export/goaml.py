@@ -40,7 +40,7 @@ class Client(msgspec.Struct, frozen=True):
     owner: str
     firm: str
     firm_number: int
-    """The firm's place among all parties, from 1."""
+    """The firm's position in the list of all parties, from 1."""
     opened: str
     is_person: bool = False
     country: str = "PK"

@@ -27,11 +27,11 @@ DOMINANT_PPM: Final = 500_000
 """A resource that is this busy is the bottleneck. It need not reach 100 %, because it idles during
 message trips whenever new work waits for earlier work to finish."""
 SATURATED_PPM: Final = 800_000
-"""The threshold instead, while several full blocks are in progress and could keep it busy."""
+"""The bottleneck threshold that applies while several full blocks are in progress."""
 MIN_SHOWN_PPM: Final = 50_000
 """Smaller shares of a resource's work are left out of descriptions."""
 FSYNCS_PER_REQUEST: Final = 6
-"""The path of a request has four fsyncs, of 1.5 times ``disk.fsync`` on average."""
+"""Fsyncs on a request's path; each takes 1.5 times ``disk.fsync`` on average."""
 
 
 class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
@@ -41,7 +41,7 @@ class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
     node: NodeId = ""
     """The node with that CPU or link, or the client whose request window is full."""
     work: str = ""
-    """The main work: ``signing``, ``verifying``, ``executing`` or a message type."""
+    """The bottleneck's main work: ``signing``, ``verifying``, ``executing`` or a message type."""
     settings: tuple[str, ...] = ()
     """The scenario settings that determine the limit, the main one first."""
     description: str
@@ -75,8 +75,8 @@ def identify(measured: Utilisation) -> Bottleneck:
 
 
 def _is_bypassed(measured: Utilisation, setting: Bottleneck | None, limit_ppm: int) -> bool:
-    """Whether rotating proposers serve full request windows at the pace of the block interval, and
-    some quorum has no resource as busy as ``limit_ppm``."""
+    """Whether the block interval limits throughput even though some resource is busy: proposers
+    rotate, and a quorum exists that has no resource as busy as ``limit_ppm``."""
     return (
         setting is not None
         and "consensus.block_interval" in setting.settings
@@ -189,7 +189,7 @@ def _round_trip_us(measured: Utilisation, percentile: int = 50) -> int:
 
 
 def _prices(scenario: Scenario, use: Use, work: str) -> Iterator[str]:
-    """The settings that determine how long ``work`` takes."""
+    """Yields the settings that determine how long ``work`` takes on the resource ``use``."""
     if use.window:
         yield from ("network.loss",) if scenario.network.loss else ()
         yield "network.latency"

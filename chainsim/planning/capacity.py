@@ -20,14 +20,14 @@ from chainsim.planning.variation import Limit, Point, Row, Search, measure
 from scenarios.schema import Scenario
 
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
-"""A search for one of these is about the load's length, so the load is not lengthened."""
+"""The settings that give the load's length; a search over one of them never lengthens the load."""
 MAX_EXCESS: Final = Decimal("0.1")
 """The most that overload lowers a result. A larger loss of throughput is a collapse, such as a
 series of view changes, whose depth says nothing about lower rates."""
 
 T = TypeVar("T")
 Steps: TypeAlias = Generator[tuple[Scenario, Point, SteadyLoad | None], Row, T]
-"""Yields the arguments of ``measure``, and is sent its result."""
+"""A search as a generator: it yields the arguments of ``measure`` and receives its result."""
 
 
 class Trial(msgspec.Struct, frozen=True, kw_only=True):
@@ -35,10 +35,10 @@ class Trial(msgspec.Struct, frozen=True, kw_only=True):
 
     value: str
     failure: str
-    """``limit``, ``backlog``, or empty if the value passed."""
+    """Why the value failed: ``limit`` or ``backlog``; empty if it passed."""
     row: Row
     written_us: int | None
-    """The length of the steady load in the scenario; None if it is not to be sustained."""
+    """The scenario's own duration of the steady load; None if the backlog isn't judged."""
     past_faults: bool = True
     """Whether the run went on for long enough after its faults to show the lasting bottleneck."""
 
@@ -48,16 +48,15 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
 
     seed: int
     passed: Trial | None
-    """The result; None if the low end of the range failed."""
+    """The trial of the highest value that passed; None if the low end of the range failed."""
     failed: Trial | None
-    """The lowest value that failed; None if the high end of the range passed."""
+    """The trial of the lowest value that failed; None if the high end of the range passed."""
     trials: tuple[Trial, ...]
     has_margin: bool = False
-    """Whether ``passed`` is 2 % below the edge of saturation."""
+    """Whether ``passed`` includes a safety margin of 2 % below the saturation point."""
     overloaded: str | None = None
-    """A rate that failed, less the growth of its backlog, if that is lower than a rate that passed
-    and is therefore taken as the edge. It is a cautious estimate of the throughput with a backlog,
-    and no maximum: the growth includes changes of level, as after a failover."""
+    """A cautious estimate of the throughput under overload: a failed rate minus the growth of its
+    backlog. It is set only if it is below a rate that passed, and then caps the result."""
     overload: Row | None = None
     """The run from which ``overloaded`` is estimated."""
     is_finished: bool = True
@@ -87,7 +86,7 @@ class CapacitySearch:
         self._overload: Row | None = None
 
     def run(self, search: Search) -> Capacity:
-        """Carries out ``steps`` in this process."""
+        """Runs the whole search in this process."""
         steps = self.steps(search)
         task = next(steps)
         while True:

@@ -21,13 +21,13 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     """Resource use without load: status messages, heartbeats and any empty blocks."""
 
     virtual_time_us: int = 0
-    """0 if the horizon has no idle time, so that nothing was measured."""
+    """The duration of the idle run; 0 if the horizon has no idle time."""
     lines: dict[str, int] = {}
     work: dict[NodeId, Work] = {}
     archive_bytes: int = 0
 
     def deduct(self, length_us: int, amount: int, idle: int) -> int:
-        """``amount`` less what an idle network uses in ``length_us``, if it used ``idle`` here."""
+        """Subtracts from ``amount`` the ``idle`` use, scaled from the idle run to ``length_us``."""
         return max(0, amount - idle * length_us // max(1, self.virtual_time_us))
 
 
@@ -51,7 +51,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     """The length of the period: the run or its opening hours, or a sample of trades after its
     warm-up."""
     final: int
-    """Transactions that became final."""
+    """The number of transactions that became final."""
     blocks: int
     lines: dict[str, int]
     """Bytes sent per link (``karachi > dubai``), including client traffic."""
@@ -63,7 +63,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     grown_bytes: int
     """Growth of the ledger state; excludes the reply table, which is bounded."""
     offered: int = 0
-    """Transactions that were due."""
+    """The number of transactions that were due to be sent."""
     failed: int = 0
     """Executed transactions that the ledger refused; they leave less state than successful ones."""
     sustained: bool = True
@@ -81,7 +81,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     trades_per_day: int | None = None
     """The simulated rate of trades; None for the scenario's own workload."""
     source: str = ""
-    """The shipped scenario, file or run folder."""
+    """A description of the measured scenario: its name, file or run folder."""
     validator_disk: DiskUse = DiskUse()
     """The parts of ``validator_disk_bytes``."""
     validator_disk_after_a_year: DiskUse = DiskUse()
@@ -137,8 +137,8 @@ def is_between_cities(link: str) -> bool:
 def projected(
     costs: Costs, now: State, growth: State, stored: int, disk: Callable[[State, State], DiskUse]
 ) -> Costs:
-    """Adds the figures of each year. In the measured time, the state grew by ``growth`` to ``now``
-    and an archive by ``stored`` bytes; ``disk`` is a validator's for a state and its growth."""
+    """Adds the projected traffic and disk use of each year to ``costs``. During the measurement,
+    the state grew by ``growth`` to ``now``, and an archive by ``stored`` bytes."""
     horizon, years, states = costs.horizon, [], []
     for number, year in enumerate(horizon.years, 1):
         alone, so_far = horizon.period([year]), horizon.period(horizon.years[:number])

@@ -22,22 +22,22 @@ from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady
 
 LENGTHENING: Final = 10
-"""The long run of a load lasts at least this many times as long as the scenario says."""
+"""The confirming run's load lasts at least this many times as long as the scenario's."""
 SETTLING: Final = 8
 """Near capacity, blocks grow for a long time before the backlog settles: up to this many times the
 long run."""
 MIN_REQUESTS: Final = 2_000
-"""The size of a long run in which an overload of 1 % shows."""
+"""The number of requests that a run needs to reveal an overload of 1 %."""
 MIN_REQUESTS_WITHIN_US: Final = 600_000_000
 """A load is not lengthened beyond this time just to reach ``MIN_REQUESTS``."""
 MIN_BLOCKS: Final = 40
 MAX_REQUESTS: Final = 50_000
-"""A load is not lengthened beyond this size."""
+"""A load is not lengthened beyond this number of requests."""
 NOISE_REQUESTS: Final = 2
 NOISE_DIVISOR: Final = 10
-"""A steady backlog varies by up to ``NOISE_REQUESTS`` plus this fraction of itself."""
+"""A backlog counts as steady within ``NOISE_REQUESTS`` plus its size divided by this."""
 NOISE_DEVIATIONS: Final = 3
-"""Random arrivals add this many standard deviations; that of a count is its square root."""
+"""Standard deviations by which random arrivals may further vary a steady backlog."""
 _WORKLOAD: Final = re.compile(r"workload\[([0-9]+)\]")
 
 
@@ -54,7 +54,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     scenario: Scenario
     workloads: dict[int, Steady]
-    """By position in the scenario."""
+    """The workloads, keyed by their index in the scenario."""
     start_us: int
     stop_us: int
     varied_per_hour: int = 0
@@ -178,7 +178,7 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
 
 
 def _first_period(workload: Steady, hours: OpeningHours | None) -> Steady:
-    """A workload until it first pauses."""
+    """A copy of the workload that stops at the end of its first opening hours."""
     start_us, stop_us = workload.periods(hours)[0]
     return replace(workload, start=start_us, stop=stop_us, within_hours=None)
 

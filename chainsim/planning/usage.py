@@ -27,12 +27,12 @@ class Work(msgspec.Struct, kw_only=True):
 
 
 def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work:
-    """Applies a formula to each pair of equally named counts."""
+    """Combines two ``Work`` values field by field with ``formula``."""
     return Work(**{it: formula(n, getattr(other, it)) for it, n in asdict(one).items()})
 
 
 def is_withdrawn(record: MessageMoved) -> bool:
-    """Whether the message just recorded as sent never leaves, because a copy of it is queued."""
+    """Whether a message recorded as sent was dropped because a copy is already queued."""
     return record.cause == "coalesced" and record.flight != 0
 
 

@@ -48,7 +48,7 @@ class Utilisation:
         self.until_us: Final = until_us
         self._wire_bytes: Final = simulation.world.network.wire_bytes
         self.blocks = 0
-        """Proposals of at least one request."""
+        """The number of proposals with at least one request."""
         self.overfull_blocks = 0
         """Full proposals that left further requests waiting at the proposer."""
         self.block_limits: Final[Counter[str]] = Counter()
@@ -58,7 +58,7 @@ class Utilisation:
         self.proposers: Final[set[NodeId]] = set()
         self._cpu_ns: Final[dict[NodeId, Counter[str]]] = defaultdict(Counter)
         self._link_ns: Final[dict[tuple[NodeId, NodeId], Counter[str]]] = defaultdict(Counter)
-        """By sender and ``Use.peer``."""
+        """The busy time of each link in nanoseconds, keyed by sender and ``Use.peer``."""
         self._downlink_ns: Final[dict[NodeId, Counter[str]]] = defaultdict(Counter)
         self._window_ns: Final[dict[tuple[NodeId, NodeId], Counter[str]]] = defaultdict(Counter)
         self._free_ns: Final[Counter[tuple[NodeId, NodeId]]] = Counter()

@@ -233,7 +233,7 @@ class Search:
         self._integral = not (is_share or is_time or "." in one[1] + other[1])
         self._runs = 0
         self._held = False
-        """The result that was recorded last."""
+        """Whether the limit held for the value that was recorded last."""
 
     def open(self) -> Iterator[str]:
         """Yields the values to try; call ``record`` with each result before taking the next."""
@@ -274,7 +274,7 @@ class Search:
             self._high = number
 
     def number(self, value: str) -> Decimal:
-        """``value`` without its unit."""
+        """The numeric part of ``value``, without its unit."""
         found = _QUANTITY.fullmatch(value)
         assert found is not None
         return Decimal(found[1])

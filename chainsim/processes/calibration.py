@@ -42,7 +42,7 @@ from scenarios.schema import Scenario
 SAMPLES: Final = 200
 PAUSE_S: Final = 0.002
 PER_BLOCK: Final = 2
-"""Transfers in a block, over which its fixed cost is spread: a light load."""
+"""The number of transfers per block in the measurement, which stands for a light load."""
 TRIAL: Final = """
 name = "trial"
 duration = "30s"

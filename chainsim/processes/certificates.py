@@ -54,7 +54,7 @@ class Peer(NamedTuple):
 class _Claim(msgspec.Struct, array_like=True):
     id: Annotated[str, msgspec.Meta(max_length=MAX_NAME)]
     signatures: Annotated[list[tuple[bytes, bytes]], msgspec.Meta(max_length=MAX_KEYS)]
-    """(public key, signature)"""
+    """(public key, signature) for each of the node's keys."""
 
 
 class Identity:

@@ -50,7 +50,7 @@ BETWEEN_MARKS_S: Final = 0.5
 
 
 class Amnesia(Exception):
-    """The node's vote log is lost, so its key must never sign again (rule 25)."""
+    """The node's vote log is lost, so its key must never sign again (PBFT rule 25)."""
 
 
 class Role(NamedTuple):
@@ -119,7 +119,7 @@ class Driver:
         self._syncs: tuple[int, Flush] | None = None
         """The fsync under way, with its mark."""
         self._unmarked: Flush | None = None
-        """The last fsync, if the superblock doesn't record it yet."""
+        """The last fsync, while the superblock doesn't record it yet."""
         self._synced: Final = trio.lowlevel.ParkingLot()
         self._unsynced = 0
 

@@ -83,7 +83,7 @@ class SendQueue:
     def __init__(self, lost: Lost) -> None:
         self._lost: Final = lost
         self._queues: Final[tuple[_Queue, _Queue]] = deque(), deque()
-        """Consensus messages; requests and replies."""
+        """Two queues: one for consensus messages, and one for requests and replies."""
         self._frames: Final[set[bytes]] = set()
         self.bytes = 0
         self._senders: Final = trio.lowlevel.ParkingLot()
@@ -165,7 +165,7 @@ class Endpoint:
         self.refused: Final[Counter[str]] = Counter()
         """Number of connections that this node closed, by cause."""
         self.admissions: Final[dict[NodeId, PeerRejected | None]] = {}
-        """For each peer that answered a call: the latest rejection, or None after admission."""
+        """For each dialled peer: its latest reason for rejecting this node; None once admitted."""
 
     @property
     def connected(self) -> Collection[NodeId]:

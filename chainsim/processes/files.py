@@ -23,7 +23,7 @@ from nodes.host import Disk, Write
 from nodes.wal import FileId, Mark
 
 OUTDATED: Final = "outdated"
-"""A file that marks a disk as older than what its key has signed; it holds the evidence."""
+"""The name of a file that marks the vote log as outdated, and holds the evidence."""
 
 
 class _File:

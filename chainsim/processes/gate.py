@@ -40,7 +40,7 @@ class Announcement(msgspec.Struct, frozen=True):
     clock_us: int
     """The time of signing; a later announcement replaces an earlier one."""
     signatures: Annotated[dict[str, bytes], msgspec.Meta(max_length=MAX_KEYS)] = {}
-    """By public key, in hexadecimal."""
+    """The signature of each of the validator's public keys, which are in hexadecimal."""
 
     def digest(self, chain: bytes) -> bytes:
         """The bytes that the signatures cover."""
@@ -116,7 +116,7 @@ class Gate:
         return self._committee
 
     def has_right(self, peer: NodeId) -> bool:
-        """Whether a peer may get ledger data. Other peers are admitted only as parties."""
+        """Whether a peer may receive ledger data: it is a validator or a listed observer."""
         return peer in self.committee or peer in self._listed
 
     def admits(self, peer: Peer) -> bool:

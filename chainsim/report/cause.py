@@ -54,7 +54,7 @@ class Causes:
         yield from self._own_reasons()
 
     def _own_reasons(self) -> Iterator[str]:
-        """Explains the obligations that a reader would otherwise blame on an outage."""
+        """Explains failed obligations whose cause is not an outage."""
         worst, planned = self._summary.obligations.worst, {it.type for it, _ in self._observed.plan}
         for kind in dict.fromkeys(it.kind for it in worst if it.outcome == "unpaid"):
             if planned and kind in PAID_BY and PAID_BY[kind] not in planned:
@@ -169,7 +169,7 @@ class Causes:
         yield f"more was asked than the network could handle{self._during(longest)}: {limit}"
 
     def _absent(self) -> Iterator[str]:
-        """Names the users who waited outside outages, and whose own machines were unusable."""
+        """Names the users whose waits were caused by their own machines, not by an outage."""
         table, late_us = self._observed.requests, self._observed.late_us
         late = {it.client for it in table.rows if table.wait_us(it) - table.outage_us(it) > late_us}
         if absent := [it for it in self._summary.service.clients if it.id in late]:
@@ -225,7 +225,7 @@ class Causes:
 
 
 def _city_of(ids: set[str], members: list[NodeLine]) -> str:
-    """The city that has exactly these validators; empty if there is none, or only one city."""
+    """The city whose validators are exactly ``ids``; empty if there is none, or only one city."""
     cities = {node.city for node in members if node.id in ids}
     is_whole = ids == {node.id for node in members if node.city in cities}
     return cities.pop() if len(cities) == 1 and is_whole and len(ids) < len(members) else ""

@@ -46,7 +46,7 @@ class Effect(Enum):
 
 
 class Harm(NamedTuple):
-    """Obligations or requests of one party that went badly, with the amounts that are known."""
+    """One party's late or failed obligations or requests, with their amounts where known."""
 
     party: str
     effect: Effect
@@ -91,7 +91,7 @@ class Impact:
             yield name, [self._cell([it for it in harms if it.effect is e]) for e in effects]
 
     def _gravity(self, party: str) -> list[int]:
-        """The size of each effect on a party: its amounts, or else its number of requests."""
+        """A sort key for how badly a party is affected: its amounts, or else its request counts."""
         sizes = Counter[Effect]()
         for harm in self._harms[party]:
             sizes[harm.effect] += sum(map(abs, harm.amounts.values())) or harm.number
@@ -156,7 +156,7 @@ def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
 
 
 def _missed_close(observed: Observed) -> Iterator[Harm]:
-    """The payments that missed the close. The summary names only the senders of the most."""
+    """Yields the payments that missed the market close, for the senders that the summary names."""
     if missed := observed.summary.settlement.value_date.missed_close:
         count, amounts = missed.count, Counter(missed.amounts)
         for it in missed.payers:

@@ -69,10 +69,10 @@ class Kind(msgspec.Struct):
     every: int = 1
     count: int = 0
     kept: dict[int, int] = {}
-    """The number of each kept flight: its slot or its place among the kind's, from 0."""
+    """For each kept message, the index by which it is sampled: its slot, or its position."""
 
     def halve(self) -> set[int]:
-        """Makes the sample sparser, and returns the flights that leave it."""
+        """Halves the sampling rate, and returns the messages that are dropped from the sample."""
         if any(self.kept.values()):
             self.every *= 2
             gone = {flight for flight, number in self.kept.items() if number % self.every}
@@ -95,7 +95,7 @@ class MessageLog:
         self._budget = budget
         self._has_skipped = False
         self._kinds: dict[tuple[str, bool], Kind] = defaultdict(Kind)
-        """By (type, whether near an event); the type is empty for messages that advance a slot."""
+        """The message samples by (type, whether near an event); slot messages have no type."""
         self._slots: dict[tuple[str, str, str], tuple[int, int]] = {}
         """The last (view, sequence) by (type, sender, receiver)."""
         self._moments = sorted({max(0, at_us - BEFORE_US) for at_us in moments_us})

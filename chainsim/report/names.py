@@ -58,7 +58,7 @@ class Names:
         return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
 
     def cause(self, found: Cause) -> str:
-        """Describes the cause of a difference from the run without faults."""
+        """Describes why a result differs from the run without faults."""
         return wording.cause(replace(found, party=self.party(found.party)))
 
     def fault(self, fault: FaultLine) -> str:

@@ -19,7 +19,7 @@ ROLES: Final = {
 """Phrases for roles that only one institution has; the others are called by name."""
 
 LASTING: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if not fault.SUDDEN}
-"""Phrases for the fault kinds that have a duration."""
+"""Phrases for the kinds of fault that last for a time."""
 SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.SUDDEN}
 """Phrases for the fault kinds whose duration is irrelevant."""
 
@@ -68,18 +68,18 @@ MISSED: Final[dict[Subject | None, str]] = {
     "refusals": "the ledger answered some transactions otherwise than expected",
     "balance": "an account does not hold what it must",
 }
-"""Phrase for an unmet expectation, by its subject; that of None serves for all others."""
+"""The phrase for an unmet expectation, by subject; the key None is the default."""
 
 IN_HOURS: Final = {
     "uptime_ppm": "of the opening hours, the network was in service",
     "time_down": "of the opening hours were without service",
     "time_slow": "of the opening hours had slow service",
 }
-"""The words that follow the figures which count only opening hours, if a run has them."""
+"""The words after a figure that counts only opening hours."""
 
 
 def plain(summary: RunSummary, name: str) -> str:
-    """The words that follow the value of a figure."""
+    """The plain-language words that follow a figure's value in the report."""
     return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain
 
 

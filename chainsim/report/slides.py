@@ -44,7 +44,7 @@ class Run(NamedTuple):
 
 
 def read_run(folder: Path, label: str) -> Run:
-    """Raises ``NoSummary`` if the folder lacks a summary or a trace."""
+    """Reads a run folder. Raises ``NoSummary`` if it lacks a summary or a trace."""
     summary = read_summary(folder)
     return Run(label, summary, recorded_requests(folder, summary))
 

@@ -57,7 +57,7 @@ class Diagram(msgspec.Struct, frozen=True):
 
     model: Any
     types: tuple[tuple[str, int, int], ...]
-    """(type, drawn, of which lost)"""
+    """For each message type: (type, messages drawn, lost messages among them)."""
     window: tuple[float, float]
     """The initial time window, in seconds."""
 

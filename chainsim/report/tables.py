@@ -32,7 +32,7 @@ KEY_FIGURES: Final = (
     "transactions_failed",
     "finality_p50",
 )
-"""The candidates for the first screen, most important first."""
+"""The figures that may appear on the report's first screen, most important first."""
 MAX_KEY_FIGURES: Final = 5
 
 MAX_MOMENTS: Final = 150
@@ -56,7 +56,7 @@ class Number(msgspec.Struct, frozen=True):
 
 
 def figures(summary: RunSummary) -> list[Number]:
-    """The recorded figures that are declared with a label."""
+    """The recorded figures that have a display label."""
     say = known(summary.protocol).say
     return [_figure(say(it.metric.label), it) for it in summary.shown("label")]
 
@@ -69,7 +69,7 @@ def key_figures(summary: RunSummary) -> list[Number]:
 
 
 def market(summary: RunSummary) -> list[Number]:
-    """The measures of market infrastructure that have no label, each under its definition."""
+    """The market infrastructure figures without a label, each titled with its definition."""
     return [
         _figure(it.metric.meaning.replace("`", ""), it)
         for it in summary.measured.values()

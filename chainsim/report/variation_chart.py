@@ -15,7 +15,7 @@ from chainsim.report.figure_files import write
 from scenarios.metrics import METRICS
 
 SIZE: Final = (8, 6)
-"""Inches."""
+"""Figure size in inches."""
 PANELS: Final = {
     "load": ("transactions a second", 3600),
     "finality": ("seconds until final", 1_000_000),

@@ -1,4 +1,4 @@
-"""Traffic and CPU work of a run, over time and in total. All are integers."""
+"""Accumulates a run's message traffic and CPU work, over time and in total."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ import msgspec
 from nodes.block import Block
 
 KEPT: Final = 5_000
-"""The minimum number of requests and votes whose blocks stay in memory: about 15 MB."""
+"""Recent blocks stay in memory until they hold this many requests and votes: about 15 MB."""
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
 

@@ -42,12 +42,12 @@ class Share(msgspec.Struct, frozen=True):
 
     @property
     def have(self) -> int:
-        """The validators of the largest group."""
+        """The number of validators in the largest group."""
         return max(self.counts.values(), default=0)
 
     @property
     def spare(self) -> int:
-        """The further validators that the largest group needs; zero or less if none."""
+        """How many more validators the largest group needs to halt or fork; at most 0 if none."""
         return self.needed - self.have
 
 
@@ -93,8 +93,8 @@ def closest(
     committees: Iterable[Committee],
     needed: Callable[[int, Tolerance], int],
 ) -> Share:
-    """The share of ``group`` in the first epoch in which it comes closest to the number that
-    ``needed`` gives: ``to_halt`` or ``to_fork``."""
+    """The validators of ``group`` in the first epoch in which it is closest to the number
+    ``needed`` (``to_halt`` or ``to_fork``)."""
     nodes = {node.id: node for node in ledger_nodes(scenario)}
 
     def counts(ids: Iterable[str]) -> Counter[str]:

@@ -14,7 +14,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId
 
 KEPT: Final = 1_024
-"""Slots whose first proposal is remembered."""
+"""The number of slots for which the first proposal is remembered."""
 
 Slot = tuple[NodeId, int, int, int]
 """(leader, epoch, view, sequence)"""

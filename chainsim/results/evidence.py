@@ -82,7 +82,7 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     """The scenario's log window (L in the PBFT paper)."""
     misbehaviour: Misbehaviour[M_co]
     protocol: str | msgspec.UnsetType = msgspec.UNSET
-    """The protocol, unless it is PBFT."""
+    """The protocol's name; unset for PBFT."""
     sha256: str = ""
     """Checksum of the other fields. Detects corruption, not forgery."""
 

@@ -30,7 +30,7 @@ from scenarios.workload import Submission
 
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):
-    """The results of a run that expectations are compared with; times in microseconds."""
+    """The results of a run that its expectations are compared with; times in microseconds."""
 
     checks: tuple[CheckResult, ...]
     figures: Mapping[str, Measured]

@@ -1,4 +1,4 @@
-"""Completes the faults of a run's history with what only its scenario, or its end, can tell."""
+"""Completes the fault periods of a run's history with details from the scenario and the end."""
 
 from __future__ import annotations
 

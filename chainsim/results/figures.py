@@ -23,7 +23,7 @@ from scenarios.units import PPM
 
 HOUR_US: Final = 3_600_000_000
 RECOVERIES_PER_DAY: Final = 12
-"""The target is to be back within two hours of business time: a twelfth of a day."""
+"""The recovery target is a day divided by this: two hours of business time."""
 
 
 class AtLeast(NamedTuple):
@@ -88,7 +88,7 @@ def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
 
 
 def _longest_wait(tables: Tables) -> Value:
-    """Unlike the percentiles, this includes the requests that will never get a result."""
+    """The longest wait of any request, including those that will never get a result."""
     requests = tables.requests
     refused = (row for row in requests.rows if row.refused_us is not None)
     return _wait(100, tables, map(requests.wait_us, refused))
@@ -138,12 +138,12 @@ def _against_baseline(name: str, tables: Tables) -> Value:
 
 
 def _of_service(formula: Callable[[Service], Value]) -> Formula:
-    """A figure of the service timeline, which is unknown if any part of the timeline is."""
+    """Wraps a formula over the service timeline; the result is None if part of that is unknown."""
     return lambda t: formula(t.service) if t.service.periods and not t.service.unknown_us else None
 
 
 def _share(*states: State) -> Formula:
-    """The share of the counted time in these states; unknown before the market first opens."""
+    """A formula for the share of time in these service states; None before the market opens."""
     return _of_service(lambda it: it.share_ppm(*states) if it.totals_us() else None)
 
 
@@ -159,7 +159,7 @@ def _time_down(service: Service) -> Value:
 
 
 def _longest_outage(service: Service) -> Value:
-    """An outage that is not over may yet become the longest."""
+    """The longest outage; a lower bound if an outage is still under way at the end."""
     outages = service.outages()
     longest_us = max((outage.length_us for outage in outages), default=0)
     return longest_us if all(outage.is_over for outage in outages) else AtLeast(longest_us)

@@ -71,7 +71,7 @@ class ViewChange(msgspec.Struct, kw_only=True):
 
 
 class History:
-    """A trace subscriber. Subscribe it before those that read it."""
+    """Builds a run's history from its trace. Subscribe it before the subscribers that read it."""
 
     def __init__(
         self, committee: Committee, protocol: Declaration, honest: Collection[NodeId] | None = None
@@ -84,9 +84,9 @@ class History:
         """The validators that decide the next block."""
         self.height: Sequence = 0
         self.stops: Final[dict[NodeId, list[Stop]]] = {}
-        """For each node that has shown itself. A node is down until it first boots."""
+        """The periods in which each node was down or paused, including before its first boot."""
         self.halts: Final[dict[NodeId, Reached]] = {}
-        """The last time that each validator stopped voting for good."""
+        """The last time at which each validator halted permanently."""
         self.faults: Final[list[FaultLine]] = []
         """The periods in which faults were active, in order of time."""
         self.views: Final[dict[NodeId, list[tuple[int, View, bool]]]] = {}
@@ -109,9 +109,9 @@ class History:
         self._place: Place = (committee.epoch, 0, 0)
         self._first_term: Place | None = None
         self._proposer: NodeId | None = ""
-        """The proposer of the last block. None if records come from a file, which has no blocks."""
+        """The last block's proposer; None when reading a trace file, which has no blocks."""
         self._periods: Final[dict[int, list[int]]] = {}
-        """For each fault of the scenario, its places in ``faults``."""
+        """For each fault of the scenario, the indices of its periods in ``faults``."""
 
     def listen(self, recorder: Recorder) -> None:
         subscribe = recorder.subscribe
@@ -236,7 +236,7 @@ class History:
             self._lead(record.at_us, change.committee, record.sequence, record.view)
 
     def _on_election(self, record: Reached) -> None:
-        """Each term but the first is a view change. A restarted leader may repeat its term."""
+        """Records an election; each term after the first counts once as a view change."""
         term = self._place_of(record)
         self._first_term = self._first_term or term
         if term != self._first_term and not self.protocol.rounds:
@@ -306,7 +306,7 @@ class History:
                 break
 
     def _add_period(self, line: FaultLine) -> None:
-        """Add a fault's period, in place of a note that the fault had not begun."""
+        """Add a period in which a fault was active, replacing any note that it had not begun."""
         places = self._periods.setdefault(line.index, [])
         if places and not self.faults[places[-1]].began:
             self.faults[places[-1]] = line

@@ -50,7 +50,7 @@ class LogLine(msgspec.Struct, frozen=True):
     ledger_id: str = ""
     """The id of a queued payment or trade."""
     height: int | None = None
-    """With ``position``, the receipt of the row's last transaction, or of the refused one."""
+    """The block of the row's last transaction, or of the one that was refused."""
     position: int | None = None
     delay_us: int | None = None
     """From the row's time to its settlement; for a later settlement date, from that day's start."""

@@ -33,7 +33,7 @@ class Measured(NamedTuple):
     at_least: bool = False
     """Whether the value is only a lower bound, because a wait was not over at the end."""
     at_most: int | None = None
-    """For a lower bound: an upper one, if the waits ended while the run settled."""
+    """An upper bound, if the value is a lower bound and the waits ended while the run settled."""
 
     @property
     def metric(self) -> Metric:
@@ -43,7 +43,7 @@ class Measured(NamedTuple):
         return ("at least " if self.at_least else "") + FORMATS[self.metric.unit](self.value)
 
     def meets(self, sign: str, bound: int) -> bool:
-        """Whether the figure certainly meets a bound, whatever its open waits come to."""
+        """Whether the figure certainly meets a bound, however long open requests still wait."""
         compare = OPERATORS[sign]
         if not self.at_least:
             return compare(self.value, bound)
@@ -59,7 +59,7 @@ class Measured(NamedTuple):
 
 
 def worth_showing(figures: Mapping[str, Measured]) -> list[Measured]:
-    """The figures without the zeros that need no mention, and those that only repeat another."""
+    """Drops the figures that are unremarkable zeros, or that only repeat another figure."""
     return [
         it
         for it in figures.values()

@@ -53,7 +53,7 @@ class Reading(NamedTuple):
 
 
 class Measurement:
-    """Everything that observes one run."""
+    """The trace subscribers that measure one run, and the methods that build its result."""
 
     def __init__(
         self,
@@ -121,9 +121,9 @@ class Measurement:
         return self._with_value_date(self._tables("interrupted", at_us), "interrupted")
 
     def _tables(self, ended: Ending, at_us: int) -> Tables:
-        """A simulation that ends early has no fault left to change it. So its service timeline
-        covers the workloads' whole period and the last day's opening hours, a lost quorum stays
-        lost, and what waits now will wait all day."""
+        """Builds the final tables. If a simulation ended early, no fault can change its state any
+        more, so that state is extended over the workloads' whole period and the last day's opening
+        hours."""
         scenario = self._scenario
         if ended == "interrupted" or self._world.KIND != "simulated":
             service = self.service.read(at_us)
@@ -241,7 +241,7 @@ class Measurement:
 
 
 def _resumed(requests: Requests) -> Requests:
-    """Adds to the service timeline the first result after its end, if the run went on to settle."""
+    """Records when service resumed, if the first result came after the end, during settling."""
     service = requests.service
     results_us = (row.final_us or 0 for row in requests.later.values())
     resumed_us = min((at_us for at_us in results_us if at_us > service.length_us), default=None)

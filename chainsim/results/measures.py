@@ -1,4 +1,4 @@
-"""A run's figures and tables in the structs of its summary."""
+"""Converts a run's figures and tables into the structs of its summary."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from consensus.lazy import lazy
 STAGES: Final = ("wait and propose", "prepare", "commit and execute", "reply")
 """The steps of an ordered transaction, from a client's first send to f+1 equal replies."""
 REASONS: Final = ("earlier-steps", "client-down", "request_window", "client-cpu", "pool")
-"""The names that ``load.waits_us`` gives the first parts of a wait."""
+"""The keys of ``load.waits_us``: the reasons why a request waited before it was proposed."""
 
 
 class Measures:
@@ -77,7 +77,7 @@ class Measures:
 
     @property
     def unrecovered(self) -> dict[str, int]:
-        """The released mark of an outage that never ended."""
+        """The JSON field ``unrecovered``: 1 if the longest outage never ended, else absent."""
         longest = self.figures.get("longest_recovery")
         return {"unrecovered": 1} if longest and longest.at_least else {}
 

@@ -31,7 +31,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     violated: tuple[Failure, ...] = ()
     """The kinds of property that failed, expected or not. Safety includes money."""
     ignored: tuple[Failure, ...] = ()
-    """Those of them about which the scenario expects nothing."""
+    """The violated kinds of property that the scenario sets to ``ignore``."""
     judged: bool = True
     """Whether any check reached a verdict."""
     undecided: bool = False

@@ -1,4 +1,4 @@
-"""Judges the expectations about who runs the validators and where, whatever happens in the run."""
+"""Judges the expectations about validators' roles, cities and owners, which need no run."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def alone(
 
 
 def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
-    """Whether the expected downtime per year is certainly within a bound. A total that lacks a part
-    is not, nor is an estimate whose confidence interval reaches beyond it."""
+    """Checks that the expected downtime per year is certainly within a bound. An incomplete total
+    fails, and so does an estimate whose confidence interval exceeds the bound."""
     hours, quorum = downtime.hours_per_year, downtime.no_quorum
     error = quorum.error_hours
     error += error * downtime.recovery_hours_per_year / (quorum.hours_per_year or 1)

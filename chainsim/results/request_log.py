@@ -29,7 +29,7 @@ from nodes.ledger.references import shown_code
 from scenarios.workload import Submission
 
 Ticket = tuple[NodeId, int]
-"""A client and one of its tickets."""
+"""Identifies a request by its client and the ticket that the client was given for it."""
 
 
 class Agreement(msgspec.Struct, gc=False):
@@ -46,13 +46,13 @@ class RequestRow(msgspec.Struct, gc=False):
     client: NodeId
     ticket: int
     due_us: int
-    """Its planned time, from which its wait counts."""
+    """The request's planned time, from which its wait counts."""
     offered_us: int | None = None
-    """When its client got it: later than ``due_us`` if it was held for earlier steps."""
+    """When the client got the request: later than ``due_us`` if it waited for earlier steps."""
     step: int | None = None
-    """Its position in the plan."""
+    """The request's position in the plan."""
     is_superseded: bool = False
-    """Whether it was refused, and the same step was sent again."""
+    """Whether the request was refused, and the same step was sent again."""
     number: int = 0
     """The request number; 0 until it is sent."""
     digest: Digest = b""
@@ -63,11 +63,11 @@ class RequestRow(msgspec.Struct, gc=False):
     reason: str = ""
     type: str = ""
     code: str = ""
-    """The code of its result or, until it is final, of its receipt."""
+    """The code of the request's result or, until it is final, of its receipt."""
     succeeded: bool = False
-    """Whether the agreed chain has it with the code OK, whatever its client was told."""
+    """Whether the request has the code OK in the agreed chain, whatever its client was told."""
     batch: Agreement | None = None
-    """The batch in which it was first executed."""
+    """The batch in which the request was first executed."""
     plan: Submission | None = None
 
     @property
@@ -91,24 +91,24 @@ class RequestLog:
     def __init__(self, history: History) -> None:
         self.history: Final = history
         self.rows: Final[dict[Ticket, RequestRow]] = {}
-        """In the order in which the clients got them."""
+        """All requests, in the order in which the clients got them."""
         self.steps: Final[dict[int, Ticket]] = {}
         """The latest request of each step of the plan, by the step's position."""
         self.held: Final[dict[int, Held]] = {}
         """The steps that are due and that their clients haven't got yet, by position."""
         self.deferred: Final[dict[int, NodeId]] = {}
-        """The steps without which the plan went on, each with the absent client."""
+        """The steps that the plan skipped because a client was absent, each with that client."""
         self.batches: Final[dict[Digest, Agreement]] = {}
         self._heights: Final[set[int]] = set()
         self.tickets: Final[Counter[NodeId]] = Counter()
         """The last ticket of each client."""
         self._unsent: Final[dict[NodeId, dict[int, RequestRow]]] = {}
         self._sent: Final[dict[tuple[NodeId, int], RequestRow]] = {}
-        """By client and request number."""
+        """The sent requests, keyed by client and request number."""
         self._by_digest: Final[dict[Digest, RequestRow]] = {}
         """The sent requests, until they have both succeeded and become final."""
         self._early: Final[dict[Digest, tuple[Agreement, Receipt, bool]]] = {}
-        """Executions without a known request: the clocks of real machines may put them first."""
+        """Executions recorded before their requests, as can happen with real machines' clocks."""
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Offered, self._on_offered)
@@ -149,7 +149,7 @@ class RequestLog:
         self.deferred[record.step] = record.node
 
     def _on_submitted(self, record: Submitted) -> None:
-        """A client sends its requests in the order in which it got them."""
+        """Matches a sent request to its row: a client sends in the order in which it got them."""
         client = record.node
         self.history.stops.setdefault(client, [])  # it runs, even if no record has said so
         if not self._unsent.get(client):  # a trace without Offered records

@@ -32,13 +32,13 @@ class Parts(NamedTuple):
     """The parts of a request's wait, in their order. The first four precede its sending."""
 
     held_us: int
-    """It waited for earlier steps of the plan, or for an absent client."""
+    """The time spent waiting for earlier steps of the plan, or for an absent client."""
     client_down_us: int
     window_us: int
-    """The client had as many open requests as ``genesis.policies.request_window`` allows."""
+    """The time spent waiting because the client's request window was full."""
     client_cpu_us: int
     pool_us: int
-    """Until the proposal of the batch in which it was executed."""
+    """The time from sending until the proposal of the batch that executed the request."""
     consensus_us: int
     reply_us: int
 
@@ -47,7 +47,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The requests of a run as they stood at ``end_us``."""
 
     rows: Sequence[RequestRow]
-    """The requests that were due, in that order."""
+    """The requests that were due, in order of due time."""
     end_us: int
     history: History
     downtime: Mapping[NodeId, Spans] = {}
@@ -56,9 +56,9 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     planned: Sequence[RequestRow] = ()
     """The planned requests in the order of the plan, including those that were never due."""
     deferred: Mapping[int, NodeId] = {}
-    """The steps without which the plan went on, by position, each with the absent client."""
+    """The steps that the plan skipped because their client was absent, each with that client."""
     later: Mapping[Ticket, RequestRow] = {}
-    """The open requests as the log goes on to see them, while the run settles."""
+    """The requests that were open at the end; these rows keep updating while the run settles."""
     window: int = 64
     """The number of requests that a client may have open at once."""
 
@@ -177,7 +177,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 _NONE: Final = Spans()
 _UNISSUED: Final = 1 << 60
 _NOT_DUE: Final = 1 << 61
-"""Added to the position of a step that is held, or was never due, to give it a unique ticket."""
+"""The offset added to a step's position to make a ticket, if no client has got the step."""
 
 
 def read_requests(

@@ -80,7 +80,7 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
     without_result: dict[str, int] = {}
     """Offered requests that will never get a result, by reason."""
     executed_without_result: int | msgspec.UnsetType = msgspec.UNSET
-    """The number of those that are in a block, if any is."""
+    """The number of requests in ``without_result`` that were nevertheless executed."""
     held: int = 0
     """Open requests that still wait for an earlier step of the plan."""
 
@@ -102,7 +102,7 @@ class Finality(msgspec.Struct, frozen=True, kw_only=True):
     p99: int | None = None
     max: int | None = None
     mean: int | None = None
-    """None also while requests are open."""
+    """The mean time to finality; None while requests are open."""
 
 
 class Wait(msgspec.Struct, frozen=True, kw_only=True):
@@ -132,7 +132,7 @@ class FindingLine(msgspec.Struct, frozen=True, kw_only=True):
     category: str
     text: str
     stall: Stall | None = None
-    """The parts of a finding about missing progress."""
+    """The structured details of a finding about missing progress; None for other findings."""
 
 
 class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -152,11 +152,11 @@ class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
     findings_omitted: int = 0
     """The number of violations that ``findings`` leaves out."""
     doubt: str = ""
-    """A fact that leads the closing line although the check passes."""
+    """A warning that the run's closing line shows first, although the check passes."""
 
     @property
     def abstention(self) -> str:
-        """The label of a check without a verdict."""
+        """The label for a check without a verdict: not judged, or not applicable."""
         return "not judged" if self.applicable else "not applicable"
 
 
@@ -173,7 +173,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def asked(self) -> bool:
-        """False if this outcome is only reported: it is ignored or not applicable."""
+        """Whether the expectation counts: False if it is ignored or not applicable."""
         return self.applicable and self.wanted != IGNORED
 
 
@@ -325,7 +325,7 @@ class Pace(msgspec.Struct, frozen=True, kw_only=True):
     submitted: int
     final: int
     throughput_per_hour: int
-    """Final transactions, from the first submission to the last that became final."""
+    """The hourly rate of final transactions, from the first submission to the last result."""
     finality_us: Finality
     view_changes: int
     offered: int = 0
@@ -414,15 +414,15 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     clock: Clock = Clock()
     """The business days, from which outputs take dates and clock times."""
     outcome: Outcome | None = None
-    """For programs. Outputs call ``outcome_of``, which also judges the runs of earlier releases."""
+    """The verdict, stored for programs. Outputs call ``outcome_of``, which handles older runs."""
     warnings: tuple[str, ...] = ()
-    """Doubts about the scenario's data files."""
+    """Warnings about the scenario's data files."""
     has_assets: bool = True
     """False if the ledger can hold no money or securities; outputs then don't mention them."""
 
     @property
     def shows_places(self) -> bool:
-        """Whether tables show roles and cities: not if plain nodes all have the same."""
+        """Whether tables show roles and cities; they don't if all nodes are plain and alike."""
         return self.has_assets or len({(node.role, node.city) for node in self.nodes}) > 1
 
     @property
@@ -466,7 +466,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         return fails and any(it.state in OUTAGE_STATES for it in self.service.periods[-1:])
 
     def waits(self) -> dict[str, str]:
-        """The awaited step of each lagging or view-changing node; in a stall, of every node."""
+        """What each lagging or view-changing node waits for; in a stall, every node."""
         top = max((node.height for node in self.nodes), default=0)
         return {
             node.id: node.waits_for

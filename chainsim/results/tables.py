@@ -21,13 +21,13 @@ from consensus.types import NodeId
 
 
 class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
-    """The three tables, and the totals of the run that need none."""
+    """A run's tables of requests, service and obligations, and its other totals."""
 
     requests: Requests
     obligations: Sequence[Batch] = ()
     value_date: ValueDate = ValueDate()
     cut_offs: CutOffs = {}
-    """Only with ``calendar.hours``."""
+    """Each payment's market close and outcome; set only with ``calendar.hours``."""
     checks: Sequence[CheckResult] = ()
     height: int = 0
     dvp_settled: int = 0

@@ -36,7 +36,7 @@ MISSED: Final = {
     "failed": ("failed", "failed"),
     "late": ("was paid late", "were paid late"),
 }
-"""Singular and plural predicates for the obligations of a concern."""
+"""The singular and plural wording for unpaid, failed and late obligations."""
 
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
 
@@ -44,7 +44,7 @@ MAX_REASONS: Final = 2
 """The closing line gives at most this many reasons why faults did nothing."""
 
 MIN_LAG: Final = 3
-"""The closing line names a validator this many blocks behind; fewer may still be under way."""
+"""The lag, in blocks, from which the closing line names a validator as behind."""
 
 
 def verdict(summary: RunSummary) -> str:
@@ -72,7 +72,7 @@ def outcome(summary: RunSummary) -> str:
 
 
 def headline(summary: RunSummary) -> tuple[str, ...]:
-    """The phrases of ``outcome``. A run that doesn't fail leads with its concerns."""
+    """The phrases that begin the closing line. A passing run starts with its concerns."""
     checks = [check for check in counted(summary) if check.judged]
     counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
     abstentions = Counter(check.abstention for check in counted(summary) if not check.judged)

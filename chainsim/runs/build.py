@@ -44,7 +44,7 @@ SETTLING_ROUNDS: Final = 200
 """Settling is abandoned, with the run not judged, once it has sent ``SETTLING_MESSAGES`` and this
 many all-to-all rounds without a request becoming final."""
 OVERTIME: Final = 10
-"""It goes on for up to this many times as long, if a deadline falls into that time."""
+"""Settling may take this many times longer if a check's deadline falls within that time."""
 
 
 class Simulation(Setup):
@@ -97,7 +97,7 @@ class Simulation(Setup):
         self._finals, self._give_up_at = -1, 0
         """While settling: the requests final so far, and the message count that ends the run."""
         self._counted_from_us: int | None = None
-        """When the count towards that number began; None in overtime."""
+        """When settling began to count messages towards its limit; None during overtime."""
 
     def _schedule_plan(self) -> None:
         """Give the plan to the world's dispatcher."""
@@ -109,7 +109,7 @@ class Simulation(Setup):
             world.recorder.subscribe(Offered, self._on_offered)
 
     def _on_offered(self, record: Offered) -> None:
-        """Tell a fault which request carries it out; a ticket normally becomes its number."""
+        """Tells the fault scheduler which request carries out a fault's own transaction."""
         if record.step is not UNSET and (item := self.plan[record.step]).fault is not None:
             self.world.faults.order(item.fault, item.party, record.ticket)
 
@@ -179,7 +179,7 @@ class Simulation(Setup):
         return Reading(world.now_us, final_state.read(world, self.context.honest), world.messages())
 
     def _dry_run(self, recorder: Recorder) -> None:
-        """A dry run that finds which validators the faults hit."""
+        """Runs the scenario without checks, to find which validators the faults hit."""
         same = Simulation(self.scenario, recorder, frozenset(), legacy=self.legacy)
         same.world.run(self.scenario.duration, stop=same.settled)
         same.release_child()

@@ -61,7 +61,7 @@ def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
 def check_context(
     setup: Setup, hostile: frozenset[str], clients: Mapping[NodeId, str]
 ) -> CheckContext:
-    """``hostile`` names the Byzantine validators; ``clients`` maps honest clients to parties."""
+    """Builds the checks' context, given the Byzantine validators and the honest clients."""
     scenario = setup.scenario
     committee = setup.genesis.committee
     is_simulated = setup.world.KIND == "simulated"

@@ -38,10 +38,10 @@ MAX_VALIDATORS: Final = 128
 MAX_MESSAGES: Final = 500_000
 """The limit on the messages of all probes of one validator set."""
 REQUESTS: Final = 300
-"""The length of the probe workload. A longer failover is measured by the requests that wait."""
+"""The number of requests in the probe workload."""
 REQUESTS_PER_TIMEOUT: Final = 10
 FIRST_ELECTION: Final = 10
-"""Time-outs that the probe leaves for the first election."""
+"""The number of time-outs that the probe run allows for the first election."""
 CLIENT: Final = "failover-probe"
 
 

@@ -111,7 +111,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     """Number of milestones that matched the trace; None if no trace was recorded."""
     difference: Difference | None
     damage: str = ""
-    """The problem with the folder's ``chain.sqlite``, if that was checked and has one."""
+    """What is wrong with the folder's ``chain.sqlite``; empty if intact or not checked."""
     plan: Sequence[tuple[Submission, NodeId]] = ()
     """The steps that the replay followed, each with its client."""
 
@@ -236,8 +236,8 @@ def replay(
 
 
 def with_chain_checked(replayed: Replayed, folder: Path) -> Replayed:
-    """The result, with the damage of the stored chain. A missing one is no damage, since exports
-    say so, and a run that was cut short has none."""
+    """Adds any damage of the stored chain to the replay's result. A missing chain is not damage: a
+    run that was cut short has none."""
     path, summary = folder / run_folder.CHAIN, replayed.summary
     if not path.exists() or replayed.recorded is None:
         return replayed

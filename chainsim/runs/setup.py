@@ -110,7 +110,7 @@ class Setup:
         self.world.recorder.detail(Handled(at_us, node, is_twin, event, effects, exchanges))
 
     def _note(self, node: NodeId, local_us: int, term: View, text: str) -> list[Effect]:
-        """Record an external protocol's note. It has no effect, so that it can't change the run."""
+        """Records an external protocol's debugging note, without any effect on the run."""
         recorder = self.world.recorder
         if recorder.hashes_notes:
             return [Milestone(NOTE, term, cause=text)]

@@ -15,7 +15,7 @@ from nodes.byzantine import Draws as AttackerDraws
 from nodes.hostile_clients import Tactics
 
 Council = Callable[[NodeId, bytes, Committee], tuple[NodeId, bytes, tuple[str, ...]]]
-"""(validator, its new key, committee) -> (client node that sends it, operation, co-signers)."""
+"""Builds a key rotation: (validator, new key, committee) -> (client, operation, co-signers)."""
 
 Adversary = Callable[[NodeId, str, Options, AttackerDraws], Disguise]
 """Builds a Byzantine wrapper from (validator, behaviour, options, random draws). It gets only that

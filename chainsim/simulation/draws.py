@@ -25,7 +25,7 @@ from scenarios.rng import derive
 T = TypeVar("T")
 
 Key = tuple[int, int, int, int, int]
-"""(type, peer, epoch, view, sequence or number)"""
+"""Identifies a message for random draws: (type, peer, epoch, view, sequence or number)."""
 
 WORD_BITS: Final = 64
 EVERYBODY: Final = 0
@@ -36,7 +36,7 @@ AGAIN: Final = 1
 """Purpose of a draw: reordering, and the latency of a second copy. Faults have salts above."""
 
 _NUMBERED: Final = frozenset(map(MESSAGE_TYPES.index, (Request, Reply)))
-"""Types (as in a key) that carry a request number where others have a sequence."""
+"""The message types whose key has a request number in place of a sequence."""
 _MASK: Final = (1 << WORD_BITS) - 1
 _PACK: Final = struct.Struct("<HHIIQQQQIQ").pack
 

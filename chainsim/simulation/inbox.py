@@ -60,7 +60,7 @@ class Inbox:
         """A heap. Callers that push directly must call ``wake_for`` if the arrival precedes
         ``due_us``."""
         self.reach_us = 0
-        """Everything that arrives within this time from now is known."""
+        """The look-ahead horizon: every message that arrives within this time is already known."""
         self.due_us = NEVER_US
         """The next scheduled wake-up; -1 while ``advance`` runs."""
         self._due_id = self._arrival = 0

@@ -26,9 +26,9 @@ class LinkRule(msgspec.Struct, frozen=True, kw_only=True):
     """The fault's effect counters."""
     cut: bool = False
     gate: Literal["hold", "lose"] | None = None
-    """The fate of messages that arrive; all other fields apply when a message is sent."""
+    """Whether arriving messages are buffered or lost; the other fields apply at send time."""
     loss: int = 0
-    """In units of ``2**-CHANCE_BITS``, as all chances here."""
+    """The probability of loss, in units of ``2**-CHANCE_BITS`` like the other chances."""
     latency_us: int | None = None
     bandwidth_bps: int | None = None
     duplicate: int | None = None
@@ -57,7 +57,7 @@ class Plan(msgspec.Struct, frozen=True):
 
     targets: tuple[Target, ...]
     fast: tuple[tuple[int, Any, int, int, int], ...]
-    """(word, inbox or arrive, packed, base_us, spread_us) of each target."""
+    """For the fast path: (word, inbox or arrive, packed, base_us, spread_us) of each target."""
     ahead: bool
     """Whether all receivers have an inbox."""
     mixed: bool

@@ -10,7 +10,7 @@ from consensus.messages import Batch, Message
 from scenarios.faults.primitives import Mangle, Priorities
 
 Arrival = tuple[int, int, Any, Message]
-"""(undelayed arrival time, event id, ``links.Target``, message)"""
+"""A buffered message: (undelayed arrival time, event id, ``links.Target``, message)."""
 
 
 class Clogged:

@@ -15,7 +15,7 @@ from scenarios.rng import PPM
 MAX_WINDOWS: Final = 32
 """Length of a time series. When a run outgrows it, neighbouring windows are merged."""
 SATURATION_SHARE: Final = 4
-"""A request crosses four nodes, so a delay of a quarter of its time-out at each uses it up."""
+"""A resource is saturated once its delay reaches the request time-out divided by this."""
 
 
 class ResourceUse(msgspec.Struct, frozen=True, kw_only=True):

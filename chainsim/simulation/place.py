@@ -1,4 +1,4 @@
-"""The part of a machine that exists whether or not its process runs."""
+"""The state of a simulated machine that persists while its process is down."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class NodeSpec(NamedTuple):
     """The validator that a client is co-located with; partitions keep them together."""
     keys: KeyRing | None = None
     seat: bool = True
-    """Whether it belongs to the first committee."""
+    """Whether the node belongs to the first validator set."""
     formats: Mapping[Area, Format] = FORMATS
 
 

@@ -32,7 +32,7 @@ OF_CLIENTS: Final = frozenset((Request, *QUESTIONS))
 """Client message types; they have lower priority than consensus messages (PBFT rule 32)."""
 NEVER_US: Final = 1 << 62
 MAX_FIRINGS: Final = 50_000
-"""Timer events of one node at one instant that show a loop in which virtual time never advances."""
+"""The number of timer events of one node at one instant that indicates an endless loop."""
 
 
 class LookAhead(Protocol):

@@ -1,4 +1,4 @@
-"""Follows a replica's promises from write to write, so that a boot can be compared with them."""
+"""Records a replica's durable commitments after each write, to check that a boot restores them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from consensus.promises import Promises
 
 
 class PromiseLog:
-    """The promises after each event that wrote to one disk, from the last synced one on."""
+    """A replica's commitments (``Promises``) after each disk write since the last synced one."""
 
     __slots__ = ("_disk", "_log", "_read", "may_crash")
 
@@ -21,14 +21,14 @@ class PromiseLog:
         self._log: Final[deque[tuple[int, Promises]]] = deque()
         """(number of writes so far, promises), oldest first."""
         self.may_crash = True
-        """False if the process is known to last until the run ends, so that nothing is noted."""
+        """False if the process never crashes in this run, so that nothing needs recording."""
 
     def follow(self, replica: object) -> None:
         """Observe the replica of a new process, if it shows its promises."""
         self._read = getattr(replica, "promises", None)
 
     def note(self) -> None:
-        """Note the promises at a time when all effects of the last event are carried out."""
+        """Record the replica's commitments, once all effects of the last event are carried out."""
         if self.may_crash and self._read is not None:
             log = self._log
             log.append((self._disk.appended, self._read()))
@@ -36,7 +36,7 @@ class PromiseLog:
                 log.popleft()
 
     def crashed(self, survival: Survival) -> None:
-        """Keep the last promises whose writes surely survive; call before the disk's ``crash``."""
+        """Keep the last commitments whose writes survive a crash; call before ``Disk.crash``."""
         assert self.may_crash, "a fault that ends processes is missing from ENDS_PROCESSES"
         disk = self._disk
         durable = {"synced": disk.synced, "written": disk.appended}.get(survival, -1)
@@ -46,7 +46,7 @@ class PromiseLog:
         self._read = None
 
     def booted(self) -> tuple[Promises, Promises] | None:
-        """The promises that had to survive and the present ones; None if there were none."""
+        """The replica's commitments that had to survive a crash, and its current ones; or None."""
         if self._read is None or not self._log:
             return None
         return self._log[0][1], self._read()

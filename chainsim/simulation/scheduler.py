@@ -20,18 +20,18 @@ Action = Callable[[int, int, Any], None]
 Entry = tuple[int, int, int, Action, Any]
 
 HALT: Final = -1
-"""Comes before everything else of its microsecond: the run stops here to be observed."""
+"""The priority of the event that stops a run for observation: first in its microsecond."""
 FAULT: Final = 0
 DISK: Final = 1
-"""An fsync or a piece of CPU work of the node itself is done."""
+"""The priority of the event that ends a node's own fsync or CPU work."""
 TIMER: Final = 2
 MESSAGE: Final = 3
 CLIENT: Final = 4
 LINK: Final = 5
-"""A network card is free for a deferred request."""
+"""The priority of the event that frees a network card for a deferred request."""
 KERNEL: Final = 9
-"""Comes after everything else of its microsecond, such as the check whether the run may stop. An
-event of this priority without a payload only observes."""
+"""The last priority of a microsecond, used for the check whether the run may stop. An event of this
+priority without a payload only observes."""
 END: Final = 10
 
 INSTANCE_SHIFT: Final = 52
@@ -59,7 +59,7 @@ class Scheduler:
     def __init__(self) -> None:
         self.heap: list[Entry] = []
         self.now_us = 0
-        """Exact only between runs and at stop checks; actions get the time as an argument."""
+        """The virtual time; exact only between runs and at stop checks. Actions get their own."""
         self.events = 0
         """Events run so far, in whole chunks while running."""
         self._counter = 0

@@ -16,7 +16,7 @@ from consensus.messages import Message
 from consensus.types import NodeId
 
 BUFFER_NS: Final = 10_000_000
-"""A backlog up to this long is in the socket's buffer, where neither rule applies."""
+"""A backlog up to this long fits the socket's buffer, where nothing is dropped or deferred."""
 MAX_DEFERRED: Final = 65_536
 """Limit on waiting requests; further ones are dropped."""
 MIN_PRUNE: Final = 256

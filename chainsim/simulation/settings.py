@@ -44,7 +44,7 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     answer_us: int = 2_100_000
     """The time within which a healthy network gives a result."""
     patience_us: int = 6_100_000
-    """The time of service without a result after which a client is absent."""
+    """The time for which the network must serve others before a waiting client counts as absent."""
     client_queue: int = DEFAULT_LIMITS.client_queue
     """The number of unsigned submissions that a client can keep."""
 

@@ -30,14 +30,14 @@ from consensus.idle import Idle, Skip
 from scenarios.rng import PPM
 
 LOOK_INTERVALS: Final = 4
-"""Status intervals between two looks at a world that is not idle."""
+"""The number of status intervals between two checks whether a busy world has become idle."""
 RETRY_SHARE_PPM: Final = 618_034
-"""The part of a status interval after which a look is repeated if messages were under way. It is no
-simple fraction, so that looks can't stay in step with the traffic."""
+"""The part of a status interval after which the check for idleness is repeated if messages were in
+flight. It is no simple fraction, so that checks can't stay in step with the traffic."""
 
 
 class Sample(NamedTuple):
-    """An idle world at one moment."""
+    """A snapshot of an idle simulation's timers and counters."""
 
     at_us: int
     declared: dict[Host, Idle]
@@ -72,7 +72,7 @@ class Skipper:
         self._faults = faults
         self._interval_us: Final = world.settings.status_interval_us
         self.looks = 0
-        """The number of its own events so far."""
+        """The number of events that the skipper itself has run so far."""
         self.skipped_messages = 0
         """The part of the sent messages that was counted without being simulated."""
         self._activity = (-1, -1)
@@ -84,7 +84,7 @@ class Skipper:
         """The periods of the current suspension that are counted already."""
 
     def start(self) -> None:
-        """Begin to watch, unless the network loses, copies or reorders messages at random."""
+        """Begin to watch for idle time, unless the network randomly loses, copies or reorders."""
         recorder, network = self._world.recorder, self._world.settings.network
         if network.loss or network.duplicate or network.reorder:
             return
@@ -129,7 +129,7 @@ class Skipper:
                 self._look_at(now_us + last.period_us)
 
     def _declarations(self, now_us: int) -> dict[Host, Idle] | None:
-        """The declarations of all nodes that can act unasked; None unless all are idle."""
+        """The ``Idle`` declaration of each node that has timers; None unless all are idle."""
         if not self._faults.is_steady():
             return None
         declared = {}
@@ -282,7 +282,7 @@ def _ahead_us(host: Host, now_us: int) -> int:
 
 
 def _essence(sample: Sample) -> object:
-    """The part of a sample that must not change: the nodes' states, and their other timers."""
+    """The part of a sample that stays the same while idle: node states and non-repeating timers."""
     states = [(host, idle.state, tuple(idle.timers)) for host, idle in sample.declared.items()]
     due_us = sample.due_us.items()
     return states, {it: at for it, at in due_us if it[1] not in sample.declared[it[0]].timers}

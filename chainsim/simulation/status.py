@@ -23,7 +23,7 @@ class Progress(msgspec.Struct, frozen=True):
     height: int
     view: int
     messages: int
-    """Handed to the network so far, per receiver."""
+    """The number of messages sent so far, counted once per receiver."""
     world: WorldKind = "simulated"
 
 

@@ -16,7 +16,7 @@ from consensus.types import NodeId
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
 
 Order = tuple[bytes, tuple[str, ...]]
-"""(operation, co-signers)"""
+"""A transaction to submit: (operation, co-signers)."""
 Answer = RequestSigned | RequestFinal | SubmissionRefused
 """The effects with which a client reports on a submission."""
 

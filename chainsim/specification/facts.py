@@ -117,7 +117,7 @@ class Validator:
     def __init__(self, name: str) -> None:
         self.name: Final = name
         self.place: tuple[int, int, bool] | None = (0, 0, True)
-        """(epoch, view, active)."""
+        """The validator's (epoch, view, whether that view is active)."""
         self.entered: set[tuple[int, int]] = {(0, 0)}
         """Every (epoch, view) that the validator has entered."""
         self.left: tuple[int, int] = (0, 0)
@@ -127,7 +127,7 @@ class Validator:
         self.executed: int | None = 0
         self.max_executed = 0
         self.accepted: dict[tuple[int, int, int], bytes] = {}
-        """(epoch, view, sequence) -> digest."""
+        """The digest that the validator accepted at each (epoch, view, sequence)."""
         self.signed_digests: dict[tuple[str, int, int, int], bytes] = {}
         """(kind, epoch, view, sequence) -> the only digest that may be signed there (rule 24)."""
         self.committed_out: dict[int, tuple[int, int, bytes]] = {}

@@ -17,7 +17,7 @@ from chainsim.text.moments import Clock
 from chainsim.text.quantities import plural
 
 WORST_SHOWN: Final = 12
-"""Shared equally by the outcomes that occur."""
+"""The number of worst obligations shown, divided equally among the outcomes that occur."""
 STYLES: Final = {"unpaid": "bold red", "failed": "red", "late": "yellow"}
 
 

@@ -23,7 +23,7 @@ WIDEST: Final = 120
 COLUMNS_PER_TICK: Final = 9
 WIDEST_NOTE: Final = 60
 FULL: Final = 4
-"""The minimum number of transactions per column that is drawn at the highest level."""
+"""The number of transactions per column from which a load is drawn at full height."""
 
 
 class Glyphs(msgspec.Struct, frozen=True):

@@ -16,7 +16,7 @@ SECOND_US: Final = 1_000_000
 
 
 class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
-    """The fields of a ``Timetable``. The default, without a ``first`` day, shows virtual time."""
+    """Formats virtual times as dates and clock times, or as seconds if ``first`` is None."""
 
     first: datetime.date | None = None
     day_us: int = 0

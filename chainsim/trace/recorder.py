@@ -38,7 +38,7 @@ _SHARED: dict[type[Record], str] = {
     Accused: "evidence",
     MessageMoved: "message",
 }
-"""The field that is an object shared in memory: neither in files nor in the digest."""
+"""For each record type, the field that is shared in memory and omitted from files and digest."""
 
 _PENDING_LIMIT = 512
 """The number of records buffered before they are hashed and written."""
@@ -74,7 +74,7 @@ class Recorder:
         self.inspects = False
         """Whether a subscriber wants the replicas' invariants to be evaluated."""
         self.after_seal: Callable[[Recorder], None] | None = None
-        """Renews subscriptions that are to outlast ``seal``."""
+        """A callback that renews the subscriptions that must continue after ``seal``."""
         self.hashes_notes = False
         """Whether an external protocol's notes are milestones, as they were up to 0.3.0."""
         self._subscribers: dict[type[Record], list[Subscriber]] = {}
@@ -169,7 +169,7 @@ class Recorder:
             self.detail(record)
 
     def message(self, record: MessageMoved) -> None:
-        """Takes a message record, which no digest covers."""
+        """Writes and publishes a message record, without adding it to the digest."""
         if self._writes_messages and self._file is not None and not self.sealed:
             plain = without_shared(record)
             if isinstance(record.message, Packet):
@@ -189,7 +189,7 @@ class Recorder:
             subscriber(record)
 
     def note(self, record: Record) -> None:
-        """Takes a record for the file and for subscribers, not for the digest."""
+        """Writes and publishes a record, without adding it to the digest."""
         if self._file is not None and (not self.sealed or type(record) is Violation):
             self._write(record)
         for subscriber in self._subscribers.get(type(record), ()):

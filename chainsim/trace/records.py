@@ -33,7 +33,7 @@ class Signed(Record, frozen=True, tag="signed"):
     view: View
     sequence: Sequence
     digest: Digest
-    """The digest voted for; of other types the digest of the message."""
+    """The digest that the message votes for or, if it isn't a vote, its own digest."""
 
 
 class Reached(Record, frozen=True, tag="reached"):
@@ -96,7 +96,7 @@ class Final(Record, frozen=True, tag="final"):
     number: int
     code: str
     latency_us: int
-    """Since ``Submitted``."""
+    """The time since the request's ``Submitted`` record."""
     result: bytes
 
 
@@ -106,9 +106,9 @@ class Offered(Record, frozen=True, tag="offered"):
     ticket: int
     """The request's position among those offered to the client, from 1."""
     step: int | msgspec.UnsetType = msgspec.UNSET
-    """Its position in the scenario's plan, from 0. A step that is sent again has two requests."""
+    """The request's position in the plan, from 0. A step that is sent again has two requests."""
     planned_us: int | msgspec.UnsetType = msgspec.UNSET
-    """Its planned time, if it had to wait for earlier steps."""
+    """The request's planned time, if it had to wait for earlier steps."""
 
 
 class Held(Record, frozen=True, tag="held"):
@@ -137,7 +137,7 @@ class Refused(Record, frozen=True, tag="refused"):
     """
 
     ticket: int
-    """0 if only ``number`` identifies the request."""
+    """The request's ticket; 0 if only ``number`` identifies it."""
     number: int
     """The request number; 0 if it was never sent."""
     reason: str
@@ -182,7 +182,7 @@ class FaultTouched(Record, frozen=True, tag="touched"):
     index: int
     kind: str
     since_us: int | None
-    """None if the fault never started."""
+    """When the fault started; None if it never did."""
     touched: dict[str, int]
     """Counts of effects by kind (``nodes.touched``)."""
     nothing: str = ""
@@ -215,8 +215,8 @@ class Recovered(Record, frozen=True, tag="recovered"):
 
 
 class Rebooted(Record, frozen=True, tag="rebooted"):
-    """A replica's promises at the last event whose writes all survived, and after the boot that
-    followed. For subscribers only."""
+    """A replica's durable commitments before a crash and after the next boot. For subscribers
+    only."""
 
     before: Promises
     after: Promises
@@ -282,9 +282,9 @@ class Handled(Record, frozen=True, tag="handled"):
     subscribers only, and only for those that subscribe before the run is built."""
 
     is_twin: bool
-    """Whether it is the second copy of the validator."""
+    """Whether the second copy of a twinned validator handled the event."""
     event: Event | None
-    """None at the end of the process."""
+    """The event that was handled; None at the end of the process."""
     effects: list[Effect]
     exchanges: tuple[Any, ...] | None
     """An external protocol's ``Exchange`` values for this event; None for other protocols."""

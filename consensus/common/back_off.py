@@ -44,7 +44,7 @@ class BackOff:
         self._heard_us: Final = heard_us
         self.active = False
         self._own: Status | None = None
-        """The last STATUS that was broadcast, unless the replica has made progress since."""
+        """The last STATUS that this replica broadcast, unless it has made progress since."""
         self._confirmed_ticks = 0
         self._peers: tuple[NodeId, ...] = ()
         """The peers to notify: the committee, and members that have just left it."""
@@ -94,7 +94,7 @@ class BackOff:
         return interval_us - offset_us if begins else interval_us
 
     def _confirmations(self, own: Status) -> dict[NodeId, int]:
-        """When each peer that has the state of ``own`` last said so."""
+        """When each peer last reported the same state as this replica's STATUS ``own``."""
         state = _state(own)
         return {
             peer: self._heard_us.get(peer, 0)

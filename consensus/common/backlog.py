@@ -27,7 +27,7 @@ def asks_for_blocks(path: str) -> bool:
 
 
 class Backlog:
-    """The progress from one installed state to the tip of the chain."""
+    """Fetches the blocks between a state installed by state transfer and the tip of the chain."""
 
     def __init__(self, core: Core, sources: Sources, newest: Sequence, transfer_us: int) -> None:
         """``newest`` is the highest attested checkpoint; the transfer took ``transfer_us``."""
@@ -35,9 +35,9 @@ class Backlog:
         self._sources: Final = sources
         self._transfer_us: Final = transfer_us
         self._goal = newest
-        """The highest attested checkpoint at the last expiry of the timer."""
+        """The highest checkpoint that peers had attested when the timer last expired."""
         self._least, self._least_us = newest - core.executed, core.now_us
-        """The smallest lag so far, and when it was reached."""
+        """The smallest lag behind the tip so far, and when it was reached."""
         self._tip_requests = 0
 
     def proceed(self, newest: Sequence) -> None:
@@ -57,8 +57,8 @@ class Backlog:
         self.core.transfer.due = True
 
     def goes_on(self, newest: Sequence) -> bool:
-        """Review the progress, once per status interval. It ends once no requested block arrives
-        any more, or if the lag has not shrunk for as long as another transfer would take."""
+        """Whether fetching blocks should continue; called once per status interval. It ends once no
+        requested block arrives, or if the lag has not shrunk for as long as a transfer takes."""
         core, lag = self.core, newest - self.core.executed
         if lag < self._least:
             self._least, self._least_us = lag, core.now_us

@@ -17,7 +17,7 @@ from consensus.messages import FetchState, Status
 from consensus.types import NodeId, Sequence
 
 FEED_INTERVALS: Final = 2
-"""The status intervals for which a peer is fed after its STATUS."""
+"""The number of status intervals after a peer's STATUS for which it is sent new blocks."""
 
 
 class Feed(NamedTuple):
@@ -40,12 +40,12 @@ class BlockFeed:
         self._feeds: Final[dict[str, Feed]] = {}
 
     def is_gaining(self, status: Status) -> bool:
-        """Whether the sender is being fed, and has executed blocks since its last STATUS."""
+        """Whether the sender is being sent blocks, and has executed some since its last STATUS."""
         feed = self._feeds.get(asker_of(status))
         return feed is not None and status.executed > feed.executed
 
     def is_unfinished(self, status: Status) -> bool:
-        """Whether the sender is being fed, and its blocks have not reached the tip yet."""
+        """Whether the sender is being sent blocks, and has not been sent the tip yet."""
         feed = self._feeds.get(asker_of(status))
         return feed is not None and max(feed.sent, status.executed) < self.core.executed
 

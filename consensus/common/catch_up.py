@@ -219,7 +219,7 @@ class CatchUp(ABC, Generic[C]):
     # -- idle time ---------------------------------------------------------------------
 
     def state(self) -> object:
-        """All that decides what this replica's STATUS says, and what it resends to peers."""
+        """The state that determines this replica's STATUS and what it resends to peers."""
         own = self.back_off.active, self._target, self.view_changes(), self.slots()
         return own, dict(self._previous)
 

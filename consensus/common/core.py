@@ -115,9 +115,9 @@ class Core(ABC):
         self.stable: Sequence = 0
         self.executed: Sequence = 0
         self.boundary: Sequence | None = None
-        """B: the last slot of this epoch, once a change of the committee is ordered (rule 27)."""
+        """The last slot of this epoch (B), once a committee change is ordered (rule 27)."""
         self.transferring = False
-        """A later state is being fetched: no votes meanwhile (rule 22)."""
+        """Whether a later state is being fetched; the replica doesn't vote meanwhile (rule 22)."""
         self.halted = ""
         """The reason why this replica halted permanently (rule 33); empty while it runs."""
         self.muted = ""

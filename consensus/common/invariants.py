@@ -24,11 +24,11 @@ from consensus.types import Digest
 Timers = Collection[TimerKey]
 """The keys of a replica's running timers."""
 REHEARSAL_ODDS: Final = 8
-"""The costlier invariants are evaluated at one moment in this many."""
+"""The costlier invariants are evaluated at one in this many opportunities."""
 
 
 def promises(core: Core, **agreement: Any) -> Promises:
-    """The shared components' promises, completed by the protocol's fields ``agreement``."""
+    """The replica's durable commitments, with the protocol's own fields from ``agreement``."""
     own = core.checkpoints.own
     if not core.votes:  # without a member's key, it signs nothing more in this epoch
         agreement["settled"] = max(agreement["settled"], core.executed + core.parameters.window)
@@ -71,7 +71,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
 
 
 def _effects(core: Core, step: Callable[[], None]) -> list[Effect]:
-    """The effects that ``step`` would have; the replica's own are left as they are."""
+    """Run ``step`` and return its effects, without adding them to the replica's output."""
     own, core.out = core.out, []
     step()
     effects, core.out = core.out, own
@@ -79,15 +79,15 @@ def _effects(core: Core, step: Callable[[], None]) -> list[Effect]:
 
 
 def _double(component: Any) -> Any:
-    """A copy of a component with its own tables, on which a step can be rehearsed."""
+    """A copy of a component with its own dicts and sets, so that a step can be tried on it."""
     double = copy(component)
     vars(double).update({k: copy(v) for k, v in vars(component).items() if type(v) in (dict, set)})
     return double
 
 
 def _unanswered(core: Core) -> Iterator[str]:
-    """Rehearse that a peer repeats its last STATUS when it is this replica's turn: the replica must
-    send what the peer lacks, only once, and must notice if the peer is ahead (rules 17 and 32)."""
+    """Simulate a repeated STATUS of a peer, and describe any defect of the answer: the replica must
+    send what the peer lacks, only once, and notice if the peer is ahead (rules 17 and 32)."""
     stored = list(core.catch_up._previous.values())
     if not stored:
         return
@@ -112,7 +112,7 @@ def _unanswered(core: Core) -> Iterator[str]:
 
 
 def _unforwarded(core: Core) -> Iterator[str]:
-    """Rehearse the forward timer: each client's oldest unproposed request must go out (rule 21)."""
+    """Simulate the forward timer; describe each client's oldest request that isn't forwarded."""
     oldest = core.pool.unproposed(0)[: core.limits.forwards_kept]
     if oldest and core.active and core.leader != core.id:
         effects = _effects(core, _double(core.requests).timer_fired)
@@ -125,7 +125,7 @@ def _unforwarded(core: Core) -> Iterator[str]:
 
 
 def unset(timers: Timers, awaited: Mapping[TimerKey, bool]) -> Iterator[str]:
-    """Describe the timers that don't run although the replica awaits them, and so won't set."""
+    """Describe each timer that the replica relies on, but that is not running."""
     for key, is_awaited in awaited.items():
         if is_awaited and key not in timers:
             yield f"relies on its {key[-1]} timer, which is not running"
@@ -155,8 +155,8 @@ def forged(core: Core, stored: Iterable[Message]) -> Iterator[str]:
 
 
 def stranded(core: Core, proposed: Iterable[Proposal | None]) -> Iterator[str]:
-    """Describe the clients' oldest requests that the pool holds back as proposed, although they are
-    in none of the proposals ``proposed``."""
+    """Describe each client's oldest request that the pool marks as proposed, although none of the
+    proposals in ``proposed`` contains it."""
     if oldest := core.pool.oldest():
         batches = (it.batch.requests for it in proposed if it is not None and it.batch is not None)
         known = {
@@ -169,8 +169,8 @@ def stranded(core: Core, proposed: Iterable[Proposal | None]) -> Iterator[str]:
 def withheld(
     core: Core, owed: Collection[Message], resend: Callable[[Status, Status], None]
 ) -> Iterator[str]:
-    """Describe the messages of ``owed`` that ``resend`` would not send to a peer at the replica's
-    own view and height that reports twice that it has received nothing."""
+    """Describe the messages in ``owed`` that ``resend`` fails to send to a peer that is in the same
+    view and height, and has twice reported them missing."""
     if not owed or not core.others:
         return
     peer, slots = core.others[0], (SlotStatus(core.executed + 1, False, b"", b""),)

@@ -17,13 +17,13 @@ LEASE_INTERVALS: Final = 8
 
 
 def asker_of(request: Status | FetchState) -> str:
-    """The name under which a request is accounted. An unsigned one may be forged, so it must not
-    affect the signed ones."""
+    """The key under which a request is rate-limited. Unsigned requests may be forged, so they get
+    another key than signed ones."""
     return request.sender if request.signature else f"{request.sender} (unsigned)"
 
 
 class Leases:
-    """The height that each node has leased; 0 if it has not chosen one yet."""
+    """Tracks the checkpoint that each lagging node is fetching, so that it is not pruned."""
 
     def __init__(self, status_interval_us: int) -> None:
         self._length_us: Final = LEASE_INTERVALS * status_interval_us

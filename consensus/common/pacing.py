@@ -13,14 +13,14 @@ from typing import Final
 from consensus.protocol import Parameters
 
 MIN_IN_FLIGHT: Final = 4
-"""The lowest limit. A block with so few requests measures the network's latency."""
+"""The lowest limit on requests in flight; so small a block measures only network latency."""
 LARGE_LOAD: Final = 64
-"""From this many requests on, one slow block lowers the limit. With fewer it takes two in a row,
-because a lost message or a short fault is the likelier cause."""
+"""From this many requests in flight, one slow block lowers the limit. With fewer it takes two in a
+row, because a lost message or a short fault is the likelier cause."""
 EXCUSED_PER_LOSS: Final = 4
-"""Slow blocks that are put down to loss for each sign of it. Smaller blocks would not be faster."""
+"""The number of slow blocks after each lost message that don't lower the request limit."""
 MIN_RESTART: Final = 16
-"""The lowest limit to which a change of leader alone can lead."""
+"""A leader change never lowers the limit on requests in flight below this."""
 
 
 def slow_block_us(parameters: Parameters) -> int:
@@ -39,12 +39,12 @@ class Pacer:
         """The duration of the block measured last, and when a block was last executed."""
         self._excused = 0
         self._latency_us = 0
-        """The part of a block's time that no limit can remove, if it matters."""
+        """The estimated network latency of a block: the time that no smaller batch could save."""
         self._first_slow: tuple[int, int, int] | None = None
         """(load, duration, end) of the first in the current series of slow blocks."""
         self._period_us: Final = parameters.request_timeout_us
         self._period_end_us = self._executed = self._executed_before = 0
-        """The requests executed in the last two periods of one time-out that had any."""
+        """The end of the current measuring period, and the requests executed in it and the last."""
 
     @property
     def is_limiting(self) -> bool:

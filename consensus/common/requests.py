@@ -27,7 +27,7 @@ class Requests:
         """The unproposed requests that ``forward_waiting`` has already sent in this view."""
         self._next_spare_us = 0
         self._due_us: int | None = None
-        """Expiry time of the forward timer; None if it is not armed."""
+        """When the timer that forwards waiting requests expires; None if it is not armed."""
 
     def on_request(self, request: Request) -> None:
         """Queue a client's request, set its deadline, and make sure that the primary has it."""

@@ -39,14 +39,14 @@ class Sources:
         self._paces: Final[dict[NodeId, tuple[int, int]]] = {}
         """For each member, the requests that may be open and its shortest response time."""
         self.quiet = 0
-        """The expiries of the timer since the last valid answer, or since the target changed."""
+        """The number of timer expiries since the last valid answer or change of target."""
         self._answered_us = self._heard_us = 0
         """When the latest of the answered requests was sent, and when the last answer came."""
         self._turn = 0
 
     @property
     def able(self) -> list[NodeId]:
-        """The members that may have the target state."""
+        """The members that have not refused or denied the state being fetched."""
         members = self.core.configurations.newest.others(self.core.id)
         return [it for it in members if it not in self.refused and it not in self.without]
 

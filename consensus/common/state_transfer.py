@@ -117,7 +117,7 @@ class StateTransfer:
             self._later = found  # the target may never become stable
 
     def _aim(self, target: Target) -> None:
-        """Start fetching, or change to another target; pieces that both have in common are kept."""
+        """Start fetching a state, or switch to another; pieces that both share are kept."""
         core = self.core
         self._restarts += 1
         if self.target is None:

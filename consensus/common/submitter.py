@@ -35,12 +35,12 @@ class Submitter:
         """Added to block times, so that twins make different tokens of the same requests."""
         self.max_retry_gap = MAX_RETRY_GAP
         self._overdue = 0
-        """The time-outs in a row after which a client's oldest request still waited."""
+        """The number of time-outs in a row after which a client's oldest request still waited."""
         self._leader: NodeId | None = None
         self._in_flight: Final[set[Digest]] = set()
         self._window = self._parameters.window
-        """The limit on batches in flight. It is 1 from a retry until that batch is executed, or
-        a slow protocol would get copies of the waiting requests faster than it can order them."""
+        """The limit on batches in flight. After a retry it is 1 until that batch is executed, so
+        that a slow protocol is not flooded with copies of the waiting requests."""
         self._is_pacing = False
         """Whether the last batch was submitted less than a block interval ago."""
         self._watched: dict[NodeId, int] = {}

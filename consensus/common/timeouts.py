@@ -12,8 +12,8 @@ message delays, a new view three. The rest is margin."""
 MAX_DOUBLINGS: Final = 40
 """Cap on time-out doublings, only to keep integers small: 2 s would become 70,000 years."""
 CROWD: Final = 8
-"""A primary that serves this many further clients in a time-out, while as many wait, is busy and
-not faulty. Each client counts once for a deadline, so a client that it ignores still expires."""
+"""A primary that serves this many other clients in a time-out, while as many wait, counts as busy
+and not faulty. Each client counts once, so an ignored client's deadline still expires."""
 
 
 def least_us(parameters: Parameters, block_us: int) -> int:

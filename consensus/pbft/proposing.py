@@ -14,9 +14,9 @@ from consensus.types import Sequence
 
 BATCH: Final[TimerKey] = ("batch",)
 PACE: Final[TimerKey] = ("pace",)
-"""A timer without delay: it fires once the CPU has finished executing a block."""
+"""The key of a timer without delay, which fires once the CPU has executed a block."""
 TIMED_BATCH: Final = 16
-"""From this many requests on, a block's time includes its execution."""
+"""The number of requests from which flow control counts a block's execution time too."""
 
 
 class Proposer:

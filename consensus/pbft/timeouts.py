@@ -33,12 +33,12 @@ class Timeouts:
         self.block_us = 0
         """Time from proposal to execution of the last block that this replica decided."""
         self._left_waiting: dict[NodeId, int] = {}
-        """Each client's newest request when a view was last left."""
+        """Each client's newest waiting request number at the time of the last view change."""
         self._deadlines: dict[NodeId, tuple[int, int]] = {}
         self._served_us: dict[NodeId, int] = {}
         """When each client was last served, while more than ``CROWD`` clients wait."""
         self._extended: dict[NodeId, tuple[int, int]] = {}
-        """For an extended deadline: (its start, the clients served since that were counted)."""
+        """For each extended deadline: its start, and the other clients served since then."""
         self._armed = False
         self._new_view_running = False
 
@@ -182,8 +182,8 @@ class Timeouts:
         self._deadlines = dict(sorted(self._deadlines.items(), key=lambda item: item[1][1]))
 
     def _forgives(self, client: NodeId, number: int) -> bool:
-        """Whether an overdue request can no longer be executed, because others replaced its
-        client's key. Then the client's next request gets a full deadline."""
+        """Whether an overdue request is void because its client's key was replaced. If so, the
+        client's next request gets a full deadline."""
         core = self.core
         core.pool.drop_stale()
         waiting = core.pool.oldest().get(client)

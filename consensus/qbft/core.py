@@ -84,7 +84,7 @@ class Core(core.Core):
 
     @property
     def may_vote(self) -> bool:
-        """Whether this replica takes part in deciding."""
+        """Whether this replica may currently vote on the next block."""
         return self.votes and not (self.halted or self.transferring or self.muted)
 
     @property
@@ -93,7 +93,7 @@ class Core(core.Core):
         return self.may_vote and self.leader == self.id
 
     def remember(self, record: LogRecord) -> None:
-        """Make a step durable before its message leaves, unless restarts forget (rules 12, 19)."""
+        """Write ``record`` to the vote log, unless ``remember_round`` is off (rules 12 and 19)."""
         if self.options.remember_round:
             self.persist(record)
 

@@ -13,11 +13,11 @@ from consensus.messages import Batch
 from consensus.qbft.core import Core
 
 OWN_BLOCK: Final[TimerKey] = ("own-block",)
-"""Expires when a proposal has left."""
+"""The key of a timer that fires once this replica's own proposal has been sent."""
 IMPORTED: Final[TimerKey] = ("imported",)
-"""Expires when a decided block has been executed."""
+"""The key of a timer that fires once a decided block has been executed."""
 ROUND_CHANGE_EXECUTIONS: Final = 2
-"""Besu validates a ROUND-CHANGE with its block when it logs it, and again when it stores it."""
+"""How often a ROUND-CHANGE's block is executed: Besu does so to log it and to store it."""
 
 
 class Preexecution:
@@ -34,7 +34,7 @@ class Preexecution:
             self.core.out.append(Compute(transactions=times * len(batch.requests)))
 
     def proposed(self, batch: Batch) -> None:
-        """Validate an own block once it is sent, at the same time as the others do."""
+        """Schedule the proposer's own execution of its block for after the proposal is sent."""
         if self.is_used and batch.requests:
             self._own = batch
             self.core.set_timer(OWN_BLOCK, 0)
@@ -44,12 +44,12 @@ class Preexecution:
         self._own = None
 
     def importing(self, batch: Batch) -> None:
-        """Note that the timers of the next height will start late by this block's execution."""
+        """Schedule the next height's timers to be set again once this decided block is executed."""
         if self.is_used and batch.requests:
             self.core.set_timer(IMPORTED, 0)
 
     def imported_timer_fired(self) -> None:
-        """Set the timers of round 0 again, because the import is part of the block interval."""
+        """Restart the round-0 timers after a block's execution, part of the block interval."""
         core = self.core
         if core.view == 0 and core.agreement.current.proposal is None:
             core.schedule.watch()

@@ -28,7 +28,7 @@ class Proposer:
         self._armed = False
         self._last_us: int | None = None
         self._due_us = 0
-        """When the proposal that was accepted last could first have been sent."""
+        """The earliest time at which the last accepted proposal could have been sent."""
         self._last_size = 0
         """The number of requests in the block that was measured last."""
 

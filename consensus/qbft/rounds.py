@@ -30,7 +30,7 @@ class Rounds:
         self._first_us = core.parameters.request_timeout_us
         """The time-out of round 0, excluding the block interval."""
         self.restarts_forwarding = True
-        """False only in the replay of an earlier release's run."""
+        """Whether a new round restarts request forwarding; False only to replay an older run."""
 
     # -- the timer (rule 10) ------------------------------------------------------------
 

@@ -81,7 +81,7 @@ IN_COMPANY: Final = ("accomplice", "collude", "false-proofs")
 """Behaviours worth exploring only with more than f Byzantine validators or a light observer."""
 
 COALITION: Final = "collude"
-"""The one behaviour whose attackers hold each other's keys."""
+"""The name of the only behaviour whose attackers hold each other's keys."""
 
 
 def disguise(behaviour: str, attacker: Attacker, second: Callable[[], Node]) -> Disguise:

@@ -65,12 +65,12 @@ class Plan:
         self._fields: Final = [draws.pick(fields) for _ in range(count)]
         self._kinds: Final[dict[str, bool]] = {}
         self.substitutes: Final[dict[tuple[str, bytes], Any]] = {}
-        """The value that ``another`` gives, by field and true value. It then stays as it is."""
+        """The replacement value for each field and true value; once drawn, it stays the same."""
         ids = attacker.committee.ids
         self.offset: Final = FAR + (ids.index(attacker.id) - term - FAR) % len(ids)
-        """The distance of ``far``. If leaders rotate, the attacker leads the term that far off."""
+        """The amount that the change ``far`` adds; under rotation, the attacker leads that term."""
         self.receivers: Final = options.receivers or (*self._some(attacker.peers), attacker.id)
-        """By default the attacker itself is one, so that its code acts on what it has claimed."""
+        """The nodes that get altered messages. By default they include the attacker itself."""
         self.replays: Final = REPLAY in options.changes or self.drawn(EXTRA)
         self.echoes: Final = ECHO in options.changes or self.drawn(HALF)
         self.withholds: Final = self.drawn(EXTRA)
@@ -115,10 +115,10 @@ class AlterMessages(Behaviour):
         self._led_term: View | None = None
         self._is_silent = False
         self._round = (0, 0)
-        """The highest (index, term) among the labels of its messages."""
+        """The highest (index, term) that the attacker's own messages were labelled with."""
         self._sent: Final[deque[Packet]] = deque(maxlen=RECENT_PACKETS)
         self._latest: Final[dict[str, Packet]] = {}
-        """Its last message with mutable fields, by kind."""
+        """The attacker's last message with mutable fields, by kind."""
         self._values: Final[dict[str, deque[Any]]] = {}
         self._echoes: list[Effect] = []
 
@@ -225,7 +225,7 @@ class AlterMessages(Behaviour):
         return substitutes.get(key, value)
 
     def _recent(self, items: Sequence[T]) -> T:
-        """Pick an item; later ones are likelier."""
+        """Pick a random item, preferring later ones."""
         draws = self.attacker.draws
         return items[-1 - draws.below(1 + draws.below(len(items)))]
 

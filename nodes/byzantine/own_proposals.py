@@ -21,7 +21,7 @@ MAX_REMEMBERED: Final = 256
 """Maximum number of slots whose substitute batch is remembered."""
 
 _Slot = tuple[int, View, Sequence]
-"""Epoch, view, sequence."""
+"""Identifies a slot: (epoch, view, sequence)."""
 
 
 class _Substitute:

@@ -11,7 +11,7 @@ from nodes.byzantine.own_proposals import OwnProposals
 from nodes.ledger.transactions import AuctionAllot, decode
 
 OFF: Final = 1
-"""Minor units of face value by which the first bid gets more than is due to it."""
+"""The face value, in minor units, that the forged allotment adds to the first bid."""
 
 
 class WrongAllotment(OwnProposals):

@@ -162,7 +162,7 @@ def _converted(
 def _asset_and_scale(
     found: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
 ) -> tuple[str, int | None]:
-    """The asset and the scale of a cell with the unit ``beside`` it; None if no place has one."""
+    """The asset and scale of an amount cell whose unit is ``beside``; the scale may be None."""
     cell, currencies = record.cells[key], options.currencies
     places = [_parsed(beside, cell), _row_unit(found, record)]
     places += _column_units(found.headers.get(key, ""), found.units.get(key, ""), key, options)
@@ -191,7 +191,7 @@ def _asset_and_scale(
 
 
 def _credit_or_crore(cell: Entry, key: str, places: list[MoneyUnit], options: Reading) -> MoneyUnit:
-    """The unit of a cell with "CR", which bank statements write for a credit."""
+    """The unit of a cell marked "CR", which may mean crores or, on a bank statement, a credit."""
     if any(it.scale is not None for it in places[1:]):
         return MoneyUnit(None, places[0].currency)
     cause, question = '"cr" may mean crores or a credit', 'for crores write "crore"; for a credit'
@@ -278,7 +278,7 @@ def _row_unit(found: Table, record: Record) -> MoneyUnit:
 
 
 def _column_units(header: str, unit: str, key: str, options: Reading) -> list[MoneyUnit]:
-    """The unit that the options or the header give a column, and the rest from the header."""
+    """The units stated for a column: first by the options, then by its header."""
     own, is_clear = _header_unit(header)
     is_credit = "cr" in words(header).split() and not own.currency  # or crores
     if key not in options.units:
@@ -303,7 +303,7 @@ def _column_units(header: str, unit: str, key: str, options: Reading) -> list[Mo
 
 @lru_cache(maxsize=32)
 def _header_unit(header: str) -> tuple[MoneyUnit, bool]:
-    """The unit in a header, and whether it is clear: brackets and figures may hide another."""
+    """Parse the unit in a header; also return whether it is unambiguous."""
     inside = words(" ".join(re.findall(r"[(\[](.*?)[)\]]", header))).split()
     named = [word for word in words(header).split() if word not in _NEUTRAL]
     doubts = (it in inside or re.fullmatch("10+", it) for it in named if it not in MONEY)
@@ -328,7 +328,7 @@ def _title_scale(found: Table, key: str) -> int | None:
 
 
 def _title_currency(found: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
-    """The currency that the titles give. ``own`` is that of the row's asset, if it has one."""
+    """The currency that a table's titles state; ``own`` is that of the row's asset, if any."""
     told = titles(found.remarks)
     if not asks:
         return next(iter(told.currencies)) if len(told.currencies) == 1 and not own else ()

@@ -30,7 +30,7 @@ class Assets:
         self._titled = [it for title in titles for it in names.series_in(title, directory)]
         below = {it.text for it in found.remarks if it.line > found.records[0].line} & headings
         self.used = [SECTION] if all(it in self._headed or it in CURRENCIES for it in below) else []
-        """The headings between the rows, if they all name assets."""
+        """The section headings between the rows, if they all name assets."""
 
     def of(self, record: Record) -> str:
         """A row's series or currency; empty if its amount's unit decides. Raises ``FileError``."""

@@ -184,7 +184,7 @@ def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, t
 
 
 def _freeze(record: Record, options: Reading) -> Raw:
-    """The ``frozen_by`` of a frozen row; no field for a free one."""
+    """The ``frozen_by`` field for a row with a frozen balance; empty for a free one."""
     cell = record.cells.get("partition")
     partition = words(names.renamed(cell, options)) if cell else "free"
     if cell is None or partition in _FREE:

@@ -22,7 +22,7 @@ _HOURS: Final = {
 
 HEADER_ZONES: Final = frozenset(name.lower() for name in _HOURS)
 _SEASONAL: Final = ("WET", "CET", "EET")
-"""In a header, these name a zone with its summer time."""
+"""Zone abbreviations that, in a header, include the zone's summer time."""
 
 _OFFSET: Final = re.compile(r"(?:UTC|GMT)? ?([+-])([01]?\d)(?::?([0-5]\d))?", re.IGNORECASE)
 _CLOCK: Final = re.compile(
@@ -33,11 +33,11 @@ _CLOCK: Final = re.compile(
 _COMPACT: Final = re.compile(r"(\d{8})T(\d\d)(\d\d)(\d\d)(.*)")
 _UNIX: Final = {"unix": 10**6, "unix-ms": 10**3, "unix-us": 1}
 _FORMATS: Final = {6: "%H%M%S", 10: "unix", 13: "unix-ms", 14: "%Y%m%d%H%M%S", 16: "unix-us"}
-"""The likely format of a time that is a number with so many digits."""
+"""The likely ``strptime`` format of a numeric time, by its number of digits."""
 
 
 def zone_of(name: str) -> tzinfo | None:
-    """The zone with an IANA name, a UTC offset or an abbreviation; None if it is unknown."""
+    """The time zone for an IANA name, a UTC offset or an abbreviation; None if it is unknown."""
     if name.upper() in _HOURS:
         return timezone(timedelta(hours=_HOURS[name.upper()]))
     if found := _OFFSET.fullmatch(name):
@@ -80,7 +80,7 @@ class ClockTimes:
 
     @property
     def remark(self) -> str:
-        """The zone in which the times were read, if any was named."""
+        """A note on the time zone in which the times were read; empty if none was named."""
         if self._market is not None:
             return f"times are local times in {self._market}"
         zone = self._first and self._first[0]
@@ -163,7 +163,7 @@ class ClockTimes:
 
 
 def _not_a_time(text: str, cell: Entry, *, is_exception: bool) -> FileError:
-    """The error for a cell; it suggests a format unless other cells needed none."""
+    """The error for a cell that is not a time; it may suggest a ``time_format``."""
     wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
     if is_exception or sum(map(str.isdigit, text)) < 3:
         return FileError(wanted, cell.line, cell.column)

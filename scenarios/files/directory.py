@@ -74,7 +74,7 @@ class Directory:
         self.created: Final[set[str]] = set()
         """The ids of the parties that files added."""
         self.authority: Final = next(iter(self.with_role("pvara") or self.with_role("sbp")), None)
-        """The party under whose order a file's frozen balances are frozen."""
+        """The party that is recorded as having frozen a file's frozen balances."""
         placed = (it.get("city", DEFAULT_NODE_CITY) for it in _tables(document, "validators"))
         self.node_cities: Final = set(map(str, placed))
         listed = document.get("cities")
@@ -114,7 +114,7 @@ class Directory:
         ]
 
     def misspelt(self, name: str) -> str | None:
-        """The declared party whose id an unknown id resembles."""
+        """The declared party of which ``name`` looks like a misspelling; None if there is none."""
         near = (
             get_close_matches(name, self._declared, n=1, cutoff=0.75)
             if name == name_key(name)

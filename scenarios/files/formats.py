@@ -26,7 +26,7 @@ class Unclear(ValueError):
 
 
 class Misformatted(Unclear, WithRemedy):
-    """Raised for a fault of the whole column, which skipping a row would not resolve."""
+    """Raised for an error in a whole column's format, which skipping a row would not resolve."""
 
 
 class AmbiguousMark(Unclear):

@@ -50,13 +50,13 @@ class Column(msgspec.Struct, frozen=True):
     hints: str = ""
     """Words that suggest a header for a mapping, but don't suffice to read its column."""
     ranked: bool = False
-    """Whether, of two matching headers, the one earlier in ``names`` wins without a refusal."""
+    """Whether, if two headers match, the one earlier in ``names`` is used without an error."""
     varies: bool = False
-    """Whether its cells tell rows apart, so that a column with one value is never suggested."""
+    """Whether the column's values differ between rows; if so, a constant one isn't suggested."""
     opposite: str = ""
     """The key of the column with a row's other party; the two are suggested as a pair."""
     fits: Callable[[str], bool] | None = None
-    """For a header with several meanings: it names this field only if a cell passes this test."""
+    """A test that the cells must pass if the column's header has several meanings."""
 
 
 class Header(msgspec.Struct, frozen=True):
@@ -139,7 +139,7 @@ def find(
 
 
 def _rank_as_header(header: Header, columns: tuple[Column, ...]) -> tuple[int, int]:
-    """The fields that a row names or suggests, less one if it has figures; and its width."""
+    """Score a row as a candidate header: (recognised columns, minus 1 if it has numbers; width)."""
     texts = [it for it in header.title if it != "" and not _FIGURES.fullmatch(str(it))]
     if len(texts) < 2 or str(texts[0]).startswith("# "):
         return 0, min(len(texts), 1)
@@ -305,7 +305,7 @@ def _no_header(header: Header | None, columns: tuple[Column, ...], options: Read
 def _may_name_assets(
     header: str, cells: list[Cell], columns: tuple[Column, ...], options: Reading
 ) -> bool:
-    """Whether a column needs a question of its own, which ``ignore`` would suppress."""
+    """Whether an unread column may name assets, so that ``ignore`` must not be suggested for it."""
     assets = (it for it in columns if it.key in ("asset", "currency"))
     known = (it in options.currencies or it in CURRENCIES for it in cells)
     return any(_is_hinted(header, it) for it in assets) or any(known)
@@ -321,8 +321,8 @@ def commonest(header: str, cells: Iterable[Cell]) -> str:
 def _proposal(
     header: Header, wanted: list[Column], columns: tuple[Column, ...]
 ) -> dict[str, str | int]:
-    """For each wanted column or its alternative, the header that is most like it, if any is.
-    Cells only rule a column out, so a column of user ids is never taken for amounts."""
+    """For each required column, the most similar header, if any. Cell values can only rule a column
+    out, so a column of user ids is never taken for amounts."""
     row = header.sheet.rows[header.index]
     taken = [n for n, (key, _) in header.places.items() if key != "date"]  # it may have the times
     free = [n for n, it in enumerate(row.cells) if n not in taken and 0 < len(str(it)) <= MAX_TEXT]
@@ -342,7 +342,7 @@ def _proposal(
     chosen: dict[str, tuple[str, int]] = {}
 
     def is_matched(key: str, number: int) -> bool:
-        """Whether a header mirrors that of the opposite side, or a candidate while it is open."""
+        """Whether a header pairs with that of the other party, like "Buyer" with "Seller"."""
         settled = [*chosen.values(), *((it, n) for n, (it, _) in header.places.items())]
         mates = [n for it, n in settled if it == opposites[key]]
         mates = mates or [n for it, n in sides if it == opposites[key]]

@@ -23,7 +23,7 @@ def kind_of(cell: Cell) -> str:
 
 
 def with_header(sheet: Sheet, names: tuple[str, ...]) -> Sheet:
-    """The sheet below a header row, which has no line in the file."""
+    """A copy of the sheet with a header row of ``names`` added above its data."""
     return Sheet(sheet.name, (Row(0, names), *sheet.rows), sheet.separator)
 
 
@@ -42,8 +42,8 @@ def bare_rows(sheets: Iterable[Sheet]) -> tuple[Row, ...]:
 
 
 def header_needed(rows: tuple[Row, ...], wanted: Mapping[str, str]) -> OptionNeeded | None:
-    """The error that gives each ``wanted`` header the next column of its kind; None if the
-    columns of a kind are too few, or leave a choice of numbers."""
+    """An error that suggests a ``header`` for a file without one, matching columns by the kind of
+    their values; None if the match is impossible or ambiguous."""
     first = rows[0]
     names = numbered(first)
     free = [
@@ -66,5 +66,5 @@ def _column(rows: tuple[Row, ...], index: int) -> list[str]:
 
 
 def counts_rows(cells: Sequence[str]) -> bool:
-    """Whether cells number their rows, from 0 or 1."""
+    """Whether the cells are consecutive row numbers, from 0 or 1."""
     return any(all(it == str(n) for n, it in enumerate(cells, start)) for start in (0, 1))

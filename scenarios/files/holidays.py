@@ -38,7 +38,7 @@ _NAMES: Final = (
     r"((public|bank) )?holidays?( name| description)?|((local|english) )?name|event|occasion|title"
     r"|summary|(week ?)?days?( name| of( the)? week)?|month|year"
 )
-"""The headers that only name a holiday or repeat its date."""
+"""The headers of columns that only name a holiday or repeat its date."""
 
 
 def holidays(sheets: list[Sheet], options: Reading) -> Days:

@@ -28,14 +28,14 @@ from scenarios.files.unused import question
 __all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]
 
 ICALENDAR: Final = ("begin:vcalendar", "begin:vevent")
-"""The possible starts of a file, in lower case."""
+"""The prefixes, in lower case, by which an iCalendar file is recognised."""
 MAX_LINES: Final = 200_000
 MAX_DAYS: Final = 200_000
 """The maximum number of occurrences and days that all events expand to."""
 MAX_TITLES: Final = 30
-"""The number of closing events to list, so that a reader can spot those that are no holidays."""
+"""The number of holiday titles to list, so that a reader can spot events that are no holidays."""
 BUSINESS_HOURS: Final = (time(9), time(16))
-"""An event with times closes a day only if it covers these hours."""
+"""An event with start and end times closes the market only if it covers these hours."""
 
 _OBSERVANCE: Final = re.compile(
     r"(?im)(?:^|\()(?:observances?|(?:optional|restricted) holiday|not a public holiday|season"
@@ -153,7 +153,7 @@ class _Reader:
         self._replaced: Final[dict[str, list[date]]] = defaultdict(list)
         self._series: Final[set[str]] = set()
         self._places: Final[list[dict[str, str]]] = []
-        """The possible regions of each event that closes a day, or would in another region."""
+        """For each holiday, the event properties that may name its regions."""
         self.closing: Final[dict[str, None]] = {}
         self.left_open: Final[dict[str, dict[str, None]]] = defaultdict(dict)
         """The titles of the events that close nothing, by reason."""
@@ -216,7 +216,7 @@ class _Reader:
             self._places.append(places)
 
     def check_regions(self) -> None:
-        """Account for the properties in which holidays differ, as for a table's columns."""
+        """Question event properties, such as LOCATION, that may limit holidays to some regions."""
         options, unused = self._options, {}
         chosen = {name.upper(): wanted for name, wanted in options.where.items()}
         for name in dict.fromkeys([*chosen, *(name for it in self._places for name in it)]):
@@ -228,7 +228,7 @@ class _Reader:
         question(unused, options)
 
     def _why_open(self, event: Any, line: int) -> str:
-        """The reason why an event closes nothing, or "". Raises ``FileError`` if it is unclear."""
+        """Why an event leaves the market open; "" if it doesn't. Raises ``FileError``."""
         if _mentions(event, self._options.open):
             return "events listed as open"
         text = _text(event)

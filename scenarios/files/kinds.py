@@ -77,7 +77,7 @@ def _steps(sheets: list[Sheet], options: Reading) -> Content:
 
 _SHORT: Final = {"sec": "s", "seconds": "s", "min": "m", "minutes": "m"}
 _DATE_OR_SUM: Final = re.compile(r"\d{4}-\d\d-|[\d.]+ ?(ms|s|m|min|h|d|y) ?\d")
-"""Matches the start of a time that is not one number, which the loader parses."""
+"""Matches the start of a date or of a duration with several units, like "1h30m"."""
 
 
 def _step(
@@ -119,7 +119,7 @@ _OF_STEP: Final = ("at", "from", "tx", "expect_code", "cosigners", "currency")
 
 
 def of_days(days: Days) -> Content:
-    """The content of a calendar."""
+    """Wrap holiday dates as the ``Content`` of a data file."""
     return Content([day for day, _ in days], tuple(Place(line) for _, line in days))
 
 

@@ -35,9 +35,9 @@ def _named(*stems: str) -> tuple[str, ...]:
 
 
 _NEUTRAL: Final = _named("from", "source", "sender", "sending", "transfer from")
-"""Headers of the side that gives, whether cash or securities."""
+"""Headers of the column of the paying or delivering party, for cash and securities alike."""
 _OWN: Final = _named("party", "participant", "member")
-"""Headers of a side that may give or take."""
+"""Headers of a party column that doesn't show whether the party pays or receives."""
 _SELLERS: Final = _named("seller", "selling", "deliverer", "delivering")
 _DELIVERS: Final = frozenset((*_NEUTRAL, *_OWN, *_SELLERS))
 """Headers of a ``from`` column that is the seller in a trade."""
@@ -201,7 +201,7 @@ class _Reader:
         names.refuse_unknown_assets(found, options)
 
     def _check_sides(self) -> bool:
-        """Whether the ``side`` column says which of a row's two parties gives."""
+        """Whether the ``side`` column says which of a row's two parties pays or delivers."""
         headers, mapped = self._found.headers, self._options.columns
         is_own = words(headers.get("from", "")) in _OWN
         if "side" in mapped or "side" in self._options.defaults or (is_own and "side" in headers):
@@ -306,7 +306,7 @@ class _Reader:
         return "clean_price" if "clean" in said else "dirty_price"
 
     def _parties(self, record: Record, *, has_securities: bool) -> tuple[str, str]:
-        """The side that gives, which in a trade is the seller, and the side that takes."""
+        """A row's (paying or selling party, receiving or buying party)."""
         cells, headers = record.cells, self._found.headers
         one = "seller" if "seller" in cells and (has_securities or "from" not in cells) else "from"
         other = "buyer" if "buyer" in cells and (has_securities or "to" not in cells) else "to"
@@ -344,7 +344,7 @@ class _Reader:
         return names.renamed(pair[0], self._options), names.renamed(pair[1], self._options)
 
     def _columns(self, sides: dict[str, str]) -> dict[str, str | int]:
-        """A ``columns`` mapping that gives each key the present column of another field."""
+        """A suggested ``columns`` option that reassigns the party columns as ``sides`` says."""
         mapped, headers = self._options.columns, self._found.headers
         return {key: mapped.get(it, headers.get(it, it)) for key, it in sides.items()}
 

@@ -33,7 +33,7 @@ from scenarios.files.summary import listed
 from scenarios.files.unused import account_for
 
 MAX_KEPT: Final = 50
-"""Of a file with more cities, only those that the scenario names are converted and stored."""
+"""If a file has more cities than this, only those that the scenario names are kept."""
 
 SIZE: Final = 4
 """A list of measurements may have this many times the rows and cells of other files."""
@@ -114,7 +114,7 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
 
 
 def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
-    """Note the cities whose own latency exceeds the median of those to other cities."""
+    """Warn of cities whose latency to themselves exceeds their median latency to others."""
     own = {it["from"]: it["ms"] for it in pairs if it["from"] == it["to"]}
     others: dict[str, list[Decimal]] = {}
     for pair in pairs:
@@ -240,7 +240,7 @@ def _is_name(text: str) -> bool:
 
 
 def _has_names(cells: list[Cell]) -> bool:
-    """Whether a column has only text, so that it is no city."""
+    """Whether a column contains only text, so that it holds no latencies."""
     return bool(cells) and all(
         _is_name(str(it)) and not _UNMEASURED.fullmatch(str(it)) for it in cells
     )
@@ -266,7 +266,7 @@ def _refuse_further_tables(square: _Square) -> None:
 
 
 def _narrowed(square: _Square, options: Reading) -> tuple[Sheet, dict[int, str], list[str]]:
-    """The sheet and the columns with only the cities that are needed, and the other cities."""
+    """Drop the cities that aren't needed; return the sheet, its city columns and the dropped."""
     sheet, index, side = square.sheet, square.index, square.side
     every = _names(sheet.rows[index], side)
     below = (it for it in sheet.rows[index + 1 :] if sum(cell != "" for cell in it.cells) > 1)
@@ -327,8 +327,8 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
 
 
 def _measured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
-    """Drop the pairs without a latency, unless all they have is one of ``zeros``. A city without
-    any keeps an empty pair with itself, so that an error can name the pairs that it lacks."""
+    """Drop the city pairs without a measured latency. A city with none at all keeps an empty pair
+    with itself, so that an error can name the pairs that it lacks."""
     kept = [pair for pair in pairs if pair["ms"]]
     gaps = sum(not pair["ms"] and pair["from"] != pair["to"] for pair in pairs)
     linked = {frozenset((it["from"], it["to"])) for it in kept}

@@ -13,7 +13,7 @@ from scenarios.files.sheets import Row, words
 from scenarios.units import CURRENCIES
 
 MINOR: Final = 0
-"""In place of a multiplier: the amounts are in the currency's minor unit."""
+"""A scale marker for amounts that are in the currency's minor unit."""
 
 _SCALE_WORDS: Final = {
     MINOR: "minor paisa paise cent cents pence fils",
@@ -49,18 +49,18 @@ _JOINED: Final = {
     "teur": ("eur", "k"),
     "us": ("usd",),
 }
-"""Words such as EURm and MEUR, and their parts."""
+"""Splits words that join a currency and a scale, such as EURm and MEUR."""
 
 MONEY: Final = frozenset((*SCALES, *CURRENCY_WORDS, *_JOINED, "in", "of", "en", "pak", "units"))
 """The words that may be part of an amount's unit."""
 
 
 class MoneyUnit(msgspec.Struct, frozen=True):
-    """The scale and currency that one place in a file states."""
+    """The scale and currency of amounts, as stated by a cell, header, title or option."""
 
     scale: int | None = None
     currency: tuple[str, ...] = ()
-    """The currencies that it may mean; empty if it names none."""
+    """The currencies that the text may mean; empty if it names none."""
 
 
 @lru_cache(maxsize=256)
@@ -117,7 +117,7 @@ class Titles(msgspec.Struct):
     unknown: Row | None = None
     """A row that gives the amounts an unknown unit, such as "in millions of pesos"."""
     mentioned: dict[tuple[str, ...], Row] = {}
-    """Currencies that occur without a phrase that makes them the table's."""
+    """Currencies that a title mentions without saying that the table's amounts are in them."""
 
 
 _TOKEN: Final = re.compile(r"\d+(?:[.,/'-]\d+)*s?|[^\W\d_]+|[()$¢-¥\u20a0-\u20c0]")
@@ -183,9 +183,9 @@ def titles(rows: tuple[Row, ...]) -> Titles:
 
 
 def _letter(token: str) -> str:
-    """C: currency; S: scale; s: a scale that is also an ordinary word or letter; N: figure;
-    n: digit; i: a word that leads to a unit; o: of; a: amounts; t: a word that is no unit;
-    ?: an ambiguous scale; w: any other word."""
+    """Classify a title's word as one letter. C: currency; S: scale; s: a scale that is also an
+    ordinary word; N: figure; n: digit; i: a word that leads to a unit; o: of; a: amounts; t: a word
+    that is no unit; ?: an ambiguous scale; w: any other word."""
     word = token.lower()
     if word in SCALES and word not in ("cent", "major", "ones", "b"):
         return "s" if word in ("m", "k", "mm", "cr", "mill", "minor", "fils", "lac") else "S"

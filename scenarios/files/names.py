@@ -20,7 +20,7 @@ from scenarios.syntax.toml_writer import inline
 from scenarios.units import CURRENCIES
 
 _MAX_UNKNOWN: Final = 100
-"""The most unknown assets that one error lists."""
+"""The maximum number of unknown assets that one error lists."""
 
 ISIN: Final = re.compile(r"\b[A-Z]{2}[A-Z0-9]{9}[0-9]\b")
 

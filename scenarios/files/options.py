@@ -78,7 +78,7 @@ T = TypeVar("T", bound=FileTable)
 
 
 class Reading(FileTable, frozen=True, kw_only=True):
-    """A file's options, with what the scenario says about its amounts and names."""
+    """A data file's options, plus the scenario's currencies and names needed to read it."""
 
     currencies: dict[str, str]
     """The currency of each of the scenario's assets; under "", the home currency."""
@@ -94,12 +94,12 @@ class Reading(FileTable, frozen=True, kw_only=True):
     summary: FileSummary = msgspec.field(default_factory=lambda: FileSummary(file=""))
     earlier: EarlierReading = msgspec.field(default_factory=lambda: EarlierReading({}))
     is_strict: bool = False
-    """Whether a doubt is a refusal, as under ``schema = 2``, or only a warning."""
+    """Whether an assumption about the file is an error (``schema = 2``) or only a warning."""
     is_trial: bool = False
     """Whether the file was refused, and is read again to complete the suggested options."""
 
     def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
-        """Warn of an assumption, or under schema 2 raise ``OptionNeeded`` with ``remedy``."""
+        """Report an assumption: a warning under schema 1, ``OptionNeeded`` under schema 2."""
         if self.is_strict:
             raise OptionNeeded(f"{cause}; {question}", line, **remedy)
         self.summary.warn(cause)
@@ -137,8 +137,8 @@ class SkippedLines:
 
 
 class OptionNeeded(FileError):
-    """An error that an option resolves. The loader appends the file's complete mapping, with the
-    ``options`` added, so the message should lead up to it: "…; to read its first tenor"."""
+    """An error that a file option would resolve. The loader appends the suggested ``options`` to
+    the message, so it should lead up to them: "…; to read its first tenor"."""
 
     def __init__(self, message: str, line: int = 0, column: int = 0, **options: Any) -> None:
         super().__init__(message, line, column, Remedy.STATED)

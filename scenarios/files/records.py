@@ -17,9 +17,9 @@ SECTION: Final = "section"
 """The name by which ``where`` and ``ignore`` refer to the headings above groups of rows."""
 
 ERRORS: Final = ("#N/A", "#VALUE!", "#REF!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!")
-"""The errors of a spreadsheet's formulas."""
+"""The error values of spreadsheet formulas, such as #N/A."""
 NIL: Final = ("-", "\u2013", "\u2014", "nil")
-"""The cells that stand for no amount."""
+"""The cell texts that mean that there is no amount."""
 
 
 class Entry(msgspec.Struct, frozen=True):
@@ -29,7 +29,7 @@ class Entry(msgspec.Struct, frozen=True):
     line: int
     column: int
     format: str = ""
-    """Its number format in a workbook, if that contains text."""
+    """The cell's number format in a workbook, if that format contains text."""
 
 
 class Record(msgspec.Struct, frozen=True):

@@ -91,8 +91,8 @@ def check_choice(header: str, cells: Collection[str], wanted: str, options: Read
 
 
 def question_general(header: str, rows: list[tuple[str, date]], options: Reading) -> None:
-    """Doubt a label that ``where`` leaves out, if only its rows have New Year's Day or Christmas:
-    it may mean the whole country."""
+    """Question a region label that ``where`` leaves out, if only its rows have New Year's Day or
+    Christmas: the label may mean the whole country."""
     wanted = options.where[header]
     feasts = [(cell, day) for cell, day in rows if (day.month, day.day) in ((1, 1), (12, 25))]
     if feasts and not options.ignores(header) and not any(applies(it, wanted) for it, _ in feasts):

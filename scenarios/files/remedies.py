@@ -1,4 +1,4 @@
-"""Gives every refusal of a data file a remedy, and reports all questions about it at once."""
+"""Adds a remedy to each error in a data file, and reports all of a file's problems at once."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ T = TypeVar("T")
 
 MAX_QUESTIONS: Final = 10
 MAX_SKIPPED: Final = 10
-"""The most unreadable rows for which ``skip`` is suggested in place of ``unreadable``."""
+"""Up to this many unreadable rows, the option ``skip`` is suggested; above, ``unreadable``."""
 
 
 def explained(error: FileError, options: FileTable, field: str) -> str:
@@ -92,7 +92,7 @@ def _preview(value: Any, summary: FileSummary) -> list[str]:
 
 
 def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) -> OptionNeeded:
-    """``error``, with the option that leaves out the rows on ``lines``."""
+    """Extend ``error`` with a suggested option that skips the rows on ``lines``."""
     text = error.message + (" Otherwise, " if error.message.endswith("?") else "; ")
     if len(lines) == 1:
         text += "correct the row or, to leave it out"

@@ -57,7 +57,7 @@ class Remedy(StrEnum):
     OPTION = "correct or remove that option"
 
     def unless_stated(self, cause: Exception) -> Remedy:
-        """The remedy for an error that repeats the message of ``cause``."""
+        """The remedy for an error that quotes ``cause``: none if ``cause`` already states one."""
         return Remedy.STATED if isinstance(cause, WithRemedy) else self
 
 
@@ -107,7 +107,7 @@ class Sheet(msgspec.Struct, frozen=True):
 
 
 def file_bytes(path: Path, times: int = 1) -> bytes:
-    """Read a file of up to ``times``, at most 8, the usual size. Raises ``FileError``."""
+    """Read a file of at most ``times`` * ``MAX_BYTES`` bytes. Raises ``FileError``."""
     limit = MAX_BYTES * min(times, 8)
     try:
         if not path.is_file():

@@ -41,7 +41,7 @@ _STAND_INS: Final[dict[str, Any]] = {
 """Placeholders for unreadable files, so that the rest of the scenario can still be validated."""
 
 _MAX_ROW_ERRORS: Final = 5
-"""The most rows of a file whose errors are shown; the remedy covers the others too."""
+"""The maximum number of a file's rows whose errors are shown individually."""
 
 _ITEM: Final = re.compile(r"\[(\d+)\](?:\.(?:body\.)?(.+))?")
 
@@ -80,7 +80,7 @@ def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioErro
 
 
 def _with_latency_file(origins: Origins, error: ScenarioError) -> ScenarioError:
-    """Name the file in an error about a bound that one of its latencies sets."""
+    """Add the latency file's name to an error that one of its latencies caused."""
     field = "network.latency"
     if field not in origins or error.path != "consensus.status_interval":
         return error

@@ -31,7 +31,7 @@ _TOTAL: Final = re.compile(f"({_SUM}){_OF}")
 _STATISTIC: Final = re.compile(f"((weighted )?average|mean|cut off){_OF}")
 _LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({_SUM}|average|mean|cut.off)(?![\w/]|-\w)")
 _IN_TOTALS_TOO: Final = ("amount", "asset", "isin", "currency", "unit")
-"""The fields that don't tell a record from a total."""
+"""The fields that total rows also fill, and that so don't distinguish them from records."""
 
 
 class _Sums:
@@ -79,7 +79,7 @@ class _Sums:
         return 2 * any(it and self._by_cell.get(it) == total for it in named)
 
     def nearest(self, record: Record) -> list[tuple[Decimal, int]]:
-        """The sum and the number of rows of the group next to a total, and of the whole table."""
+        """(sum, row count) of the group of rows next to a total row, and of the whole table."""
         here = bisect(self._lines, record.line)
         index = max(1, bisect_left(self._bounds, here))
         spans = (self._bounds[index - 1 : index + 1], (0, len(self._rows)))
@@ -128,7 +128,7 @@ def without_totals(
 def _judged(
     record: Record, label: str, usual: list[int], ledgers: list[_Sums], options: Reading
 ) -> Literal["record", "likely total", "total"]:
-    """Classify a candidate that isn't complete. All other rows fill the columns ``usual``."""
+    """Classify an incomplete row with a label like "Total"; others fill the ``usual`` columns."""
     total, is_plain = ledgers[0].value(record), bool(_TOTAL.fullmatch(words(label)))
     count = max(it.rows_of(record) for it in ledgers)
     has_gap = any(record.at(n) in ("", *NIL) for n in usual)
@@ -148,7 +148,7 @@ def _judged(
 
 
 def _question_complete(record: Record, label: str, sums: _Sums, options: Reading) -> None:
-    """Question a complete row that also equals the sum of others."""
+    """Report a row that looks like a complete record, but equals the sum of other rows."""
     count = sums.rows_of(record)
     if count and _TOTAL.fullmatch(words(label)):
         text = f"{quoted(label)} is the sum of its rows, but also a complete row; {_remedy(label)}"
@@ -201,7 +201,7 @@ def _label(record: Record, key: str, options: Reading) -> str | None:
 
 
 def _is_complete(record: Record, label: str, fields: set[str], numeric: set[str]) -> bool:
-    """Whether a row has the ``fields`` that all others have, and more than a total would."""
+    """Whether a row fills the same ``fields`` as the other records, and more than a total would."""
     own = {key: it.value for key, it in record.cells.items() if it.line and it.value not in NIL}
     is_summary = _TOTAL.fullmatch(words(label)) or _STATISTIC.fullmatch(words(label))
     shared = {*_IN_TOTALS_TOO, *(numeric if is_summary else ())}

@@ -34,7 +34,7 @@ HARMLESS: Final = re.compile(
 _SAMPLED: Final = 1000
 """The number of a column's distinct values that are searched for assets and units."""
 _FEW: Final = 12
-"""The most values of a column that is shown as an example for ``where``."""
+"""The maximum number of distinct values in a column that is suggested for ``where``."""
 
 
 def account_for(
@@ -45,7 +45,7 @@ def account_for(
     used: Iterable[str] = (),
     harmless: str = "",
 ) -> None:
-    """Account for a table's unread columns, and for the headings between its rows.
+    """Check that a table's unread columns and section headings are harmless or ignored.
 
     The reader has ``used`` some of them in its own way. The pattern ``harmless`` adds headers to
     ``HARMLESS``. Raises ``OptionNeeded``.
@@ -77,8 +77,8 @@ def account_for(
 def question(
     unused: Mapping[str, list[str]], options: Reading, proposed: Mapping[str, str] = {}
 ) -> None:
-    """Warn of columns with these cells, or under schema 2 raise ``OptionNeeded``. ``proposed`` has
-    the fields that some of their headers suggest."""
+    """Report unread columns: a warning under schema 1, ``OptionNeeded`` under schema 2.
+    ``proposed`` has the fields that some of their headers suggest."""
     if not unused:
         return
     if not options.is_strict:
@@ -140,8 +140,8 @@ def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str)
 def _contradicting(
     key: str, header: str, values: list[str], others: list[str], found: Table, options: Reading
 ) -> str:
-    """A value that shows a column to be the field ``key``, or "". ``others`` are its ``values``
-    apart from the asset that applies. The header must suggest the field, or half of the values."""
+    """A cell value which shows that an unread column holds the field ``key``; "" if none does. The
+    header, or half of the ``values``, must suggest that field."""
     directory, has_unit = options.directory, "amount" in options.units
     related = found.headers.keys() & ({"isin", "currency"} if key == "asset" else {"asset"})
     if key == "unit":

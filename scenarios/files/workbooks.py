@@ -106,6 +106,6 @@ def _check_total(sheets: list[Marks], limits: Limits) -> None:
 
 
 def _padded(rows: list[list[object]], marks: Marks) -> list[list[object]]:
-    """The rows, in the height and width of all values and errors."""
+    """Pad the rows with empty cells to cover all of the sheet's values and error cells."""
     rows = [*rows, *[[]] * (marks.height - len(rows))][: marks.height]
     return [[*it, *[""] * (marks.width - len(it))][: marks.width] for it in rows]

@@ -24,13 +24,13 @@ from scenarios.workload.base import Submission
 
 
 class Subjects(NamedTuple):
-    """The deal and the accounts that a step of business concerns."""
+    """The deal (trade, queued payment or sealed bid) and the accounts that a step concerns."""
 
     accounts: tuple[str, ...] = ()
     deal: str = ""
     """A name for the trade, the queued payment or the sealed bid; empty if there is none."""
     opens: bool = False
-    """Whether the other steps of the deal refer to this one."""
+    """Whether this step opens the deal, so that the deal's other steps refer to it."""
 
     def rank_in_deal(self, at_us: int) -> int:
         """The rank of a step with this planned time; it waits for lower ones of its deal."""
@@ -42,13 +42,13 @@ class Place(msgspec.Struct, frozen=True, gc=False):
 
     round: int
     subjects: Subjects | None
-    """None for an operator's step."""
+    """The deal and accounts that the step concerns; None for an operator's step."""
     overlap_us: int = 0
     """The step doesn't wait for steps on its accounts that are planned up to this much earlier."""
 
 
 def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
-    """The subjects that a step of business names; None for an operator's step."""
+    """The deal and accounts that an order, bid, trade or payment names; None for other steps."""
     match body:
         case tx.Transfer():
             return Subjects((body.source, body.target))
@@ -94,7 +94,7 @@ def places(plan: Iterable[Submission], genesis: Genesis, overlap_us: int) -> Ite
 
 
 class _Placer:
-    """Gives the steps of a plan their places, instant by instant."""
+    """Assigns each step of a plan its ``Place``, one planned time after another."""
 
     def __init__(self, genesis: Genesis, overlap_us: int) -> None:
         self._overlap_us: Final = overlap_us
@@ -104,9 +104,9 @@ class _Placer:
         self._deals: Final[dict[str, tuple[str, ...]]] = {}
         """The accounts of each deal."""
         self._in_business: Final[set[str]] = set()
-        """The accounts that business other than transfers has named."""
+        """The accounts that orders, bids, trades or queued payments have named."""
         self._assured: Final[dict[tuple[str, str], int]] = defaultdict(int)
-        """By account and asset: genesis and the planned transfers, except the recent credits."""
+        """The certain balance by (account, asset): genesis and transfers, less recent credits."""
         self._recent: Final[dict[tuple[str, str], deque[tuple[int, int]]]] = defaultdict(deque)
         """By account and asset: (planned time, amount) of the credits that may be under way."""
         for balance in genesis.balances:
@@ -144,7 +144,7 @@ class _Placer:
         return Place(self._round, subjects, self._overlap_us if overlaps else 0)
 
     def _is_funded(self, at_us: int, body: tx.Transfer) -> bool:
-        """Note a transfer, and return whether it is funded without the recent credits."""
+        """Record a planned transfer; return whether it is funded even without recent credits."""
         asset, amount = body.amount.asset, body.amount.amount
         source = body.source, asset
         recent, assured = self._recent[source], self._assured[source] - amount

@@ -32,18 +32,18 @@ REMEDIES: Final = {
     codes.E_SCHEMA: ("RULES_UPGRADE",),
     codes.E_STALE_ATTEST: ("VAULT_ATTEST",),
 }
-"""By code: the types of step that can remove the refusal without sharing a name with it."""
+"""For each refusal code, the transaction types that can remove its cause for any sender."""
 TOO_LATE: Final = frozenset({codes.E_DEADLINE, codes.E_EXPIRED, codes.E_LATE})
-"""The codes of a step that came after its deadline."""
+"""The receipt codes of a step that came after its deadline."""
 _NAMES: Final = frozenset(
     {"id", "account", "source", "target", "cash_account", "securities_account"}
     | {"party", "subject", "owner", "counterparty", "series", "asset", "offer", "auction"}
 )
-"""The fields of bodies that name something on the ledger."""
+"""The transaction fields that name something on the ledger."""
 
 
 def provided(step: Submission, place: Place | None) -> list[Key]:
-    """The keys of what a step can change for later ones."""
+    """The keys, such as accounts and deals, whose state a step can change for later steps."""
     if place is not None and place.subjects is not None:
         accounts, body = place.subjects.accounts, body_of(step)
         if isinstance(body, Transfer | PaymentQueue):
@@ -53,7 +53,7 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
 
 
 def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
-    """The keys of what could remove the refusal ``code`` of a step."""
+    """The keys, such as accounts and deals, whose change could remove a step's refusal ``code``."""
     names = names_of(step, place)
     keys = [*(("name", name) for name in names), *deal_of(place)]
     keys += (("account", name) for name in names if code in _UNFUNDED)
@@ -61,7 +61,7 @@ def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
 
 
 def names_of(step: Submission, place: Place | None) -> list[str]:
-    """The ids of all that a step concerns, including its sender."""
+    """The ids of everything that a step names, including its sender."""
     accounts = place.subjects.accounts if place and place.subjects else ()
     return [step.party, *_names(body_of(step)), *accounts]
 
@@ -74,7 +74,7 @@ def deal_of(place: Place | None) -> list[Key]:
 
 
 def may_be_repeated(step: Submission, code: str) -> bool:
-    """Whether a sender would send a step again after this result, once its reason is gone."""
+    """Whether a step that got this refusal is sent again once the cause is removed."""
     if code in ("", codes.OK, codes.E_DUP, step.expect_code, *TOO_LATE) or step.type == "DAY_OPEN":
         return False
     transaction = decode(step.operation)
@@ -91,5 +91,5 @@ def _names(body: msgspec.Struct | None) -> Iterator[str]:
 
 
 def _is_currency(field: str, value: str) -> bool:
-    """Whether a value is a currency, which relates no two steps."""
+    """Whether a field's value is a currency; sharing one doesn't make two steps related."""
     return field == "asset" and value in CURRENCIES

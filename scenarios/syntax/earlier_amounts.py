@@ -26,7 +26,7 @@ _HEADERS: Final = {
     "account": "account( (id|name|no))?",
     "amount": f"(amount|(opening )?balance|holding|quantity|face value){_UNIT}",
 }
-"""The required headers of a register in that release, as lower-case words."""
+"""The headers that release 0.2.0 required in a register, as lower-case words."""
 
 
 class EarlierReading:
@@ -39,7 +39,7 @@ class EarlierReading:
         self._codes: Final = LATER_CODES & named
         self._changed = ""
         self.loaded = bool(named) and document.get("schema", 1) == 1
-        """Whether that release could load everything so far, and the scenario lists currencies."""
+        """Whether release 0.2.0 could load everything so far, and the scenario lists currencies."""
         for path, value in _values(document, "") if self.loaded else ():
             known = _fields().get(path)
             self.loaded &= known is not None and bool(re.fullmatch(known or "(?s).*", str(value)))
@@ -47,8 +47,8 @@ class EarlierReading:
                 self.add_text(value)
 
     def add_text(self, text: str) -> bool:
-        """Consider a text that may be an amount in a scenario's notation; return whether it is.
-        One that is written with decimals, like "100.00 EUR", never meant minor units."""
+        """Compare the old and new reading of a text that may be an amount; return whether it is
+        one. An amount with decimals, like "100.00 EUR", never meant minor units."""
         try:
             amount = parse_amount(text)
         except UnitError:
@@ -64,8 +64,8 @@ class EarlierReading:
         return True
 
     def add_cell(self, text: str, number: Decimal, unit: str, asset: str, places: int) -> None:
-        """Consider a cell with its number, and the words beside that. ``asset`` is from a column,
-        or empty, and now has this many decimal ``places``."""
+        """Compare the old and new reading of an amount cell with the ``unit`` beside it. ``asset``
+        comes from a column, or is empty, and now has ``places`` decimals."""
         if not asset and unit.upper() in self._codes and self.add_text(text):
             return
         self.loaded &= number % Decimal("0.01") == 0 if number < 10**20 else False
@@ -74,12 +74,12 @@ class EarlierReading:
             self._changed = f"{asset} in data files with two decimals; it now has {places}"
 
     def add_register(self, headers: Mapping[str, str], *, adds_parties: bool) -> None:
-        """Consider a register with these headers, as lower-case words by field."""
+        """Note whether release 0.2.0 could have loaded a register with these ``headers``."""
         known = all(re.fullmatch(it, headers.get(key, "")) for key, it in _HEADERS.items())
         self.loaded &= known and not adds_parties
 
     def warning(self) -> str:
-        """The warning; empty if that release refused the scenario or read it alike."""
+        """A warning about changed amounts; empty if release 0.2.0 refused or read them the same."""
         if not (self.loaded and self._changed):
             return ""
         return (
@@ -90,7 +90,7 @@ class EarlierReading:
 
 @cache
 def _fields() -> dict[str, str]:
-    """The path of each field of that release, with a pattern of its values if they were fewer."""
+    """The scenario fields of release 0.2.0, each with a pattern if it accepted fewer values."""
     lines = (it.partition(" ") for it in data_text("fields-0.2.0.txt").splitlines())
     return {path: pattern for path, _, pattern in lines}
 

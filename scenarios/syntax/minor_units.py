@@ -17,7 +17,7 @@ from scenarios.units import Amount, UnitError, parse_amount, show_amount
 
 ALWAYS_DECIMAL: Final = frozenset(("PKR", "USD", "AED"))
 LATER_CODES: Final = frozenset(CURRENCIES) - ALWAYS_DECIMAL
-"""The codes whose amounts are in minor units under the first rules."""
+"""The currency codes whose amounts are in minor units under rules version 1."""
 
 
 def has_first_rules(genesis: Any) -> bool:

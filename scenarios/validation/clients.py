@@ -33,7 +33,7 @@ def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def room_problems(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
-    """Report the workload whose senders take the number of nodes above the limit."""
+    """Report the workload whose senders take the number of nodes above ``MAX_NODES``."""
     room = room_for_clients(scenario)
     # Only ``market`` has senders that genesis lacks: the parties that its life cycles register.
     cycles = sum(it.cycles for it in scenario.workload if isinstance(it, Market))

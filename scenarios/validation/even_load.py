@@ -16,11 +16,11 @@ from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady
 
 MIN_ARRIVALS: Final = 10
-"""Fewer arrivals miss much of the block interval however they are spread."""
+"""A load with fewer arrivals gets no warning: no spacing could cover the block interval."""
 MAX_ARRIVALS: Final = 50_000
 """The number of arrivals that are examined."""
 NEGLIGIBLE_US: Final = 100_000
-"""An error in the wait for a block that deserves no warning."""
+"""A distortion of finality below this gets no warning."""
 
 
 def lock_warnings(scenario: Scenario) -> Iterator[str]:

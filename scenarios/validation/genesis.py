@@ -43,7 +43,7 @@ from scenarios.syntax.conversion import entries, whole
 from scenarios.units import UnitError, as_written, parse_amount, ten_thousandths
 
 MAX_CROWD_ID: Final = 56
-"""With a number, the id of an investor must fit the 64 characters of a name on the ledger."""
+"""The maximum length of a crowd's id, so that its investors' ids fit 64 characters."""
 
 _PLACE: Final = re.compile(r"(parties|accounts|series|balances)\[([0-9]+)\](.*)", re.DOTALL)
 

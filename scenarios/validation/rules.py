@@ -156,7 +156,7 @@ def _city_list(matrix: CityMatrix) -> str:
 
 
 def _unplaced(field: str, matrix: CityMatrix) -> str:
-    """The message for nodes in the default city, if the matrix lacks it."""
+    """The error for nodes without a city, if the latency matrix lacks the default city."""
     pair = next((it for it in matrix.one_ways_us if it[0] != it[1]), matrix.cities[:1])
     remedy = f"give each a city, like city = {inline(pair[0])}"
     if field == "validators":

@@ -403,5 +403,5 @@ def _without_bids(
     references: Mapping[bytes, int],
     missing: Iterable[bytes],
 ) -> bytes:
-    """The operation that follows from the bids, except those among the ``missing`` operations."""
+    """Build the auction's transaction from its bids, omitting those among ``missing``."""
     return tx.Transaction(decide({references[it] for it in missing if it in references})).encode()

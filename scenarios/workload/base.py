@@ -98,7 +98,7 @@ class Context(msgspec.Struct, frozen=True):
         return sorted(found, key=lambda definition: definition.at_us)
 
     def _refusal(self, series: Series) -> str:
-        """The reason for which no version of the rules accepts a series; empty if there is none."""
+        """Why every rules version would refuse to define a series; empty if one accepts it."""
         if series.currency not in self.genesis.currencies:
             return f"currency: {series.currency} is not in genesis.currencies"
         return next(iter(term_problems(series, LATEST_RULES)), "")
@@ -154,10 +154,10 @@ class Submission(msgspec.Struct, frozen=True):
     """A label shared by all attempts at one operation; one of them must complete it."""
     ordering: Ordering = "usual"
     fault: int | None = None
-    """The index of the fault that it carries out; None for a step of a workload."""
+    """The index of the fault that the submission carries out; None for a workload's step."""
     revised: Callable[[Iterable[bytes]], bytes] | None = None
-    """For a step that follows from earlier ones: returns its operation, given the operations of
-    those that an absent party never got onto the ledger."""
+    """For a step that depends on earlier ones: rebuilds its operation, given the operations that an
+    absent party never got onto the ledger."""
 
     @classmethod
     def of(
@@ -168,7 +168,7 @@ class Submission(msgspec.Struct, frozen=True):
         return cls(at_us, party, TYPES[type(body)], operation, cosigners, path=path, task=task)
 
     def for_fault(self, index: int) -> Submission:
-        """The same transaction as the act of a fault, which happens at its time."""
+        """A copy of the submission that carries out fault ``index`` and waits for no step."""
         return msgspec.structs.replace(self, path=f"faults[{index}]", ordering="none", fault=index)
 
 
@@ -194,15 +194,15 @@ class Workload(
         return 0
 
     def holidays(self, first: datetime.date) -> Iterable[datetime.date]:
-        """The bank holidays after ``first`` that it adds; may be called before validation."""
+        """The bank holidays after ``first`` that the workload adds; may run before validation."""
         return ()
 
     def definitions(self, keys: Keys) -> Iterable[Definition]:
-        """The series that it defines for other workloads; may be called before validation."""
+        """The series that the workload defines for others; may be called before validation."""
         return ()
 
     def serviced(self) -> Iterable[object]:
-        """The ids of the series whose coupons or redemption it sends as explicit steps."""
+        """The ids of the series whose coupons or redemption the workload sends explicitly."""
         return ()
 
     def buyers(self, context: Context, series: str) -> Iterable[str]:

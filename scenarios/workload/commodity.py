@@ -20,7 +20,7 @@ ROLES = ("sbp", "mof", "vault")
 """The ledger roles needed to fix the price, mint and attest."""
 
 _ATTEST_US = 1_000_000
-"""From the beginning of a day to the price fixing and the attestation."""
+"""The time from the beginning of a day to the price fixing and the attestation."""
 
 
 class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):

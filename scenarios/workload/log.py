@@ -32,7 +32,7 @@ MAX_PROBLEMS: Final = 20
 """The maximum number of different errors that are reported for one log."""
 
 _FEW_NAMES: Final = 3
-"""The most unknown parties that get an error each."""
+"""The maximum number of unknown parties that are reported individually."""
 
 _LEDGER_ID: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._/+-]{0,63}")
 

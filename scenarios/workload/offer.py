@@ -21,7 +21,7 @@ from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 
 _PAR: Final = Decimal(100)
-"""The default price. Metal has none, so validation tells this object from a written 100."""
+"""The default price of 100; compared by identity, since metal must state its own price."""
 _MAX_METAL_PRICE_E4: Final = 10**14
 
 
@@ -226,7 +226,7 @@ def _minor(amount: str | None) -> int:
 
 
 def _stated(series: Series, amount: str | None) -> tx.Money | msgspec.UnsetType:
-    """An optional amount of a series, as a field of a transaction."""
+    """Convert an optional amount of a series to a transaction's field."""
     return tx.Money(series.id, _minor(amount)) if amount else msgspec.UNSET
 
 

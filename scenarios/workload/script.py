@@ -37,7 +37,7 @@ from scenarios.workload.bodies import (
 from scenarios.workload.envelope import Approving, approved, approving_of
 
 _ORDERINGS: Final[dict[bool | None, Ordering]] = {None: "usual", True: "round", False: "none"}
-"""By the value of ``wait``."""
+"""The ordering rule for each value of a step's ``wait``."""
 
 
 class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):

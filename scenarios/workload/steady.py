@@ -41,7 +41,7 @@ class Steady(Workload, frozen=True, kw_only=True):
 
     @property
     def lasts_us(self) -> int:
-        """The time that the steps of one arrival take, which must remain before the close."""
+        """The time that all steps of one arrival take; that much must remain before the close."""
         return 0
 
     def periods(self, hours: OpeningHours | None) -> list[tuple[int, int]]:

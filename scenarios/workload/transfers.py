@@ -82,7 +82,7 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         return PaymentQueue(source=source, target=target, amount=amount, deadline_us=deadline_us)
 
     def ordering(self, context: Context) -> Ordering:
-        """Cash load is unordered, so that nothing but the network limits it."""
+        """Cash transfers wait for no other step, so that only the network limits their rate."""
         is_cash = self._limits(context.genesis)[0].asset in context.genesis.currencies
         return "none" if is_cash else "overlapping"
 

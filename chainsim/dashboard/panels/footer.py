@@ -32,7 +32,7 @@ REAL_LACKS = (" ", "space", "+-", "n/p", *".>+-gnpkub")
 
 
 def _applies(key: str, protocol: Declaration) -> bool:
-    """Whether a key has a use under the protocol's fault model."""
+    """Whether a keyboard key is usable under the protocol's fault model."""
     return key != "b" or protocol.fault_model != "crash"
 
 

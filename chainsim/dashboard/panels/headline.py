@@ -94,7 +94,7 @@ def verdict_rows(scene: Scene, width: int) -> list[Row]:
 
 
 def _figures(scene: Scene, width: int) -> list[Row]:
-    """The rows of figures but that of the service, side by side as far as they fit."""
+    """Lays out the rows of figures, except the service row, side by side as far as they fit."""
     read_us, space = scene.reading.requests.end_us, width - LABEL - 2
     is_old = read_us < scene.now_us and scene.mode != "OVER"
     lead = f"at {scene.info.clock.time(read_us)}: " if is_old else ""
@@ -117,7 +117,7 @@ def _figures(scene: Scene, width: int) -> list[Row]:
 
 
 def _listed(figures: list[Measured], width: int) -> str:
-    """The first figure and as many more as fit, so that no value is cut short."""
+    """Joins as many figures as fit into ``width``, and at least the first."""
     words = [f"{it.metric.short} {it}" for it in figures]
     while words[1:] and len(", ".join(words)) > width:
         words.pop()
@@ -337,7 +337,7 @@ def _service(scene: Scene, width: int) -> Row:
 
 
 def _is_closed(service: Service, state: State, from_us: int, until_us: int) -> bool:
-    """Whether a cell of the strip shows only that the market was closed; impairments still show."""
+    """Whether a cell of the availability strip is outside market hours and has no outage."""
     return state == "serving" and from_us < until_us and not service.counted_us(from_us, until_us)
 
 
@@ -345,7 +345,7 @@ def _is_closed(service: Service, state: State, from_us: int, until_us: int) -> b
 
 
 def _faults(scene: Scene, node: NodeProbe | None) -> dict[str, str]:
-    """Label -> consequence in a primary, for each fault that affects a validator, worst first."""
+    """Maps each fault that affects a validator to its consequence in a primary, worst first."""
     if node is None or not node.up:  # a party can be a committee member without running a node
         return {"DOWN": NO_PROPOSALS}
     late = "its proposals come late"

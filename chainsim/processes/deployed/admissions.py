@@ -1,4 +1,4 @@
-"""Derives from a deployment's traces which links the nodes' gates keep closed.
+"""Derives from a deployment's traces which nodes refuse connections from which.
 
 A node whose key is not in force, or that is neither a validator nor an observer, reaches no other
 node. The checks get this as cut links, so that it owes no progress and counts for no quorum.
@@ -42,12 +42,12 @@ class Admissions:
         return Hindered(record.at_us, "", (), cut, 0, 0, cut)
 
     def is_refused(self, node: NodeId) -> bool:
-        """Whether other nodes have run, and none of them admits ``node``."""
+        """Whether ``node`` is refused by all other nodes that have run."""
         others = self._access.keys() - {node}
         return bool(others) and not any(self._admits(other, node) for other in others)
 
     def _admits(self, node: NodeId, peer: NodeId) -> bool:
-        """Earlier releases recorded no keys, and admitted every node of ``peers.toml``."""
+        """Whether ``node`` accepts ``peer``: it must be listed, and hold its current key."""
         own, other, committees = self._access[node], self._access[peer], self._epochs.all()
         listed = self._histories[node].folder.peers if own is None else own.observers
         if peer not in committees[-1] and peer not in listed:

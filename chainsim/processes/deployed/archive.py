@@ -26,7 +26,7 @@ from nodes.block import Block
 from nodes.wal import decoded
 
 ARCHIVE: Final = Path("archive", "blocks")
-"""The file's place in a validator's folder."""
+"""The path of the block archive within a validator's folder."""
 _MARKER: Final = b"\xc1blk/1\n"
 _CHECKSUM: Final = struct.Struct(">I")
 _FIELDS: Final = struct.Struct(">Q32s32sI")
@@ -58,7 +58,7 @@ class Archive:
         """The records from ``_synced`` to ``_end``."""
         self._writing: Final = threading.Lock()
         self.wanted: Final[dict[int, Digest]] = {}
-        """The height and hash of the last block of each gap."""
+        """Height -> hash of the last block of each gap in the archive."""
         for height, entry in self._entries.items():
             self.expect(height - 1, entry.parent)
 
@@ -91,7 +91,7 @@ class Archive:
         sync_tree(self.path.parent)
 
     def expect(self, height: int, block_hash: Digest) -> None:
-        """Notes that the chain has this block; it is ``wanted`` unless the archive has it."""
+        """Notes that the chain has this block, so that it is fetched if the archive lacks it."""
         entry = self._entries.get(height)
         if height < 1 or (entry is not None and entry.block_hash == block_hash):
             self.wanted.pop(height, None)

@@ -40,7 +40,7 @@ class ArchivingDriver(DeployedDriver):
         self.validator: Final = role.node
         self.archive.open()
         self.archivists: Final[set[NodeId]] = set()
-        """Peers that announced an archive."""
+        """The peers that announced that they keep a block archive."""
         self._backfill: Final = Backfill(self.archive, role.node, role.spec, self.endpoint.send)
         self._retired: Final[dict[bytes, Archive]] = {}
         self._unsynced_blocks: Final[dict[int, Block]] = {}
@@ -96,7 +96,7 @@ class ArchivingDriver(DeployedDriver):
             await super().take(sender, payload)
 
     def _may_get(self, peer: NodeId, message: Message) -> bool:
-        """A former validator can still connect under its name, with its party's key."""
+        """Whether ``peer`` may receive ``message``; a mere party gets only replies and proofs."""
         return type(message) in (Reply, StateProof) or self.gate.has_right(peer)
 
     def _write(self, write: Write) -> None:

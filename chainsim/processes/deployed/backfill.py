@@ -129,7 +129,7 @@ class Backfill:
         return []
 
     def _add(self, answer: list[bytes], last: int) -> int:
-        """Archives the leading blocks of an answer that are wanted and valid; returns how many."""
+        """Archives an answer's leading blocks that are missing and valid; returns how many."""
         for count, data in enumerate(answer):
             block = decoded(data, self._archive.decoder)
             if block is None or self._archive.wanted.get(last - count) != block.header.hash:

@@ -40,9 +40,9 @@ from scenarios.schema import Scenario, client_id
 ORDERED: Final = ("validity", "chain-integrity", "true-votes", "durability", "client-history")
 """Checks that compare times of different machines."""
 UNKNOWN: Final = ("participation", "no-needless-view-change")
-"""Checks that blame a validator unless a known fault excuses it."""
+"""The checks that need to know all faults, and so can't be judged on a deployment."""
 NEED_ALL_RECORDS: Final = (*ORDERED, "liveness")
-"""Checks that would mistake a lost record for a fault."""
+"""The checks that can't be judged if trace records were lost."""
 OPEN: Final = (
     "the traces end while a request has no result, though it isn't overdue yet: "
     "let chainsim submit wait for it or abandon it, and collect again"
@@ -202,7 +202,7 @@ class Collection:
 
 
 def _survey(histories: Sequence[History], folder: Folder) -> Survey:
-    """Surveys the histories, without those of nodes that acted before their traces begin."""
+    """Builds a ``Survey`` of the traces, omitting nodes that acted before their traces begin."""
     survey = Survey(folder.spec, histories)
     if not survey.late:
         return survey
@@ -210,8 +210,8 @@ def _survey(histories: Sequence[History], folder: Folder) -> Survey:
 
 
 def _lost_records(client: History, survey: Survey) -> bool:
-    """Whether journals that break off explain all of a client's missing requests and results. The
-    folder's synced record of its requests, if present, tells them from those sent elsewhere."""
+    """Whether truncated journals explain all of a client's missing requests and results. The
+    folder's own record of its requests, if any, rules out requests sent from elsewhere."""
     missing = survey.unrecorded_requests(client.node)
     if not client.breaks_off or not missing:
         return client.breaks_off and bool(client.lost_results)

@@ -138,7 +138,7 @@ class Folder:
         except loader.ScenarioErrors as errors:
             raise Unusable(f"{path / SCENARIO}: {'; '.join(map(str, errors.errors))}") from None
         self.deployed: Final = tuple(node.id for node in ledger_nodes(scenario))
-        """The ledger nodes that the network began with."""
+        """The validators and observers that the network began with."""
         followers = {observer.id for observer in scenario.observers}
         self._first_members: Final = Members(genesis.committee.epoch, genesis.committee.ids)
         self.members: Final = self.read_members()
@@ -156,7 +156,7 @@ class Folder:
         self.observers: Final = {
             it.id: self.peers[it.id] for it in peers if it.observer or it.id in followers
         }
-        """The keys of the peers that get the ledger even outside the validator set."""
+        """The keys of the peers that may follow the chain without being validators."""
         written = {peer.id: peer.address for peer in peers}
         self.addresses: Final = {
             id_: address(written[id_], f"{path / PEERS}: the address of {id_}")

@@ -45,7 +45,7 @@ class History:
         self.lost_results: dict[int, Path] = {}
         """The unanswered requests that ``records`` closes at the end of that journal."""
         self.after_break: Final[dict[int, int]] = {}
-        """For requests first recorded after a journal that breaks off: the start of their own."""
+        """Request number -> start time of its journal, if the previous journal is truncated."""
         self.last_us = -(1 << 62)
         self.height = 0
         self.status = NodeStatus(up=True, view=0, active=True, executed=0)
@@ -53,10 +53,10 @@ class History:
         """The state at the last shutdown; None if the process was killed or still runs. It is
         also valid while ``records`` is suspended at a ``down`` record."""
         self.access: Access | None = None
-        """That of the journal which ``records`` is reading; None if an earlier release wrote it."""
+        """The keys in the journal that ``records`` is reading; None for an earlier release."""
         self.traffic = Traffic()
         self.unrecorded: Final[dict[Path, range]] = {}
-        """By journal: blocks that the node had at that start, but no earlier journal shows."""
+        """By journal: the heights that the node had at its start, but no earlier journal shows."""
         self._lost: Mapping[int, Block] = {}
         self._stored_height = 0
 
@@ -115,7 +115,7 @@ class History:
                     yield replace(record, latency_us=record.at_us - since_us)
 
     def _follows_break(self, path: Path) -> bool:
-        """Whether the previous journal breaks off; journals are numbered from 1."""
+        """Whether the journal before ``path`` ends without a shutdown."""
         before = path.with_stem(f"{int(path.stem) - 1:0{len(path.stem)}}")
         return before in self._all_journals and before not in self._clean
 

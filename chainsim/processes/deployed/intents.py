@@ -1,4 +1,4 @@
-"""A party's durable record of what it asked for, and of what came of it.
+"""A party's durable record of the transactions that it submitted, and of their results.
 
 A call is synced before the client connects, and a request's number before the request leaves. So
 an intent without a number was never sent. The file also binds references to their first
@@ -23,9 +23,9 @@ from nodes.ledger.references import CONFLICT
 
 INTENTS: Final = "submissions.jsonl"
 FORGOTTEN: Final = "it is forgotten"
-"""The detail of a request whose number has left the window of replies that validators keep."""
+"""The result detail of a request whose reply the validators no longer keep."""
 LEFT_OUT: Final = "recovery left it out"
-"""Begins the detail of a request that was sent to a retired chain, and that the successor lacks."""
+"""The prefix of the result detail for a request that was lost when its chain was retired."""
 
 
 class Result(msgspec.Struct, kw_only=True, omit_defaults=True):
@@ -48,7 +48,7 @@ class Result(msgspec.Struct, kw_only=True, omit_defaults=True):
     body: dict[str, Any] = {}
     """The transaction's fields, with the ledger's names and units."""
     first: Result | None = None
-    """If the reference belongs to another transaction: that one, with its result."""
+    """The earlier transaction and its result, if that one already used the same reference."""
 
     @property
     def is_open(self) -> bool:
@@ -78,13 +78,13 @@ class Intent(msgspec.Struct, frozen=True):
     """Identifies the intent, also in the client's log."""
     chain: str
     operation: bytes
-    """As in ``Order``; empty for a request of which only a trace is left."""
+    """The encoded transaction; empty for a request that is known only from a trace."""
     reference: str = ""
     written: bytes = b""
     on_ledger: bool = False
     """Whether the request carries the reference, so that sending it again is harmless."""
     relative: tuple[str, ...] = ()
-    """As in ``Order``."""
+    """The transaction's fields that were written as times from now."""
 
 
 class _Call(msgspec.Struct, tag="call"):
@@ -168,7 +168,7 @@ class Intents:
         return fresh, known
 
     def _is_in_doubt(self, intent: Intent, first: Intent, pending: Collection[int]) -> bool:
-        """Whether only the ledger can tell the outcome. A successor may lack the latest blocks."""
+        """Whether the ledger must be asked for an intent's outcome, as after a change of chain."""
         result = self.result(intent)
         return intent.chain != first.chain or (result.code is None and result.number not in pending)
 
@@ -199,7 +199,7 @@ class Intents:
         return self.results.get(intent.ticket) or Result()
 
     def holder(self, reference: str) -> Intent | None:
-        """The latest intent that used ``reference`` up, or may have."""
+        """The latest sent transaction that has, or may have, used ``reference``, if any."""
         for intent in reversed(self._by_reference.get(reference, {}).values()):
             result = self.result(intent)
             is_void = result.code in (E_SCHEMA, E_EXPIRED) or is_conflict(result)
@@ -240,5 +240,5 @@ class Intents:
 
 
 def is_conflict(result: Result) -> bool:
-    """Whether a transaction was refused because its reference names another."""
+    """Whether a transaction was refused because another one had already used its reference."""
     return (result.code, result.detail) == (E_DUP, CONFLICT)

@@ -52,7 +52,7 @@ def needs_lookup(intent: Intent, result: Result) -> bool:
 
 
 def looked_up(intent: Intent, own: Result, first: Referenced, paid: Transaction | None) -> Result:
-    """The result of ``intent``, given its reference's record and, if known, transaction."""
+    """Completes the result of ``intent`` from the ledger's record of its reference."""
     sent, earlier = decode(intent.operation), named(result_from(first), paid)
     assert sent is not None, "a call with a reference has encoded its transaction"
     if paid is not None and paid.type == sent.type:
@@ -66,7 +66,7 @@ def looked_up(intent: Intent, own: Result, first: Referenced, paid: Transaction 
 
 
 def named(result: Result, transaction: Transaction | None) -> Result:
-    """``result`` with the type and fields of its transaction, unless it has them."""
+    """Fills in the transaction's type and fields in ``result``, unless it has them."""
     if transaction is None or result.type:
         return result
     body = _hexadecimal(msgspec.to_builtins(transaction.body, builtin_types=(bytes,)))

@@ -31,13 +31,13 @@ class OwnVotes:
             self.on_signed(each)
 
     def on_signed(self, value: object) -> None:
-        """Takes note of a message that the validator sends, or a part of its log."""
+        """Records a vote that the validator sends, or that is in its log."""
         for field, reached in self._reached.items():
             if isinstance(number := getattr(value, field, None), int):
                 self._reached[field] = max(reached, number)
 
     def on_received(self, sender: NodeId, message: Message) -> str:
-        """Takes note of a message; returns the evidence in it that the log is outdated, if any."""
+        """Records a received message; returns any evidence in it that the vote log is outdated."""
         if isinstance(message, Signed) and message.sender == sender:
             self._latest[sender] = max(message, self._latest.get(sender, message), key=_position)
         return self.evidence(sender, _votes_in(message))

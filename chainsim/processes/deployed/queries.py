@@ -44,10 +44,10 @@ class Question(msgspec.Struct, frozen=True):
 
     kind: Literal["balance", "receipt"]
     subject: Annotated[str, msgspec.Meta(max_length=256)]
-    """An account; or a reference or request number of the party."""
+    """What to read: an account, or one of the party's references or request numbers."""
     nonce: Annotated[bytes, msgspec.Meta(max_length=16)]
     height: Annotated[int, msgspec.Meta(ge=0)] | None = None
-    """None asks for the validator's tip."""
+    """The block height to read at; None for the validator's latest block."""
 
 
 class Holding(msgspec.Struct, frozen=True):
@@ -167,7 +167,7 @@ def _receipt(node: Validator, party: str, subject: str, height: int) -> Referenc
 
 
 _NOT_ITS_OWN: Final = ("E_SIG", "E_CHAIN", "E_NONCE")
-"""Codes of forgeries and duplicates, which say nothing about the party's request."""
+"""The receipt codes of forged and duplicate requests, which a receipt lookup ignores."""
 
 
 class Inquiry:
@@ -176,7 +176,7 @@ class Inquiry:
     def __init__(
         self, driver: Driver, kind: Literal["balance", "receipt"], subject: str, floor: int
     ) -> None:
-        """No answer below the height ``floor`` is accepted."""
+        """Prepares a query that accepts no answer below the block height ``floor``."""
         self._driver: Final = driver
         self._question: Final = Question(kind, subject, secrets.token_bytes(16))
         self._floor: Final = floor

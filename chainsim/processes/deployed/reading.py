@@ -41,7 +41,7 @@ class Lookup(msgspec.Struct, frozen=True):
 
 
 def balance(folder: Folder, account: str, timeout_us: int, *, signals: bool = True) -> Balance:
-    """Raises ``Unusable`` if the party may not read the account, and ``TimeoutError``."""
+    """Reads an account's balances. Raises ``Unusable`` if not allowed, and ``TimeoutError``."""
     with OperatorClient.opened(folder, client_of(folder, ())) as client:
         answer = _ask(client, "balance", account, timeout_us, signals)
     if answer.holdings is None:

@@ -56,7 +56,7 @@ def role_of(folder: Folder) -> Role:
 
 
 class _Notes(msgspec.Struct):
-    """The notes in a greeting between validators. Whoever sends them has an archive."""
+    """Extra data in a handshake between validators; its presence announces a block archive."""
 
     settings: dict[str, str]
     vote: bytes
@@ -134,7 +134,7 @@ class Service(monitoring.Monitored):
             raise Unusable(f"{where}: can't use {place} ({error.strerror}); {remedy}") from None
 
     def _notes_for(self, peer: NodeId) -> bytes:
-        """``_Notes`` for a node that keeps the ledger; for a party, the version of the rules."""
+        """A peer's handshake data: ``_Notes`` for a validator, the rules version for a party."""
         if not self.gate.has_right(peer):
             version = self.validator.ledger.get(*RULES_VERSION) or RULES_V1
             return bytes([version])

@@ -108,18 +108,18 @@ class OperatorClient(DeployedDriver):
         self.intents: Final = Intents(folder.path)
         self.chain: Final = folder.spec.genesis.hash.hex()
         self.call: list[Intent] = []
-        """The transactions that this call is about."""
+        """The transactions that this call of ``submit`` sends or waits for."""
         self.result = Result()
-        """The outcome of the last of them."""
+        """The result of the call's last transaction."""
         self.is_new = False
-        """Whether this call brought transactions, and did not ask for the last call's."""
+        """Whether this call submits new transactions, rather than waiting for earlier ones."""
         self._known: set[int] = set()
-        """The tickets among them that an earlier call has sent."""
+        """The tickets of this call's transactions that an earlier call has already sent."""
         self._inquiry: Inquiry | None = None
         self.payments: Final[dict[int | None, PaymentState | None]] = {}
         """By request number: the state of the queued payments that validators were asked about."""
         self._rules: Final[dict[NodeId, bytes]] = {}
-        """The notes of each validator's greeting: the version of the rules that it runs."""
+        """The ledger rules version that each validator announced in its handshake."""
         self.gate.on_notes = self._rules.__setitem__
         self._extend_time: Callable[[], None] = lambda: None
         self.failure: OSError | None = None
@@ -138,7 +138,7 @@ class OperatorClient(DeployedDriver):
             files.format()
 
     def boot(self, at_us: int) -> None:
-        """Also takes over the last request of a release that recorded no intents."""
+        """Boots the client, and adopts a last request that an earlier release only traced."""
         super().boot(at_us)
         last = History(self.folder, self.id).last_request()
         if isinstance(last, records.Submitted | records.Final | records.Refused):
@@ -243,7 +243,7 @@ class OperatorClient(DeployedDriver):
                 await self._inquire("receipt", subject or str(result.number))
 
     async def _under_current_rules(self, fresh: list[Intent]) -> list[Intent]:
-        """Gives references to the ledger if a chain of rules version 1 has been upgraded.
+        """Puts references into the transactions if a chain of rules version 1 was upgraded.
 
         One claim may be false, and to ignore a true one could pay twice. So after any claim it
         waits until f+1 validators make it, or a quorum does not.
@@ -344,7 +344,7 @@ class OperatorClient(DeployedDriver):
             self.on_result(self, intent)
 
     async def _settle(self, intents: list[Intent]) -> None:
-        """Waits until ``intents`` are signed, in their order, and no request is open."""
+        """Waits until all ``intents`` are signed and every request has its result."""
         await until(lambda: not intents or intents[-1].ticket in self.intents.results)
         await until(lambda: not self.user.signed_us)
 
@@ -400,7 +400,7 @@ class OperatorClient(DeployedDriver):
         self.intents.sync()
 
     def _emit(self, item: Effect | TimerKey) -> None:
-        """Records signed requests with ticket 0, because no workload assigns tickets here."""
+        """Writes a trace record; signed requests get ticket 0, as there is no workload here."""
         if isinstance(item, RequestSigned):
             request, intents = item.request, self.intents
             if request.number not in intents.tickets:

@@ -75,7 +75,7 @@ class ActiveFault(NamedTuple):
     primary: NodeId
     """The node that the selector ``primary`` resolved to when the fault began."""
     struck: bool
-    """Whether the fault's power cut has triggered or is disarmed."""
+    """Whether the fault's power cut has already happened, or was called off."""
 
 
 class Faults(NamedTuple):

@@ -26,7 +26,7 @@ from scenarios.faults.primitives import FullDisk, PowerCut
 
 
 class Site(Host):
-    """A host that only keeps a node's fault state: its clock, event handler and speed."""
+    """A stand-in for a simulated host that holds only a node's clock, handler and speed."""
 
     deliver: Callable[[NodeId, Message, int], None]
     """The driver's delivery callback; set only if the node runs in this process."""

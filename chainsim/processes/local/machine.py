@@ -72,7 +72,7 @@ class Machine(Host):
         self.orders: Final[dict[int, Order]] = {}
         """Transactions that the client hasn't signed yet, by ticket."""
         self.planned = 0
-        """The number of tickets that the child gets in advance."""
+        """The number of planned transactions that the child process is sent in advance."""
         self._offered = 0
 
     # The process

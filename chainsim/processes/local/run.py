@@ -33,7 +33,7 @@ POLL_S: Final = 0.01
 
 T = TypeVar("T")
 Steps = Generator[None, None, T]
-"""Work that yields whenever it has to wait."""
+"""A generator that performs a task, and yields whenever it has to wait."""
 
 
 @contextmanager
@@ -61,7 +61,7 @@ class RealRun:
         self.result: RunResult | None = None
         self._interrupted = False
         self._calm_us = 0
-        """The time by which the checks have seen the last fault and boot."""
+        """The time after which the checks have seen the last fault and the last boot."""
         self._steps: Final = self._play()
 
     def step(self) -> None:

@@ -57,7 +57,7 @@ class Supervisor:
         self._pause_threshold_us: Final = min(PAUSE_THRESHOLD_US, timeout_us // 2)
         self._polled_us = 0
         self.stood_us = 0
-        """The longest pause of a process that no fault caused."""
+        """The longest unplanned pause of a process, as when the machine slept."""
 
     @property
     def now_us(self) -> int:

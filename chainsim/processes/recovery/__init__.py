@@ -1,1 +1,1 @@
-"""Starts a successor network after a quorum is lost for good; see docs/guides/recovery.md."""
+"""Starts a successor network after a quorum is lost permanently (docs/guides/recovery.md)."""

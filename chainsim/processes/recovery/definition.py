@@ -40,18 +40,18 @@ class Member(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     party_key: PublicKey
     node_key: PublicKey
     address: str = ""
-    """Empty for a party without a validator, or a validator that keeps its address."""
+    """The validator's new address; empty if there is no validator, or its address stays."""
 
 
 class Peer(msgspec.Struct, frozen=True):
-    """A ledger node of the successor."""
+    """A validator or observer of the successor network."""
 
     key: bytes
     address: str
 
 
 class Definition(msgspec.Struct, frozen=True, kw_only=True):
-    """All that an institution needs to move its folder to the successor."""
+    """The public definition of a successor network, which each institution applies."""
 
     format: Literal[1] = 1
     chain: str
@@ -112,7 +112,7 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
 def _peers(
     salvage: Salvage, folders: list[Folder], members: list[Member]
 ) -> tuple[dict[NodeId, Peer], list[NodeId]]:
-    """The successor's ledger nodes, and those of them that vote."""
+    """Returns the successor network's ledger nodes, and the ids of its validators."""
     places = {it.id: it.settings.listen for it in folders if it.settings.listen}
     for folder in folders:
         places |= folder.members.addresses
@@ -149,7 +149,7 @@ def define(
     seated: Sequence[NodeId],
     party_keys: Mapping[str, bytes],
 ) -> Definition:
-    """The successor in which ``seated`` vote. Raises ``Unusable``."""
+    """Defines a successor network whose validators are ``seated``. Raises ``Unusable``."""
     if len(seated) < FEWEST:
         raise Unusable(
             f"the successor would have {len(seated)} validators ({', '.join(seated)}), and needs "
@@ -183,7 +183,7 @@ def define(
 
 
 def image_of(folder: Folder) -> dict[str, bytes]:
-    """The files of a folder's validator."""
+    """The contents of the validator's data files in ``folder``, by name."""
     return Files(folder.path / DATA / folder.id, folder.id, {}).image()
 
 

@@ -48,7 +48,7 @@ from scenarios import loader
 from scenarios.table import Name
 
 _HISTORY: Final = (DATA, TRACE, MEMBERS, "archive", "export", ".*.lock")
-"""Patterns of the files that belong to one chain."""
+"""Glob patterns of the files in a folder that belong to one chain."""
 
 
 def new_member(name: str, out: Path, place: str) -> Member:

@@ -1,4 +1,4 @@
-"""Corrects a party's record of its requests to what the successor inherits."""
+"""After a recovery, updates a party's record of its requests to match the successor network."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from scenarios.schema import client_id
 
 
 def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[str]:
-    """Records and describes the outcome of each request that had no result, or a result from a
-    block that is lost. The reference of one without effect is free again."""
+    """Records and describes the outcome of each request that had no result, or whose block was
+    lost. A request that had no effect frees its reference."""
     genesis, intents = definition.genesis, Intents(folder.path)
     assert genesis.predecessor
     chain = genesis.predecessor.chain.hex()

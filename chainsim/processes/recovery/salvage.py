@@ -28,7 +28,7 @@ from nodes.store_file import REWRITE_AFTER, SnapshotRecord, StoreFile
 
 
 class Transaction(msgspec.Struct, frozen=True):
-    """A request in a block that is in doubt."""
+    """A transaction in a block that may have been committed, but was not recovered."""
 
     sender: str
     number: int
@@ -50,7 +50,7 @@ class Salvage:
     """The ledger after the last proven block. Raises ``Unusable`` if the survivors conflict."""
 
     def __init__(self, spec: ChainSpec, images: Mapping[NodeId, Mapping[str, bytes]]) -> None:
-        """``images`` has each survivor's files by name. They are only read."""
+        """``images`` holds each surviving validator's files by name; they are not modified."""
         self._spec: Final = spec
         self.ledger: Final = Ledger(spec.genesis, None, spec.verifier, spec.declared)
         self.chain: Final = Chain(spec.genesis.hash)

@@ -25,16 +25,16 @@ from scenarios.workload import Submission
 
 
 class _Trace(NamedTuple):
-    """A difference that may explain later ones."""
+    """A difference between the two runs that may explain later differences."""
 
     order: int
     cause: Cause
     until: int = NEVER
-    """For a step that only came late: its position. It explains only what overtook it."""
+    """For a merely delayed step, its chain position; it explains only steps before that."""
 
 
 class _Credit(NamedTuple):
-    """Of the deferred credits up to a position in the run without faults, the last to arrive."""
+    """A payment into an account that was delayed because a party was absent."""
 
     position: int
     arrived_us: int
@@ -45,14 +45,14 @@ class Causes:
     """Explains the differences between two runs."""
 
     def __init__(self, pairs: Sequence[Pair], run: Outcomes, absent: dict[int, str]) -> None:
-        """``run`` is that with faults. ``absent`` has the absent party for each deferred step."""
+        """``run`` is the run with faults; ``absent`` has each deferred step's absent party."""
         self._pairs: Final = pairs
         self._run: Final = run
         self._absent: Final = absent
         self._changed: Final[dict[Key, _Trace]] = {}
-        """The latest difference in each thing, and in any operator's step under ``_OPERATORS``."""
+        """The latest difference for each key, such as an account, a series or ``_OPERATORS``."""
         self._late: Final[dict[Key, _Trace]] = {}
-        """For each thing, the deferred step that came last."""
+        """For each key, such as an account, the deferred step that was executed last."""
         for request, receipt, _ in reversed(run.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", it.account) for it in receipt.postings]
@@ -74,13 +74,13 @@ class Causes:
                         self._late[key] = trace
 
     def _absence(self, pair: Pair) -> Cause | None:
-        """The absence because of which the plan went on without a step, if it did."""
+        """The cause of a step's delay, if the plan skipped it because a party was absent."""
         return None if pair.is_deal or pair.row is None else self._absences.get(pair.row.step)
 
     @cached_property
     def _absences(self) -> dict[int | None, Cause]:
-        """By the position of each deferred step. Another party's step was deferred for the absent
-        party's latest step in its deal, or else for its latest of all."""
+        """Maps each deferred step's position to the absence that delayed it: that of the absent
+        party's latest step in the same deal, or else of its latest step overall."""
         found: dict[int | None, Cause] = {}
         latest: dict[tuple[object, ...], Cause] = {}
         for step, place, row, *_ in (it for it in self._pairs if not it.is_deal):
@@ -114,7 +114,7 @@ class Causes:
         return _cause("deadline", pair) if pair.disturbed.code in remedies.TOO_LATE else None
 
     def _missing_money(self, deal: Pair) -> Cause | None:
-        """The absence that kept from a deal, until it ended, money that it had without faults."""
+        """The absence that delayed the money for a deal until after the deal had ended, if any."""
         for debit in (it for it in deal.undisturbed.postings if it.delta < 0):
             known = self._deferred_credits.get((debit.account, debit.asset), [])
             before = bisect_left(known, deal.undisturbed.position, key=attrgetter("position"))
@@ -151,7 +151,7 @@ class Causes:
         return _cause("race" if self._has_raced_with_operators(pair) else "unknown", pair)
 
     def _latest(self, pair: Pair, keys: Iterable[Key]) -> Cause | None:
-        """The cause of the latest difference under any of these keys that the step has met."""
+        """The cause of the latest earlier difference that affects the step through ``keys``."""
         traces = (it.get(key) for key in keys for it in (self._changed, self._late))
         met = (it for it in traces if it and it.until >= pair.disturbed.position)
         latest = max(met, key=lambda it: it.order, default=None)
@@ -159,8 +159,8 @@ class Causes:
 
     @cached_property
     def _divergences(self) -> dict[Key, int]:
-        """For each thing: the position from which its steps come in another order than without
-        faults. Only steps that both runs executed count."""
+        """For each key, such as an account: the position from which the two runs order its steps
+        differently. Only steps that both runs executed count."""
         by_key: dict[Key, list[tuple[int, int]]] = defaultdict(list)
         for pair in self._pairs:
             if pair.undisturbed.code and pair.disturbed.code:
@@ -181,7 +181,7 @@ class Causes:
         )
 
     def _has_raced_with_operators(self, pair: Pair) -> bool:
-        """Whether another number of operators' steps came before a step than without faults."""
+        """Whether the two runs differ in the number of operators' steps before this step."""
         one, other = self._operator_positions
         before = bisect_left(one, pair.undisturbed.position)
         return before != bisect_left(other, pair.disturbed.position)
@@ -196,13 +196,13 @@ def _cause(kind: Kind, pair: Pair) -> Cause:
 
 
 def _concerned(pair: Pair) -> list[Key]:
-    """The keys of all that a step names, or moved in either run."""
+    """The keys of the accounts and names that a step mentions or changed in either run."""
     names = remedies.names_of(pair.step, pair.place)
     return [*((kind, name) for name in names for kind in ("account", "name")), *pair.accounts()]
 
 
 def _provided(step: Submission, place: Place | None) -> list[Key]:
-    """The keys of all that a difference in a step can change: more than its absence can."""
+    """The keys of the accounts and names that a different outcome of this step can affect."""
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
     keys = remedies.provided(step, Place(0, subjects))
     if subjects is None:

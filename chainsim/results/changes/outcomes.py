@@ -26,7 +26,7 @@ FATES: Final = {
     receipts.DVP_EXPIRE: "expired",
     receipts.PAYMENT_EXPIRE: "expired",
 }
-"""The types of the receipts that end deals."""
+"""The receipt types that end a trade or a queued payment."""
 NEVER: Final = 1 << 62
 
 Deal = tuple[str, str]
@@ -39,7 +39,7 @@ class Outcome(NamedTuple):
     code: str = ""
     postings: tuple[Posting, ...] = ()
     position: int = NEVER
-    """The place of its receipt in the chain."""
+    """The position of the outcome's receipt in the chain."""
     at_us: int = 0
     by_ledger: bool = False
     """Whether the ledger ended the deal by itself."""
@@ -51,12 +51,12 @@ class Outcomes:
     def __init__(self, requests: Requests, chain: Iterable[Block]) -> None:
         self.requests: Final = requests
         self.moved: Final = Counter[BalanceKey]()
-        """The sum of all postings."""
+        """The sum of all postings, by account, asset and partition."""
         self.foreign: Final[list[tuple[Request, Receipt, int]]] = []
         """The successful requests that no workload plans, each with its position."""
         self._steps: Final[dict[bytes, Outcome]] = {}
         self._deals: Final[dict[bytes, Deal]] = {}
-        """By the digest of the request that opened each."""
+        """The trades and queued payments, keyed by the digest of the request that opened each."""
         self._bodies: Final[dict[Deal, tx.Body | None]] = {}
         self._fates: Final[dict[Deal, Outcome]] = {}
         self._position = 0
@@ -68,7 +68,7 @@ class Outcomes:
         return self._steps.get(row.digest, _NONE) if row else _NONE
 
     def of_deal(self, row: RequestRow | None) -> Outcome:
-        """The end of the deal that a step opened."""
+        """The final outcome of the trade or queued payment that a step opened."""
         deal = row and self._deals.get(row.digest)
         return self._fates.get(deal, _NONE) if deal else _NONE
 
@@ -92,7 +92,7 @@ class Outcomes:
                 self.foreign.append((request, receipt, self._position))
 
     def _note_step(self, request: Request, receipt: Receipt, outcome: Outcome) -> None:
-        """A request that is ordered twice keeps its first result, unless the second succeeds."""
+        """Records a step's outcome; a repeated request replaces it only if it succeeds."""
         if receipt.code == OK or request.digest not in self._steps:
             self._steps[request.digest] = outcome
         if receipt.code == OK and receipt.type in ("DVP_PROPOSE", "PAYMENT_QUEUE"):
@@ -103,8 +103,8 @@ class Outcomes:
             self._deals[request.digest], self._bodies[deal] = deal, body
 
     def _end_deals(self, receipt: Receipt, request: Request | None, outcome: Outcome) -> None:
-        """A step that ends a deal keeps its postings. Payments are netted, so each that settles
-        gets the postings that it would have had alone."""
+        """Records the outcome of each deal that a receipt ends. Payments are netted, so each gets
+        the postings that it would have had alone."""
         deals, body = receipt.data, request and body_in(request)
         if isinstance(body, tx.DvpSettle | tx.DvpCancel):
             deals = (("dvp", body.id),)

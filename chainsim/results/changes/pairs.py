@@ -14,12 +14,12 @@ from scenarios.workload import Submission
 
 
 class Pair(NamedTuple):
-    """One step, or the deal that it opened, in both runs."""
+    """One planned step, or the deal that it opened, with its outcomes with and without faults."""
 
     step: Submission
     place: Place | None
     row: RequestRow | None
-    """Its request in the run with faults; None if a fault kept the workload from planning it."""
+    """The step's request in the run with faults; None if a fault kept it from being planned."""
     undisturbed: Outcome
     disturbed: Outcome
     is_deal: bool = False
@@ -32,7 +32,7 @@ class Pair(NamedTuple):
         return one.postings != other.postings and Counter(one.postings) != Counter(other.postings)
 
     def accounts(self) -> list[Key]:
-        """The keys of the accounts that it moved in either run."""
+        """The keys of the accounts that the step changed in either run."""
         postings = (*self.undisturbed.postings, *self.disturbed.postings)
         return [("account", posting.account) for posting in postings]
 

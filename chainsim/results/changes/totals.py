@@ -142,7 +142,7 @@ def _received(outcome: Outcome, owner: Callable[[str], str]) -> Counter[Holding]
 
 
 def _largest(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tuple[Row, ...]:
-    """Up to ``MAX_ROWS``: the largest of each asset in turn, since assets have no common unit."""
+    """Selects up to ``MAX_ROWS`` rows, taking the largest of each asset in turn."""
     counts = Counter[str]()
 
     def ranked() -> Iterator[tuple[int, Row]]:

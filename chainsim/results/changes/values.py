@@ -22,7 +22,7 @@ MAX_ROWS: Final = 200
 
 
 class Cause(msgspec.Struct, frozen=True):
-    """The event to which a difference goes back."""
+    """The root cause of a difference from the run without faults."""
 
     kind: Kind
     party: str = ""
@@ -37,14 +37,14 @@ class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):
     party: str
     type: str
     source: str
-    """The place in the scenario that plans it."""
+    """The scenario entry that plans the step, such as ``workload[1]``."""
     planned_us: int
     undisturbed: str
-    """Its code without faults; empty if it was not executed. A trade or a queued payment that the
-    ledger ends in either run has a row of its own: ``settled``, ``expired``, ``cancelled`` or ``not
-    settled``."""
+    """The step's receipt code without faults; empty if it was not executed. A trade or a queued
+    payment that the ledger ends in either run has a row of its own: ``settled``, ``expired``,
+    ``cancelled`` or ``not settled``."""
     disturbed: str
-    """Its code in this run, in the same form. If both are equal, the amounts differ."""
+    """The step's receipt code in this run. If it equals ``undisturbed``, the amounts differ."""
     cause: Cause
 
 
@@ -58,7 +58,7 @@ class ChangedBalance(msgspec.Struct, frozen=True, kw_only=True):
     undisturbed: int
     disturbed: int
     causes: tuple[Cause, ...]
-    """By the size of their effects, at most ``MAX_CAUSES``."""
+    """The causes of the difference, largest effect first; at most ``MAX_CAUSES``."""
 
 
 class Cost(msgspec.Struct, frozen=True, kw_only=True):
@@ -67,23 +67,23 @@ class Cost(msgspec.Struct, frozen=True, kw_only=True):
     party: str
     asset: str
     difference: int = 0
-    """Its holdings at the end, less those without faults, over all accounts and partitions."""
+    """The party's final holdings in all accounts, minus those in the run without faults."""
     delayed: int = 0
-    """The amount that it received in both runs, but later in this one."""
+    """The amount that the party received in both runs, but later in this one."""
     longest_delay_us: int = 0
 
 
 class Changes(msgspec.Struct, frozen=True, kw_only=True):
-    """All that differs from the run without faults. Each list has at most ``MAX_ROWS`` rows."""
+    """The differences from the run without faults. Each list has at most ``MAX_ROWS`` rows."""
 
     receipts: tuple[ChangedReceipt, ...] = ()
-    """In the order of the plan."""
+    """The receipts that differ, in the order of the plan."""
     balances: tuple[ChangedBalance, ...] = ()
-    """The largest differences of each asset first."""
+    """The balances that differ, the largest of each asset first."""
     costs: tuple[Cost, ...] = ()
-    """The largest of each asset first."""
+    """The effects on parties, the largest of each asset first."""
     by_cause: dict[Kind, int] = {}
-    """The number of all receipts that differ."""
+    """The number of differing receipts for each kind of cause, including unlisted ones."""
     balance_count: int = 0
     cost_count: int = 0
     units: dict[str, str] = {}

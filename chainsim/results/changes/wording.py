@@ -32,7 +32,7 @@ def cause(found: Cause) -> str:
 
 
 def money(changes: Changes, minor: int, asset: str) -> str:
-    """An amount of cash or of a series that the changes name."""
+    """Formats an amount of cash or of a series that occurs in ``changes``."""
     return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
 
 

@@ -15,12 +15,12 @@ from chainsim.results.downtime.model import Unit
 
 
 class LeaderFailure(msgspec.Struct, frozen=True, kw_only=True):
-    """All failures that take down the leader and its next ``in_a_row`` - 1 successors."""
+    """The failures that take down ``in_a_row`` successive leaders at once."""
 
     in_a_row: int
     per_year: float
     unit: Unit
-    """The unit of the most frequent of these failures."""
+    """The validator, city or owner that causes these failures most often."""
     leader: str
     """The validator that leads when ``unit`` fails."""
 

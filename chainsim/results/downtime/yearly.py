@@ -29,9 +29,9 @@ class Contributor(msgspec.Struct, frozen=True, kw_only=True):
     cities: tuple[str, ...]
     owners: tuple[str, ...]
     validators: int
-    """The number of further validators that must have failed alone."""
+    """The number of other validators that must also have failed, each on its own."""
     least_reliable: tuple[str, ...]
-    """The likeliest of those further validators; empty if all are equally likely."""
+    """The one of those validators that fails most often; empty if all are equal."""
     hours_per_year: float
 
 
@@ -44,7 +44,7 @@ class NoQuorum(msgspec.Struct, frozen=True, kw_only=True):
     """Half the 95 % confidence interval of an estimate; 0 if exact."""
     outages_per_year: float
     contributors: tuple[Contributor, ...]
-    """The largest ones; they don't overlap."""
+    """The largest causes of the time without a quorum; they don't overlap."""
 
 
 class Failover(msgspec.Struct, frozen=True, kw_only=True):
@@ -55,7 +55,7 @@ class Failover(msgspec.Struct, frozen=True, kw_only=True):
     failed_kind: Kind
     failed_name: str
     gap_us: int | None
-    """None if it could not be measured."""
+    """The time without results during this failover; None if it could not be measured."""
     lower_bound: bool
     """Whether the measurement was stopped before results resumed."""
 
@@ -68,7 +68,7 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     availability: float
     no_quorum: NoQuorum
     failover_hours_per_year: float | None
-    """None if it could not be measured."""
+    """The yearly time spent replacing leaders; None if it could not be measured."""
     failovers: tuple[Failover, ...]
     failover_problem: str
     """The reason why a gap is unknown or only a lower bound."""

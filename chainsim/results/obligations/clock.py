@@ -78,11 +78,11 @@ class BusinessClock:
         return self._starts[place] if place < len(self._days) else None
 
     def has_day_at(self, at_us: int) -> bool:
-        """Whether a time belongs to a day that is opened, so that there is a value date to miss."""
+        """Whether ``at_us`` falls within an opened business day, which gives it a value date."""
         return bool(self._starts) and at_us < self._starts[-1] + self.day_us
 
     def has_cut_off(self, at_us: int) -> bool:
-        """Whether a payment that is requested at a time can be late."""
+        """Whether a payment requested at ``at_us`` has a deadline: a close or a day's end."""
         return self.hours is not None or self.has_day_at(at_us)
 
     def cut_off(self, at_us: int) -> int:

@@ -33,8 +33,8 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Batch:
 
 
 def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Batch]:
-    """The coupons, net of the seller's tax, that a settling trade passes on in cash. They come
-    from the account that delivers as far as that is debited, and else from the price."""
+    """Yields the coupons, net of the seller's tax, that a settling trade passes to the buyer. They
+    come from the delivering account as far as it is debited, and otherwise from the price."""
     taken = 0
     for claim in income:
         currency, amount = books.security(deal.series).terms.currency, claim.gross - claim.tax

@@ -73,8 +73,8 @@ def _holdings(books: Books, security: Security) -> dict[str, int]:
 
 
 def _unrecorded(books: Books, security: Security, dates: CouponDate) -> DueCoupon | None:
-    """A coupon whose record date the ledger has not reached, as it is owed to today's holders.
-    None if the coupon dates from before the chain or the series."""
+    """A coupon that is due although the ledger has not reached its record date; it is owed to the
+    current holders. None if the coupon predates the chain or the series."""
     day = dates.payment_date
     if day < books.genesis.first_business_day or (books.today and day <= books.today):
         return None

@@ -48,7 +48,7 @@ def add_plan(
 
 
 def _paid_by(row: RequestRow) -> Subject:
-    """The obligations that a planned transaction pays."""
+    """Identifies the obligations that a planned transaction pays."""
     transaction = tx.decode(row.plan.operation) if row.plan else None
     match transaction.body if transaction else None:
         case tx.CouponPay(series=series, number=number):

@@ -57,21 +57,21 @@ class Register:
         self._request: Digest = b""
         """The request whose receipt is being handled; empty for a receipt of the ledger itself."""
         self._cash = Cash()
-        """The cash of the obligations that this receipt settles."""
+        """The cash movements of the obligations that the current receipt settles."""
         self._ended: Final[list[Batch]] = []
         self._trades: Final[dict[str, tuple[Trade, Batch]]] = {}
         """Agreed trades by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
         self._payments: Final[dict[str, Batch]] = {}
-        """Queued payments by id, with ``due_us`` on the same clock."""
+        """Queued payments by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
         self._allotments: Final[dict[str, dict[int, Batch]]] = {}
-        """By auction and bid number, until they end."""
+        """The open allotments, keyed by auction and bid number."""
         self.queued: Final[dict[Digest, Batch]] = {}
         """Every payment that entered the queue, by the digest of its request."""
         if books.genesis.predecessor:
             self._inherit()
 
     def _inherit(self) -> None:
-        """Take over the obligations that were open when the predecessor ended."""
+        """Take over the obligations that were open when the predecessor chain was retired."""
         books = self._books
         if books.today:
             self._today, self._opened[books.today] = books.today, 0

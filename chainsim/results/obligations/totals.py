@@ -24,7 +24,7 @@ from scenarios.units import NO_DECIMALS, Decimals
 
 MAX_TOTALS: Final = 50
 MAX_WORST: Final = 20
-"""For each outcome, so that many unpaid obligations don't hide the late ones."""
+"""The number of worst obligations listed for each outcome, such as unpaid or late."""
 
 
 def summarise(

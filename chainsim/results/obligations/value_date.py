@@ -41,7 +41,7 @@ class Payment(NamedTuple):
     refused: bool = False
     plan: Submission | None = None
     is_expired: bool = False
-    """Whether it was refused because its own deadline passed, before or in the queue."""
+    """Whether the payment was refused because its deadline passed, before or in the queue."""
     ticket: Ticket = ("", 0)
 
 

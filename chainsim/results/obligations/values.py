@@ -16,7 +16,7 @@ Outcome: TypeAlias = Literal["unpaid", "failed", "late", "open", "on-time"]
 was due. ``open``: neither settled nor past due."""
 
 OUTCOMES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "late", "open", "on-time")
-"""Worst first."""
+"""The outcomes of obligations, worst first."""
 
 BREACHES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "late")
 
@@ -33,9 +33,9 @@ class Batch(msgspec.Struct, kw_only=True):
     debtor: str = ""
     """The account that owes the cash."""
     creditor: str = ""
-    """Either this or ``debtor`` is set."""
+    """The account that is owed the cash. Either this or ``debtor`` is set."""
     amounts: dict[str, int | None]
-    """By the other side's account; None if the amount can't be known yet."""
+    """The cash, keyed by the counterparty's account; None for an amount that is not known yet."""
     currency: str
     quantities: dict[str, int] = {}
     """The amounts of the series that the creditor delivers in return."""
@@ -46,7 +46,7 @@ class Batch(msgspec.Struct, kw_only=True):
     """The parts of ``amounts`` that are withheld, and go to ``tax_account``."""
     tax_account: str = ""
     is_reserved: bool = False
-    """Whether it is paid out of the cash that a subscription reserved."""
+    """Whether the obligation is paid out of the cash that a subscription reserved."""
     due_date: datetime.date | None = None
     due_us: int | None = None
     """The end or the close of the due date, or an earlier deadline; None if it is not known."""
@@ -55,22 +55,22 @@ class Batch(msgspec.Struct, kw_only=True):
     agreed_us: int | None = None
     """For a trade without a settlement date: when it was agreed. It is due on that day."""
     ended_us: int | None = None
-    """When it was settled, or failed."""
+    """When the obligation was settled, or failed."""
     ended_on: datetime.date | None = None
-    """The ledger's business date at that time."""
+    """The ledger's business date at ``ended_us``."""
     reason: str = ""
     """The reason for a failure; empty otherwise."""
     outcome: Outcome = "open"
     late_us: int = 0
-    """From the due time to settlement or, if unpaid, to the end of the run."""
+    """The time from when it was due until settlement or, if unpaid, until the end of the run."""
     request: bytes = b""
-    """The digest of the request that paid it, or that left it to the ledger's queue."""
+    """The digest of the request that paid the obligation, or that put it into the queue."""
     planned_us: int | None = None
-    """When the scenario planned to pay it; None if it has no such plan."""
+    """When the scenario planned to pay the obligation; None if it has no such plan."""
     delay_us: int | None = None
-    """From the planned time to settlement."""
+    """The time from the planned payment to settlement."""
     is_delayed: bool = False
-    """Whether it was settled in time, but later than planned by more than a request may take."""
+    """Whether the obligation was settled by its deadline, but noticeably later than planned."""
 
     def sides(self, account: str) -> tuple[str, str]:
         """(debtor, creditor) of one entry of ``amounts``."""
@@ -117,8 +117,8 @@ class Delayed(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Total(msgspec.Struct, frozen=True, kw_only=True):
-    """The obligations with one outcome of one coupon, redemption, auction or offer, of the trades
-    in one series, or of the queued payments in one currency."""
+    """The sum of the obligations that share an outcome and a subject: one coupon, redemption,
+    auction or offer, the trades in one series, or the queued payments in one currency."""
 
     kind: Kind
     series: str
@@ -128,7 +128,7 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
     amount: int | None
     currency: str
     due_date: datetime.date | None
-    """The earliest."""
+    """The earliest due date of these obligations."""
     late_minutes: int
     """The longest delay, in business time."""
     delayed: Delayed | None = None
@@ -136,7 +136,7 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
     net: int | None = None
     quantity: int = 0
     unit: str = ""
-    """These four are as in ``Obligation``."""
+    """The unit of the quantity, as in ``Obligation``."""
     last_due_date: datetime.date | None = None
 
     @property
@@ -150,12 +150,12 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     """The summary of a run's obligations; its size doesn't grow with their number."""
 
     counts: dict[Outcome, int] = {}
-    """By outcome, worst first; without zeros."""
+    """The number of obligations by outcome, worst first; zeros are left out."""
     totals: tuple[Total, ...] = ()
-    """Worst first."""
+    """The totals by subject and outcome, worst first."""
     totals_left_out: int = 0
     worst: tuple[Obligation, ...] = ()
-    """The worst unpaid, the worst failed and the worst late ones."""
+    """The worst unpaid, failed and late obligations."""
     day_us: int = 0
     """The length of a business day."""
     delayed: int = 0
@@ -167,7 +167,7 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def listed(self) -> tuple[Obligation, ...]:
-        """The obligations that are named singly, worst first."""
+        """The obligations that the summary lists individually, worst first."""
         return (*self.worst, *self.longest_delays)
 
     def count(self, *outcomes: Outcome) -> int:
@@ -194,7 +194,7 @@ class MissedClose(msgspec.Struct, frozen=True, kw_only=True):
     amounts: dict[str, int]
     unsettled_amounts: dict[str, int] = {}
     payers: tuple[Payer, ...]
-    """The parties with the most such payments."""
+    """The parties with the most payments that missed the close."""
     decimals: dict[str, int]
     """The decimal places of the chain's tokens."""
 
@@ -204,16 +204,16 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
 
     on_time: int = 0
     late: int = 0
-    """Settled after the value date."""
+    """The number that settled after the value date."""
     refused: int = 0
-    """Refused payments and failed obligations."""
+    """The number of refused payments and failed obligations."""
     unsettled: int = 0
-    """Still waiting after the value date."""
+    """The number that still wait after the value date."""
     day_us: int = 0
     waiting: int = 0
     """Payments that are neither settled nor overdue at the end; ``total`` omits them."""
     missed_close: MissedClose | msgspec.UnsetType = msgspec.UNSET
-    """Only with ``calendar.hours``."""
+    """The payments that missed the close; set only with ``calendar.hours``."""
 
     @property
     def total(self) -> int:

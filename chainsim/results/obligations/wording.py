@@ -29,7 +29,7 @@ MAX_PAYERS: Final = 5
 FULL_DAY_US: Final = MINUTES_PER_DAY * 60_000_000
 
 _ISSUERS: Final = ("coupon", "redemption")
-"""These kinds are listed only from their payment day on, so an open one is due that day."""
+"""The kinds of obligation that an issuer owes; they are listed from their payment day on."""
 
 LABELS: Final[dict[Outcome, str]] = {
     "unpaid": "unpaid",
@@ -66,7 +66,7 @@ def is_exchange(item: Obligation | Total) -> bool:
 
 
 def subject(item: Obligation | Total) -> str:
-    """The reason for a debt, such as ``coupon 4 of PIB-5Y`` or ``3 trades in PIB-5Y``."""
+    """Names what is owed, such as ``coupon 4 of PIB-5Y`` or ``3 trades in PIB-5Y``."""
     if item.kind == "coupon":
         return f"coupon {item.reference} of {item.series}"
     if item.kind == "redemption":
@@ -174,9 +174,9 @@ def value_date_causes(found: ValueDate) -> str:
 
 
 def missed_days(settlement: Settlement, clock: Clock) -> Iterator[str]:
-    """Says that payments missed the close or their value date. Compressed days are too short for
-    the latter to be news: a healthy chain settles some payments on the next one. It leaves out
-    the late obligations, which have their own phrase."""
+    """Yields a phrase on the payments that missed the close or their value date. The value date is
+    mentioned only with real days, because a healthy chain often misses a compressed one. Late
+    obligations are left out: they have their own phrase."""
     found, owed = settlement.value_date, settlement.obligations
     if missed := found.missed_close:
         if missed.count:

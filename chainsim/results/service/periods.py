@@ -51,9 +51,9 @@ class Outage(msgspec.Struct, frozen=True):
 
     periods: tuple[Period, ...]
     until_us: int
-    """May be after the last period, if the outage ended while the run settled."""
+    """The outage's end; after the last period if it ended while the run settled."""
     is_over: bool = True
-    """False if it never ended; its length is then a lower bound."""
+    """False if the outage never ended; its length is then a lower bound."""
 
     @property
     def from_us(self) -> int:
@@ -96,9 +96,9 @@ class ClientDowntime(msgspec.Struct, frozen=True):
 
     id: str
     down_us: int
-    """Crashed or paused."""
+    """The time for which the client was crashed or paused."""
     cut_off_us: int
-    """Running, but without links to f+1 validators of a working quorum."""
+    """The time for which the client ran without links to f+1 validators of a working quorum."""
 
     def __str__(self) -> str:
         times = {"down": self.down_us, "cut off": self.cut_off_us}
@@ -133,7 +133,7 @@ class Service(msgspec.Struct, frozen=True):
         return self.share_ppm("serving")
 
     def counted_us(self, from_us: int, until_us: int) -> int:
-        """The time between two times that counts: all of it, or that within the opening hours."""
+        """The length of an interval, counting only opening hours if the run has them."""
         return self.hours.within(from_us, until_us) if self.hours else until_us - from_us
 
     def time_us(self, *states: State) -> int:
@@ -149,7 +149,7 @@ class Service(msgspec.Struct, frozen=True):
         return {state: us for state in LABELS if (us := self.time_us(state))}
 
     def spans(self, *states: State) -> Spans:
-        """The times in any of these states."""
+        """The intervals in which the service was in any of these states."""
         return Spans((it.from_us, it.until_us) for it in self.periods if it.state in states)
 
     def outages(self) -> list[Outage]:

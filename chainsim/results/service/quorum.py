@@ -16,8 +16,8 @@ from consensus.types import Committee, NodeId, Tolerance
 Link = tuple[NodeId, NodeId]
 
 MAX_FLAPS: Final = 20_000
-"""Changes of flapping links that are followed during one state of the faults. Links that change
-more often count as lossy: an outage then shows only if requests wait."""
+"""The most changes of flapping links that are tracked while the faults stay the same. Beyond that
+the links count as lossy, and an outage shows only if requests wait."""
 
 
 def taking_part(
@@ -58,7 +58,7 @@ class QuorumLoss:
         self._since_us = 0
         self._periods: Final[list[Period]] = []
         self._causes: dict[tuple[bool, ...], str] = {}
-        """The cause of the loss, or "", by which of the flapping links are down."""
+        """Caches why there is no quorum ("" if there is one) by which flapping links are down."""
         self.working: frozenset[NodeId] = frozenset()
         """The members that take part while all flapping links are up; empty without a quorum."""
 

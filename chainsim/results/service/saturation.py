@@ -19,7 +19,7 @@ QUEUES: Final = {
 }
 WINDOWS_FULL: Final = "clients' windows are full (genesis.policies.request_window)"
 DELAY_SHARE: Final = 4
-"""A request passes several nodes, so a queue is to blame from a quarter of its latency on."""
+"""A queue explains a request's latency if its delay is at least the latency divided by this."""
 
 
 class Saturation:
@@ -28,7 +28,7 @@ class Saturation:
     def __init__(self, late_us: int, block_interval_us: int = 0) -> None:
         self._block_interval_us: Final = block_interval_us
         self.late_us: Final = late_us
-        """A request is late once it has waited this long."""
+        """The waiting time after which a request counts as late."""
         self.height = 0
         """The last block that was accounted for."""
         self._late: Final[list[tuple[int, int]]] = []

@@ -72,10 +72,10 @@ class ServiceTracker:
         self._fault: Final = fault
         bounds, parameters = cluster.bounds, cluster.context.parameters
         self._needed_us: Final = bounds.needed_timeout_us(bounds.conditions((), 0))
-        """The longest gap of a healthy network without load or loss."""
+        """The longest time between results in a healthy network without load or loss."""
         late_us = max(self._needed_us, parameters.block_interval_us + parameters.request_timeout_us)
         self.late_us: Final = late_us
-        """A request that has waited this long is late."""
+        """The waiting time after which a request counts as late."""
         self._quorum: Final = QuorumLoss(self._committee, gossip=self._context.conduct.relays)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
         self._halted: Final[set[NodeId]] = set()
@@ -90,11 +90,11 @@ class ServiceTracker:
         self._changing: Final[set[NodeId]] = set()
         self._gap_us: int | None = None
         self._due_us = 0
-        """When the block that should end the current gap was due."""
+        """When the next block was due, during the current gap between results."""
         self._parent_us: int | None = None if self._context.protocol.opaque else 0
         """When the last block was proposed, if the protocol shows that."""
         self._gap_cause = ""
-        """Why the leader is being changed in the current gap; empty if it isn't."""
+        """Why the leader is being replaced in the current gap between results, if it is."""
         self._blocked_us = 0
         """The last time at which a request waited without a working leader or without a quorum."""
         self._led_us: int | None = None
@@ -107,9 +107,9 @@ class ServiceTracker:
         self._unknown: Final[list[Period]] = []
         """The periods in which a quorum depended on untraced validators."""
         self._unknown_since = (0, "")
-        """The start and cause of the current such period; without a cause there is none."""
+        """The start and cause of the current period in ``_unknown``; no cause if there is none."""
         self._impaired: Final[dict[int, tuple[str, ...]]] = {}
-        """By active fault: the nodes that it names."""
+        """The nodes that each active fault affects."""
         self.on_service: Callable[[int, bool, bool], None] | None = None
         """Called with the time, whether the network is ready and has no request waiting, and
         whether it has just given a result. A client that a fault impairs waits for its own sake."""
@@ -207,8 +207,8 @@ class ServiceTracker:
         return min(max(since_us, self._parent_us + delay_us), since_us + interval_us)
 
     def _on_block(self, record: Executed) -> None:
-        """A block that comes in good time moves the due time of the next. If its round was the
-        first, it also clears the leader that the current gap has blamed."""
+        """Moves the next block's due time if this block was on time. If it was decided in the first
+        round, the current gap between results is no longer blamed on a leader."""
         self._parent_us = self._log.batches[record.batch_digest].proposed_us
         since_us, block = self._gap_us, record.block
         if since_us is None or self._parent_us is None:
@@ -225,7 +225,7 @@ class ServiceTracker:
         self._gap_us, self._gap_cause, self._led_us = None, "", None
 
     def _outages(self, until_us: int, blocked_us: int) -> list[Period]:
-        """The outages of the current gap. An election doesn't explain a stall that follows it."""
+        """Splits the current gap between results into a leader change and a later stall."""
         since_us, cause = self._gap_us, self._gap_cause
         if since_us is None:
             return []

@@ -80,7 +80,7 @@ balance = [
   {{ account = "holder/{holders:05d}", amount = "300.02 USD" }},
 ]
 """
-"""Each holder orders two bonds and gets one, for USD 100 and 183/184 of the coupon of USD 3."""
+"""The scenario of the retail benchmark; each holder orders two bonds and is allotted one."""
 
 
 def life_cycle(holders: int, sent_by: str = "custodian", *, memoise: bool) -> Work:

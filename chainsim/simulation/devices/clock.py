@@ -42,7 +42,7 @@ class Clock:
         self.rate_ppm: Final = max(SLOWEST_PPM, PPM + drift_ppm)
         """Local time that passes in a second, in microseconds."""
         self.read_at_us = 0
-        """The virtual time of the last ``read``."""
+        """The virtual time at which ``read`` was last called."""
 
     def peek(self, now_us: int) -> int:
         """The local reading at virtual time ``now_us``; before the epoch it is negative."""

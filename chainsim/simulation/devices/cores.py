@@ -23,7 +23,7 @@ class Scheduled(NamedTuple):
     """When the event's effects are ready."""
     load_from_us: int
     load_us: int
-    """The time that the work would take if it kept all cores busy."""
+    """The time that the event's work would take if it kept all cores busy."""
 
 
 class Cores:

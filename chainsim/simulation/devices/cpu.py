@@ -11,16 +11,16 @@ from consensus.effects import Compute, Effect
 from consensus.types import NodeId
 
 OWN: Final = 0
-"""Local events: timers and the user's submissions."""
+"""The queue class of local events: timers and the user's submissions."""
 CONSENSUS: Final = 1
 CLIENTS: Final = 2
-"""Requests. Consensus messages are handled before them (rule 32)."""
+"""The queue class of client requests, which wait behind consensus messages (PBFT rule 32)."""
 
 SENDER_LIMIT: Final = 10_000
 """The maximum number of queued events per sender and class; further ones are dropped."""
 
 Item = tuple[Any, int, Any]
-"""(event type, event id, payload)"""
+"""A queued event: (event type, event id, payload)."""
 
 
 class Ingress:
@@ -44,7 +44,7 @@ class Ingress:
 
     @property
     def owns(self) -> bool:
-        """Whether a timer, submission or promoted client message precedes consensus messages."""
+        """Whether a local event, or a client message with a granted turn, goes first."""
         return bool(self._turns[OWN] or self._granted)
 
     def grant_turns(self) -> None:

@@ -53,14 +53,14 @@ class Disk(nodes.host.Disk):
         self._owner: Final = owner
         self._formats: Final = formats
         self._files: dict[Area, FileImage] = {}
-        """Empty if the disk is blank."""
+        """The disk's files by area; empty if the disk is blank."""
         self._booted = False
         self._cached: Final[deque[Write]] = deque()
-        """Writes that a lying disk has reported as synced."""
+        """Writes that a faulty disk has reported as synced, but has not made durable."""
         self._pending: Final[deque[Write]] = deque()
-        """Written but not synced, oldest first."""
+        """The writes that are appended but not synced, oldest first."""
         self._buffered: Final[deque[Write]] = deque()
-        """Later writes, for which the node has not yet asked for an fsync."""
+        """Writes for which the node has not yet requested an fsync."""
         self.lies = False
         """Whether the disk reports fsyncs as done without doing them."""
         self.liar = Touched()
@@ -84,7 +84,7 @@ class Disk(nodes.host.Disk):
         self.appended += 1
 
     def buffer(self, write: Write) -> None:
-        """Note a write that will be appended later; until then only a torn write can keep it."""
+        """Record a write that isn't appended yet; a crash keeps it only as a torn write."""
         self._buffered.append(write)
 
     def complete(self, mark: int) -> int:

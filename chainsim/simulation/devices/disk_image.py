@@ -47,9 +47,9 @@ class FileImage:
         self._unencoded: list[Any] = []
         """Records that aren't encoded yet."""
         self._initial = 0
-        """While ``_bytes`` is empty: the number of records that the file was created with."""
+        """The number of records that the file was created with; used while ``_bytes`` is empty."""
         self._mark: Mark | None = None
-        """None if the mark is at the end of the file."""
+        """The position up to which the file is known to be durable; None means its end."""
         self._rotten: list[Touched] = []
         """The fault's effect counter for each damaged record that hasn't been read yet."""
         self.damaged = False

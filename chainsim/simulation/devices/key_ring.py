@@ -16,12 +16,12 @@ class KeyRing:
     """
 
     def __init__(self, make: Callable[[int], Signer], later_terms: int = 0) -> None:
-        """``later_terms`` is the number of keys prepared for rejoining the committee later."""
+        """``later_terms`` is the number of spare keys, one for each return to the validator set."""
         self._make: Final = make
         self.generations = tuple(range(later_terms + 1))
         """The generations of the keys that aren't erased."""
         self._served = set(self.generations)
-        """Generations to erase once a later one is in force; the others may still be ordered."""
+        """The key generations that were used, and are erased once a later one is in force."""
         self._unstored = False
         """Whether the newest key is only with the operator and not on the disk yet."""
 

@@ -30,7 +30,7 @@ class Dispatcher:
         """Held steps whose prerequisites have changed."""
         self._held = 0
         self._will_examine = self._will_look = False
-        """Whether an event is scheduled for ``_examine_next``, and one for ``_look``."""
+        """Whether an event is already scheduled for ``_examine_next`` and for ``_look``."""
 
     @property
     def keeps_order(self) -> bool:
@@ -88,7 +88,7 @@ class Dispatcher:
         self._go_on(now_us)
 
     def _is_free(self, now_us: int, step: Step, sender: Sender) -> bool:
-        """Whether a held step may be sent. If not, it is left where it will be found again."""
+        """Whether a waiting step may be sent now. If not, queue it behind whatever blocks it."""
         absent = step.host.id if sender.is_absent else ""
         earlier = step.wait_in_deal()
         self._defer(now_us, step, (earlier and earlier.absent) or absent)
@@ -170,13 +170,13 @@ class Dispatcher:
     # Absence
 
     def on_service(self, at_us: int, is_ready: bool, has_result: bool) -> None:
-        """Follow the state of the network; see ``Patience.on_service``."""
+        """Track whether the network serves, so that outages don't make clients absent."""
         self._patience.on_service(at_us, is_ready, has_result)
         if self._held:
             self._go_on(at_us)
 
     def _look(self, now_us: int, event_id: int, _payload: None) -> None:
-        """Stop waiting for the clients whose time is up."""
+        """Mark as absent the clients that have waited too long while the network served others."""
         self._world.scheduler.bring_near(event_id)
         self._will_look = False
         while not self._world.closed and (first := self._patience.first(now_us)) and first[1] <= 0:
@@ -194,8 +194,8 @@ class Dispatcher:
                 self._unexamined.append(step)
 
     def _defer(self, now_us: int, step: Step, absent: NodeId) -> None:
-        """Let the other steps go on without this one because of ``absent``; if that is empty, make
-        them wait for it again."""
+        """Let later steps proceed without this one, because the client ``absent`` is absent. If
+        ``absent`` is empty, make them wait for it again."""
         if bool(absent) == bool(step.absent) or step.plan.type == "DAY_OPEN":
             return
         step.absent = absent

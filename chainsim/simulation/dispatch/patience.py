@@ -9,8 +9,7 @@ from consensus.types import NodeId
 
 
 class Patience:
-    """A clock that runs only while the network serves, and its reading at each client's last sign
-    of life.
+    """Decides when a client counts as absent, by a clock that runs only while the network serves.
 
     The network serves while it is ready and nobody waits for it, and between results that follow
     each other in the usual time. So no client becomes absent in an outage, whatever its cause.
@@ -21,9 +20,9 @@ class Patience:
         self._answer_us: Final = answer_us
         self.is_running = True
         self._served_us = self._since_us = 0
-        """The reading of the clock when it last started, stopped or advanced, and that time."""
+        """The service clock's last reading, and the virtual time of that reading."""
         self._heard: Final[OrderedDict[NodeId, int]] = OrderedDict()
-        """The readings of the clients that wait for a result and aren't absent, lowest first."""
+        """For each waiting client, the service clock's reading at its last result; lowest first."""
 
     def on_service(self, at_us: int, is_ready: bool, has_result: bool) -> None:
         """Note whether the network is ready and without waiting requests from now on, and whether

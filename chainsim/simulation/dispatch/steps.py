@@ -20,7 +20,7 @@ _INDEX: Final = attrgetter("index")
 
 
 class Step:
-    """A submission, and how far it has got."""
+    """One planned submission, and its state on the way from planned to done."""
 
     __slots__ = (
         "absent",
@@ -48,21 +48,21 @@ class Step:
         self.place: Final = place
         self.state: Literal["planned", "held", "sent", "parked", "done"] = "planned"
         self.absent: NodeId = ""
-        """While the step is deferred: the absent client that is the reason."""
+        """The absent client because of which the step is deferred; empty if it isn't."""
         self.deal: tuple[Queue, int] | None = None
-        """The queue of its deal, and its rank there."""
+        """The queue of the step's trade, payment or bid, and the step's rank there."""
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
-        """Its other queues, each with its rank there and the rank below which it waits."""
+        """The step's other queues, each as (queue, its rank, the rank below which it waits)."""
         self.waits_in: Queue | None = None
         self.sent_us = self.ended_us = 0
-        """When it was last handed to its client, and when it was done."""
+        """When the step was last handed to its client, and when it was done."""
         self.code = ""
-        """The code of its latest result; empty if it has none."""
+        """The receipt code of the step's latest result; empty if it has none."""
         self.parked: list[Step] | None = None
-        """The refused steps that may have lacked this one."""
+        """The refused steps that will be sent again once this step is done."""
 
     def wait_in_deal(self) -> Step | None:
-        """Wait for an earlier step of the deal if there is one, and return that step."""
+        """Wait for an earlier step of the same trade, payment or bid; return that step, if any."""
         return self.deal and self.deal[0].wait(self, self.deal[1])
 
     def wait_in_queues(self) -> bool:
@@ -81,7 +81,7 @@ class Step:
         return found
 
     def rejoin_queues(self) -> list[Step]:
-        """Hold up later steps again, and return those of the deal, which were deferred with it."""
+        """Make later steps wait for this one again; return the deferred steps of its deal."""
         for queue, rank, _ in self.queues:
             queue.join(self, rank)
         if self.deal is None:
@@ -104,7 +104,7 @@ class Queue:
     __slots__ = ("_is_deal", "_members", "waiting")
 
     def __init__(self, *, is_deal: bool = False) -> None:
-        """In the queue of a deal, even a deferred step holds up the next, until it is refused."""
+        """If ``is_deal``, even a deferred step blocks the next one, until it is refused."""
         self._is_deal: Final = is_deal
         self._members: Final[list[tuple[int, int, Step]]] = []
         self.waiting: Final[list[tuple[int, int, Step]]] = []
@@ -175,15 +175,15 @@ class Sender:
         self._limit: Final = client_queue
         self.is_absent = False
         self.steps: Final[dict[Step, None]] = {}
-        """Its ordered steps that are due and not done."""
+        """The client's ordered steps that are due and not done."""
         self.backlog: Final[list[tuple[int, Step]]] = []
-        """A heap of those that wait for room in the client's queue."""
+        """A heap of the steps that wait for room in the client's queue."""
         self._unsigned: Final[OrderedDict[int, Step]] = OrderedDict()
-        """By ticket."""
+        """The submissions that the client has not signed yet, by ticket."""
         self._ordered = 0
-        """The number of ordered steps among them."""
+        """The number of unsigned submissions that are ordered steps."""
         self._signed: Final[dict[int, Step]] = {}
-        """By request number."""
+        """The signed submissions without a result, by request number."""
 
     @property
     def is_waiting(self) -> bool:
@@ -191,7 +191,7 @@ class Sender:
         return bool(self._signed or self._unsigned)
 
     def _has_room(self) -> bool:
-        """Ordered steps take at most half of the queue, so that they don't displace other load."""
+        """Whether the client's queue has room; ordered steps may fill only half of it."""
         return len(self._unsigned) < self._limit and 2 * self._ordered < self._limit
 
     def wait_for_room(self, step: Step) -> bool:
@@ -224,7 +224,7 @@ class Sender:
 
 
 class DeferredSteps:
-    """All steps that were ever deferred, by what they provide to later ones."""
+    """The steps that were ever deferred, indexed by the accounts and names that they affect."""
 
     def __init__(self) -> None:
         self._known: Final[dict[Step, None]] = {}
@@ -241,12 +241,12 @@ class DeferredSteps:
         return True
 
     def missing(self) -> list[bytes]:
-        """The operations of the steps that have not succeeded."""
+        """The operations of the deferred steps that have not succeeded."""
         return [step.plan.operation for step in self._known if step.code != OK]
 
     def missed_by(self, refused: Step) -> Step | None:
-        """The latest earlier step whose absence can explain a refusal: it is not done yet, or it
-        succeeded only after the refused step was sent."""
+        """The latest deferred step that may explain why ``refused`` was refused: one that is not
+        done yet, or that succeeded only after ``refused`` was sent."""
         if not self._known or not remedies.may_be_repeated(refused.plan, refused.code):
             return None
         keys = remedies.lacked(refused.plan, refused.place, refused.code)

@@ -15,19 +15,19 @@ from typing import Final
 from chainsim.simulation.network.streams import Connection, Segment
 
 MSS: Final = 1448
-"""Payload bytes of a full segment: an MTU of 1,500 less IPv4 and TCP with timestamps."""
+"""Payload bytes of a full TCP segment: an MTU of 1,500 minus the IPv4 and TCP headers."""
 HEADER_BYTES: Final = 52 + 38
-"""IPv4 and TCP with timestamps; Ethernet's header, checksum, preamble and gap."""
+"""Bytes per segment of the IPv4, TCP and Ethernet headers, checksum, preamble and gap."""
 INITIAL_WINDOW: Final = 10
-"""In segments, like all windows here (RFC 6928)."""
+"""TCP's initial congestion window (RFC 6928); all windows here are in segments."""
 MAX_WINDOW: Final = (4 << 20) // MSS
-"""The largest send buffer (``tcp_wmem``)."""
+"""The largest window, in segments, that Linux's send buffer allows (``tcp_wmem``)."""
 MIN_RTO_US: Final = 200_000
 """``TCP_RTO_MIN``. Linux adds it to the round trip, as the floor of the variance term."""
 PROBE_SLACK_US: Final = 2_000
 """``TCP_TIMEOUT_MIN_US``, which is added to the timers of probes and of reordering."""
 DUPLICATE_ACKS: Final = 3
-"""A segment that is overtaken by this many counts as lost at once."""
+"""A TCP segment counts as lost once this many later segments are acknowledged."""
 NEVER_US: Final = 1 << 62
 
 
@@ -40,7 +40,7 @@ class Piece:
     failed_us: int | None = None
     """When these bytes first went unacknowledged; None for new data."""
     is_copy: bool = False
-    """Whether the receiver has them already, and only their acknowledgement was lost."""
+    """Whether the receiver already has these bytes, and only their acknowledgement was lost."""
 
 
 @dataclass(slots=True, eq=False)
@@ -57,7 +57,7 @@ class Hole:
 
 @dataclass(slots=True, eq=False)
 class Flow:
-    """The state of a sender. It decides what may be sent and when, but sends nothing itself."""
+    """The state of a TCP sender. It decides what may be sent and when, but sends nothing itself."""
 
     connection: Connection
     side: int
@@ -86,14 +86,14 @@ class Flow:
     """Since when data has waited for the window."""
     _credit: int = 0
     _grows_until_us: int = 0
-    """Only acknowledgements of a window that was in use enlarge it (RFC 7661)."""
+    """The time until which acknowledgements may enlarge the congestion window (RFC 7661)."""
     _validated_us: int = 0
     """When the window was last in use, or was shrunk because it wasn't."""
     _used: int = 0
-    """The most segments in flight since then."""
+    """The largest number of segments in flight since ``_validated_us``."""
     _reduced_us: int = -1
     _armed_us: int = 0
-    """The last acknowledgement or expiry, from which the timers count."""
+    """The time of the last acknowledgement or time-out, from which the timers count."""
     _backoffs: int = 0
     _has_probed: bool = False
 
@@ -120,7 +120,7 @@ class Flow:
             self._shrink(now_us, max(INITIAL_WINDOW, self.window >> min(halvings, 16)))
 
     def _shrink(self, now_us: int, window: int) -> None:
-        """Reduce an unused window. Slow start regains three quarters of it."""
+        """Reduce an unused congestion window; slow start regains three quarters of it."""
         if window < self.window:
             self.threshold = max(self.threshold, 3 * self.window // 4)
             self.window = window
@@ -176,7 +176,7 @@ class Flow:
             add_hole(lost_bytes - inner_bytes, tail, piece.is_copy)
 
     def _expect(self, at_us: int, count: int) -> None:
-        """Note an acknowledgement to come, which reveals all holes before its segments."""
+        """Schedule an acknowledgement, which also reveals the losses before its segments."""
         if self.acks:
             at_us = max(at_us, self.acks[-1][0])
         self.acks.append((at_us, count))
@@ -217,8 +217,8 @@ class Flow:
         return Hole(Piece(piece.of, size, piece.failed_us, piece.is_copy), 1, hole.sent_us, False)
 
     def _requeue(self, now_us: int, holes: list[Hole]) -> bool:
-        """Put lost data first. The window is halved once for the losses of one round trip; returns
-        whether it was."""
+        """Queue lost segments for retransmission, ahead of new data. The window is halved once per
+        round trip with losses; returns whether it was halved."""
         self.in_flight -= sum(hole.segments for hole in holes)
         self.queue.extendleft(hole.piece for hole in reversed(holes))
         if not any(hole.sent_us > self._reduced_us and not hole.piece.is_copy for hole in holes):
@@ -230,7 +230,7 @@ class Flow:
         return True
 
     def timer(self) -> tuple[int, bool]:
-        """When a hole that nothing reveals is retransmitted, and whether by a tail loss probe."""
+        """When the timer for an undetected loss expires, and whether it sends a probe."""
         hidden = [hole for hole in self.holes if hole.detected_us == NEVER_US]
         if not hidden:
             return NEVER_US, False

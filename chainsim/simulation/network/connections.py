@@ -25,7 +25,7 @@ from consensus.messages import Message
 from nodes.touched import BROKEN
 
 End = tuple[Connection, int]
-"""(connection, side)"""
+"""One end of a connection: (connection, side)."""
 
 
 class Switch(Message, frozen=True, dict=True, tag="switch"):
@@ -62,7 +62,7 @@ class Connections:
         """The wait after a number of failed handshakes, given a random word."""
 
     def word(self, pair: Pair) -> int:
-        """The pair's next random word, which doesn't depend on other pairs."""
+        """The next 64 random bits for a pair of hosts, independent of other pairs."""
         pair.draws += 1
         name = b"pair/%d/%d/%d" % (pair.host(0).instance, pair.host(1).instance, pair.draws)
         return self._draws.below(name, 1 << 64)
@@ -103,7 +103,7 @@ class Connections:
         self.later(now_us + wait_us, self._dial, (pair, dialler))
 
     def _dial(self, now_us: int, _event_id: int, attempt: tuple[Pair, int]) -> None:
-        """Attempts that can't succeed aren't repeated: a boot or a fault's end redials."""
+        """Try to connect. A failed attempt is repeated only after a boot or the end of a fault."""
         pair, dialler = attempt
         pair.is_dialling = False
         if not (pair.host(0).up and pair.host(1).up):

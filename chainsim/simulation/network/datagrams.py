@@ -41,7 +41,7 @@ PLAN_LIMIT: Final = 256
 """The maximum number of cached broadcast plans per sender."""
 
 Words = tuple[int, ...] | dict[int, int]
-"""The random word of each receiver, by ``Host.word``."""
+"""The random bits for each receiver of a broadcast, indexed by ``Host.word``."""
 
 
 class Network:
@@ -58,16 +58,16 @@ class Network:
         self._draws = draws_
         self._recorder = recorder
         self.hosts: dict[str, Host] = {}
-        """By every name a ``Send`` may use: node ids and routed parties."""
+        """The hosts by every name that a ``Send`` may use: node ids and parties."""
         self.operator_clients: dict[str, NodeId] = {}
         """The clients of parties that have the same name as a validator; REPLYs to that name go to
         them."""
         self.transmission = Transmission(scheduler.heap, settings, draws_, self.drop)
         self._always_slow_path = self.transmission.everywhere
         self.gates: Gates | None = None
-        """Set before the first message, if the scenario has stages."""
+        """Stops arriving messages during ``stage`` faults; None if the scenario has none."""
         self._gated: Final[dict[int, Message]] = {}
-        """The messages that a stage holds, by event id."""
+        """The messages that a ``stage`` fault is holding back, by event id."""
         model = settings.latency
         self._table: Table = fixed_latency(0, 0).table if not model.spreads else model.delays_us
         self.has_downlinks = False

@@ -44,15 +44,15 @@ class Flight(msgspec.Struct):
     latency_us: int | None = None
     """Replaces the link's latency; None: unchanged."""
     bandwidth_bps: int | None = None
-    """The bandwidth of this link alone; None: unlimited."""
+    """The bandwidth that faults allow on this link; None: unlimited."""
     duplicate: int | None = None
     """Replaces the network's chance that the message arrives twice; None: unchanged."""
     reorder: int | None = None
-    """Replaces the network's chance of a second latency on top; None: unchanged."""
+    """Replaces the network's chance that the message is reordered; None: unchanged."""
     acts: list[tuple[Touched, str]] = []
     """The effects of each fault, counted only if the message isn't lost."""
     strikes: bool = False
-    """Whether this is the first message on which one of these faults has an effect."""
+    """Whether this is the first message that one of these faults affects."""
 
     def arrives(self, *, copied: bool, detoured: bool, rules: tuple[LinkRule, ...]) -> None:
         """On delivery, add this message to the tally of each fault that affected it."""

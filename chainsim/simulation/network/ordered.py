@@ -31,7 +31,7 @@ from consensus.types import NodeId
 from nodes.touched import LOST
 
 ATTEMPT_SHIFT: Final = 48
-"""The bits of a draw's era that count retransmissions."""
+"""The bit position, in a random draw's ``era``, of the retransmission count."""
 
 
 class OrderedNetwork(Network):
@@ -194,7 +194,7 @@ class OrderedNetwork(Network):
         self._deliver(now_us, connection, 1 - side)
 
     def _transmit(self, now_us: int, event_id: int, segment: Segment) -> None:
-        """Make one attempt, and schedule either the arrival or the next attempt."""
+        """Transmit a message once, and schedule either its arrival or its retransmission."""
         if segment.is_dropped:
             return
         connection, side = segment.connection, segment.side

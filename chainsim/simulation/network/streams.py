@@ -24,11 +24,11 @@ class Pair:
     """Whether both nodes get ``LinkChanged``. If so, they keep a connection open at all times.
     Otherwise they connect when they have something to send."""
     latest: Connection | None = None
-    """The newest connection; all older ones are reset."""
+    """The pair's newest connection; all older ones are reset."""
     open: list[Connection | None] = field(default_factory=lambda: [None, None])
     """By side: the connection that this end reads. It may not have noticed a reset yet."""
     known: list[Connection | None] = field(default_factory=lambda: [None, None])
-    """By side: the last connection reported to the node before it produced its current sends."""
+    """For each side, the connection that the node knew of when it produced its current sends."""
     is_dialling: bool = False
     """Whether an attempt to connect is scheduled."""
     draws: int = 0
@@ -56,10 +56,10 @@ class Connection:
     last_arrival_us: list[int] = field(default_factory=lambda: [0, 0])
     """By sender: the latest arrival time of a transmission so far."""
     failures: int = 0
-    """Failed handshakes."""
+    """The number of failed handshakes."""
     is_reset: bool = False
     cut_us: int | None = None
-    """Since when a fault has cut at least one direction."""
+    """The time since which a fault has cut at least one direction."""
     expiry: tuple[int, LinkRule] | None = None
     """When keep-alives time out if the faults stay as they are, and the rule that causes it."""
 
@@ -74,18 +74,18 @@ class Segment:
     event_id: int
     identity: Identity
     leaves_ns: int
-    """When its current transmission has left the sender's network card."""
+    """When the message's current transmission has left the sender's network card."""
     arrives_us: int | None = None
-    """None until a transmission succeeds."""
+    """When the message arrives; None until a transmission succeeds."""
     failures: int = 0
     failed_us: int = 0
-    """When its first transmission was lost."""
+    """When the message's first transmission was lost."""
     is_dropped: bool = False
     word: int = 0
-    """The random bits of its first transmission. This field and the rest serve the TCP model."""
+    """The random bits of the first transmission. Only the TCP model uses this and later fields."""
     queued_us: int = 0
     attempts: int = 0
     missing: int = 0
-    """Bytes that no transmission has got through yet."""
+    """The number of the message's bytes that no transmission has delivered yet."""
     latest_us: int = 0
-    """When the last of the other bytes arrives."""
+    """The latest arrival time of the bytes that were transmitted successfully."""

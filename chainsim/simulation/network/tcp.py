@@ -67,7 +67,7 @@ class TcpNetwork(OrderedNetwork):
         self.allows_look_ahead = not reports
 
     def recovery_us(self) -> int:
-        """A pending retransmission waits for as long as its data has been failing, plus one RTO."""
+        """The longest time that TCP needs after a fault, including a pending retransmission."""
         rto_us = 2 * self.longest_us() + MIN_RTO_US
         return timing.RESET_AFTER_US + rto_us + super().recovery_us()
 
@@ -180,7 +180,7 @@ class TcpNetwork(OrderedNetwork):
         return is_queued
 
     def _first_leaves_ns(self, now_us: int, sender: Host, message: Message) -> int:
-        """A message occupies the card only when the window lets it leave."""
+        """Return 0: under TCP, a message occupies the network card only once the window allows."""
         return 0
 
     def _transmit(self, now_us: int, event_id: int, segment: Segment) -> None:

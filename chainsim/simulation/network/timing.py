@@ -8,7 +8,7 @@ MAX_BACKOFF_US: Final = 1_000_000
 RESET_AFTER_US: Final = 5_000_000
 """A connection is reset when a message or a keep-alive stays unacknowledged for this long."""
 NOTICE_US: Final = 500_000
-"""Each end notices such a time-out within this time."""
+"""The longest time that an end of a connection takes to notice that it has timed out."""
 REDIAL_US: Final = 250_000
 """A node tries to reach a disconnected peer within this time."""
 
