@@ -33,8 +33,9 @@ from nodes.ledger.records import (
     Rules,
     Series,
 )
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import CountryRate, Fixing, Tax, Terms
-from nodes.ledger.versions import LATEST_RULES, RULES_V1
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.data_files import data_names, data_text, shipped_holidays
 from scenarios.genesis_spec import (
     PARTY_ROLES,
@@ -431,7 +432,8 @@ def _with_zero_coupon(scenario: Scenario, spec: SeriesSpec) -> SeriesSpec:
     steps = [step for item in workloads for step in getattr(item, "steps", ())]
     auctions = [step.body.get("id") for step in steps if step.body.get("series") == spec.id]
     bids = [step.body for step in steps if step.body.get("auction", "") in auctions]
-    if rules_version(scenario) == RULES_V1 or any("rate" in b or "rate_e4" in b for b in bids):
+    bids_rates = any("rate" in bid or "rate_e4" in bid for bid in bids)
+    if bids_rates or not RuleSet(rules_version(scenario)).zero_coupon_sukuk:
         return spec
     return replace(spec, terms=replace(terms, coupon_type="zero"))
 

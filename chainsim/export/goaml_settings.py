@@ -11,7 +11,6 @@ import msgspec
 
 from chainsim.exit_codes import Refused
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.versions import RULES_V1
 from scenarios.units import places_of
 
 THRESHOLDS: Final = {"PKR": 2_000_000, "USD": 10_000, "EUR": 10_000}
@@ -63,7 +62,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 def decimals(currency: str, genesis: Genesis) -> int:
     """The decimals of a currency's minor unit; the first rules give every currency two."""
-    return 2 if genesis.rules_version == RULES_V1 else places_of(currency, dict(genesis.decimals))
+    return places_of(currency, dict(genesis.decimals)) if genesis.rules.currency_decimals else 2
 
 
 def read_settings(path: Path) -> Settings:

@@ -25,6 +25,7 @@ from nodes.ledger.kinds import Entries, Key, KeyOf, Parts, Value
 from nodes.ledger.market_records import IncomeNote, Recorded
 from nodes.ledger.receipts import Posting
 from nodes.ledger.records import MAX_SUPPLY, NO_BALANCE, Account, Balance, Party, Series, Supply
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.state import State, closed_days, stopped_us
 from nodes.ledger.versions import RULES_V1
 
@@ -143,8 +144,13 @@ class TxContext:
 
     @property
     def rules_version(self) -> int:
-        """The version of the rules in force; compare it with a constant of ``versions``."""
+        """The number of the version in force. To decide on a rule, ask ``rules``."""
         return self.block.rules_version
+
+    @property
+    def rules(self) -> RuleSet:
+        """The rules in force, as flags."""
+        return RuleSet(self.block.rules_version)
 
     @property
     def closed(self) -> frozenset[date]:

@@ -34,7 +34,8 @@ from nodes.ledger.records import (
     Party,
     Series,
 )
-from nodes.ledger.versions import LATEST_RULES, RULES_V1, RULES_V3
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.versions import LATEST_RULES, RULES_V1
 
 
 class Seat(msgspec.Struct, frozen=True, kw_only=True):
@@ -178,13 +179,18 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """L: slots in flight above a stable checkpoint."""
     policies: Policies = Policies()
     rules_version: int = RULES_V1
-    """The rules of the first block. Handlers read ``TxContext.rules_version`` instead."""
+    """The rules of the first block. Handlers read ``TxContext.rules`` instead."""
     fault_model: Tolerance = "byzantine"
     """The fault model of the chain's protocol, which selects the quorum sizes."""
     predecessor: Predecessor | msgspec.UnsetType = msgspec.UNSET
     """Set if the chain starts from another's state; see ``succession``."""
     decimals: tuple[tuple[str, int], ...] = ()
     """(token, decimal places). Tokens that aren't listed are counted in whole units."""
+
+    @property
+    def rules(self) -> RuleSet:
+        """The rules of the first block, as flags."""
+        return RuleSet(self.rules_version)
 
     @lazy
     def hash(self) -> Digest:
@@ -197,7 +203,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
         Amounts in ``policies``, metal prices and rates that name no currency are in it.
         """
-        is_pkr = self.rules_version == RULES_V1 or PKR in self.currencies
+        is_pkr = not self.rules.any_currency or PKR in self.currencies
         return PKR if is_pkr else next(iter(self.currencies), PKR)
 
     @lazy
@@ -302,15 +308,15 @@ def _check_dates_and_policies(genesis: Genesis) -> Iterator[str]:
         if value is not None and not low <= value <= high:
             yield f"policies.{name}: must be from {low} to {high}"
     whole = lcm(*(instrument.DENOMINATION for instrument in INSTRUMENTS.values()))
-    if genesis.rules_version == RULES_V1 and genesis.policies.pro_rata_step % whole:
+    if not genesis.rules.custom_terms and genesis.policies.pro_rata_step % whole:
         yield f"policies.pro_rata_step: must be a multiple of {whole}"
 
 
 def _check_decimals(genesis: Genesis) -> Iterator[str]:
     yield from _duplicates("decimals", (token for token, _ in genesis.decimals))
     for token, places in genesis.decimals:
-        if genesis.rules_version < RULES_V3:
-            yield f"decimals.{token}: this needs rules version 3"
+        if not genesis.rules.token_decimals:
+            yield f"decimals.{token}: this needs rules version {RuleSet.token_decimals.since}"
         elif token in CURRENCIES or token not in genesis.currencies:
             yield f"decimals.{token}: must be one of the currencies, and no code of ISO 4217"
         elif not 0 <= places <= MAX_DECIMALS:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from nodes.ledger.bodies import Body
 from nodes.ledger.context import TxContext
-from nodes.ledger.versions import RULES_V3
+from nodes.ledger.rules import RuleSet
 
 __all__ = ["Noop"]
 
@@ -12,7 +12,7 @@ __all__ = ["Noop"]
 class Noop(Body, frozen=True, kw_only=True, tag="NOOP"):
     """Uses up its request number, and changes nothing else."""
 
-    SINCE = RULES_V3
+    SINCE = RuleSet.noop.since
 
 
 def accept(ctx: TxContext, body: Noop) -> None:

@@ -39,7 +39,6 @@ from nodes.ledger.records import (
     Stopped,
     Supply,
 )
-from nodes.ledger.versions import RULES_V1
 from nodes.state_tree import Proof, StateTree
 
 MAX_UNSEEN: Final = 1_000
@@ -246,7 +245,7 @@ def opening_state(genesis: Genesis) -> State:
 
 def _opening_values(genesis: Genesis) -> Entries:
     values = Entries()
-    if genesis.rules_version > RULES_V1:
+    if genesis.rules.version_in_state:
         values[kinds.RULES_VERSION] = genesis.rules_version
     for party in genesis.parties:
         values[kinds.PARTY, party.id] = party

@@ -1,4 +1,7 @@
-"""The versions of the ledger's rules. A chain starts with that of its genesis."""
+"""The versions of the ledger's rules. A chain starts with that of its genesis.
+
+``rules`` says what each version changed.
+"""
 
 from __future__ import annotations
 

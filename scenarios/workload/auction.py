@@ -27,6 +27,7 @@ from nodes.ledger.issuance.allotment import (
     non_competitive_ceiling,
     pro_rata_step,
 )
+from nodes.ledger.rules import RuleSet
 from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import AccountId, PartyId
@@ -210,7 +211,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         cut_off_e4, accepted = self.decision(missing)
         series = context.definitions()[self.series].series
         step = pro_rata_step(context.genesis, series)
-        unit = fine_step(series, context.genesis.rules_version)
+        unit = fine_step(series, context.genesis.rules)
         bids = self._competitive(missing)
         shares = allot(bids, cut_off_e4, accepted, step, unit) if accepted else {}
         if shares:
@@ -238,7 +239,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         bid_problems = [*self._bid_problems(currency), *self._format_problems(context)]
         yield from bid_problems
         yield from context.series_problems("series", self.series, self.opens)
-        yield from context.v3_problems(settlement_days=self.settlement_days)
+        yield from context.version_problems(
+            RuleSet.settlement_days, settlement_days=self.settlement_days
+        )
         yield from context.role_problems("sbp")
         yield from self._dealer_problems(context)
         amount_problems = list(self._amount_problems(currency))

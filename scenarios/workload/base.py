@@ -13,8 +13,9 @@ from nodes.ledger.calendar import next_business_day
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.records import Series
+from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
-from nodes.ledger.versions import LATEST_RULES, RULES_V3
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.errors import ScenarioError, unknown
 from scenarios.keys import Keys
 from scenarios.opening_hours import OpeningHours
@@ -103,11 +104,11 @@ class Context(msgspec.Struct, frozen=True):
             return f"currency: {series.currency} is not in genesis.currencies"
         return next(iter(term_problems(series, LATEST_RULES)), "")
 
-    def v3_problems(self, **used: object) -> Iterator[ScenarioError]:
-        """Report each field that is not None, if the chain starts under rules before version 3."""
+    def version_problems(self, rule: Rule, **used: object) -> Iterator[ScenarioError]:
+        """Report each field that is not None, if the chain starts without ``rule``."""
         for field, value in used.items():
-            if value is not None and self.genesis.rules_version < RULES_V3:
-                yield ScenarioError(field, f"this needs genesis.rules_version = {RULES_V3}")
+            if value is not None and self.genesis.rules_version < rule.since:
+                yield ScenarioError(field, f"this needs genesis.rules_version = {rule.since}")
 
     def sender(self, role: str) -> str:
         """The first party with a ledger role; empty if there is none."""

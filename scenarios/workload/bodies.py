@@ -21,8 +21,8 @@ from msgspec import inspect
 from nodes.ledger import codes
 from nodes.ledger.currencies import CURRENCIES, PKR
 from nodes.ledger.records import MAX_AMOUNT
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Body, Money, Pause, Transaction, body_of
-from nodes.ledger.versions import RULES_V2
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
@@ -87,7 +87,7 @@ def stated_units(type_name: str, fields: dict[str, Any], rules_version: int) -> 
     """The units, such as "USD", written with a step's amounts, for the ledger to check. Under rules
     version 1, only currencies other than PKR are returned; the ledger refuses them as malformed."""
     found = sorted(set(_units(struct_type(BODIES[type_name]), "", fields)))
-    if rules_version < RULES_V2:
+    if not RuleSet(rules_version).envelope_fields:
         return tuple(unit for unit in found if unit in CURRENCIES and unit != PKR)
     return tuple(found)
 

@@ -12,7 +12,6 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.instruments.schedule import redemption_day, schedule
 from nodes.ledger.records import Series
-from nodes.ledger.versions import RULES_V3
 from scenarios.errors import ScenarioError
 from scenarios.units import Duration, Time, show_duration
 from scenarios.workload.base import Context, Definition, Submission, Workload
@@ -81,8 +80,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         if self.series:
             return [it for it in known if it.series.id in self.series]
         scripted = [id_ for workload in context.workloads for id_ in workload.serviced()]
-        is_new = context.genesis.rules_version >= RULES_V3
-        return [it for it in known if it.at_us < 0 or (is_new and it.series.id not in scripted)]
+        pays_new = context.genesis.rules.coupons_of_new_series
+        return [it for it in known if it.at_us < 0 or (pays_new and it.series.id not in scripted)]
 
     def _limits(self, context: Context, series: Series) -> list[int | None]:
         """The ``limit`` of each COUPON_PAY of one coupon."""

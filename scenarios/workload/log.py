@@ -12,7 +12,6 @@ from typing import Annotated, Final, Literal
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.versions import RULES_V2
 from scenarios.errors import ScenarioError
 from scenarios.syntax.conversion import whole
 from scenarios.table import Table
@@ -115,8 +114,8 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         if not whole(self.rows):
             return
-        if context.genesis.rules_version < RULES_V2 and self.queue:
-            yield ScenarioError("queue", "a log workload needs genesis.rules_version = 2")
+        if self.queue and not context.genesis.rules.queues:
+            yield ScenarioError("queue", "queued payments need genesis.rules_version = 2")
         planner = _Planner(self, context)
         found: dict[str, list[tuple[int, BadRow]]] = {}
         for index in range(len(self.rows)):
@@ -220,7 +219,7 @@ class _Planner:
     def _trade(self, index: int) -> tuple[str, tx.DvpPropose]:
         row, directory = self._log.rows[index], self._directory
         assert row.quantity is not None
-        if self._context.genesis.rules_version < RULES_V2:
+        if not self._context.genesis.rules.queues:
             raise BadRow("quantity", "the trades of a log need genesis.rules_version = 2")
         day = row.date or self._clock.first
         due = max(day, row.settlement_date or day)

@@ -12,6 +12,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
 from nodes.ledger.records import MAX_AMOUNT, Account, Series
+from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
 from scenarios.opening_hours import placed, total_us
@@ -156,7 +157,10 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         yield from context.series_problems("series", self.series, self.start)
         series = context.series(self.series)
         metal = f"an offer of {series.metal}" if series and series.metal else None
-        yield from context.v3_problems(series=metal, minimum=self.minimum, increment=self.increment)
+        yield from context.version_problems(RuleSet.metal_offers, series=metal)
+        yield from context.version_problems(
+            RuleSet.order_sizes, minimum=self.minimum, increment=self.increment
+        )
         yield from unknown("minter", "party", self.minter, [it.id for it in genesis.parties])
         crowds = {_crowd(it.id) for it in genesis.accounts} - {""}
         known = crowds.union(it.id for it in genesis.accounts if not _crowd(it.id))

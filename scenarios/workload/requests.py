@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Noop
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import PartyId
@@ -33,7 +34,7 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from self.period_problems(context)
-        yield from context.v3_problems(kind="requests")
+        yield from context.version_problems(RuleSet.noop, kind="requests")
         known = [party.id for party in context.genesis.parties]
         for index, name in enumerate(self.senders):
             if name not in known:

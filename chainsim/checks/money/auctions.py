@@ -30,8 +30,8 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
+from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.transactions import AuctionAllot, AuctionClose, AuctionSettle
-from nodes.ledger.versions import RULES_V2, RULES_V3
 from scenarios.units import Amount
 
 PRICE_TOLERANCE_E4: Final = 0.501
@@ -85,13 +85,13 @@ def _close(step: Step, body: AuctionClose) -> Objections:
     if body.amount and by_yield(auction) and not is_valid_yield(auction, body.cutoff_e4):
         yield Objection(AUCTIONS, "the cut-off yield gives no price")
     sets_price = terms.term(auction.security.terms, "pricing") == "uniform" and body.amount > 0
-    if sets_price and _demand(better) >= body.amount and step.books.rules_version >= RULES_V2:
+    if sets_price and _demand(better) >= body.amount and step.books.rules.cutoff_is_accepted_bid:
         yield Objection(AUCTIONS, "the uniform price or rate is not that of an accepted bid")
     if step.succeeded:
         auction.status, auction.cutoff_e4, auction.amount = "closed", body.cutoff_e4, body.amount
 
 
-def _competitive_shares(auction: Auction, unit: int, version: int) -> Counter[int]:
+def _competitive_shares(auction: Auction, unit: int, rules: AuditRules) -> Counter[int]:
     """The face value allotted to each competitive bid, by bid number; pro rata at the cut-off."""
     better, marginal = _split(auction, auction.cutoff_e4)
     rest = auction.amount - _demand(better)
@@ -101,7 +101,7 @@ def _competitive_shares(auction: Auction, unit: int, version: int) -> Counter[in
     for entry in better + [it for it in marginal if not oversubscribed or it.bid.amount <= unit]:
         shares[entry.number] = min(entry.bid.amount, left)
         left -= shares[entry.number]
-    if version >= RULES_V3 and left < unit * len(large):
+    if rules.fine_pro_rata and left < unit * len(large):
         unit = auction.security.terms.denomination
     units_per_face = Fraction(left, unit * _demand(large) or 1)
     for entry in large:
@@ -129,7 +129,7 @@ def _allot(step: Step, body: AuctionAllot) -> Objections:
     unit = security.terms.denomination
     if security.terms.currency == step.books.genesis.currency:
         unit *= ceil(Fraction(step.books.policies.pro_rata_step, unit))
-    competitive = _competitive_shares(auction, unit, step.books.rules_version)
+    competitive = _competitive_shares(auction, unit, step.books.rules)
     unpriced = [entry for entry in entries.values() if entry.worth is None and competitive]
     bids_of = Counter(entry.investor for entry in unpriced)
     others = {entry.number: entry.bid.amount for entry in unpriced if bids_of[entry.investor] == 1}
@@ -140,7 +140,7 @@ def _allot(step: Step, body: AuctionAllot) -> Objections:
     sets_rental = auction.by_rate and not by_yield(auction) and bool(competitive)
     if sets_rental and security.terms.coupon_e4:
         yield Objection(AUCTIONS, f"changes the rental rate of {security.terms.id}")
-    if sets_rental and step.books.rules_version >= RULES_V2:
+    if sets_rental and step.books.rules.recorded_rental_stays:
         is_due = any(not coupon.is_over for coupon in security.coupons.values())
         if is_due and step.books.ever_issued[security.terms.id]:
             yield Objection(AUCTIONS, "changes a rental whose record date has passed")

@@ -45,7 +45,7 @@ def _open(step: Step, body: AuctionOpen) -> Objections:
         quote, kind = terms.term(series, "bids"), terms.term(series, "coupon_type")
         by_rate = quote == "yield" or (quote, kind, series.coupon_e4) == ("coupon", "fixed", 0)
         skipped, cum = terms.forgone(series, due, books.holidays), books.cum(series, due)
-        pricer = terms.Pricer(series, due, skipped, books.rules_version)
+        pricer = terms.Pricer(series, due, skipped, books.rules.exact_simple_yields)
         books.auctions[body.id] = Auction(
             security, body.target, books.day(), due, closes_us, by_rate, pricer, series, cum
         )

@@ -27,13 +27,13 @@ from chainsim.checks.money.entries import (
     Security,
     Trade,
 )
+from chainsim.checks.money.versions import AuditRules, rules_of
 from chainsim.checks.money.wakeups import Alarms, Lines
 from chainsim.text import amounts
 from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Account, Claim, Party, Series
-from nodes.ledger.versions import RULES_V2, RULES_V3
 
 PARTITIONS: Final = ("free", "reserved", "frozen")
 
@@ -221,10 +221,15 @@ class Books:
         """The value of one minor unit in US cents, at a rate recent enough for an issue."""
         return self._cents(currency, self.fixing(self.rate_name(currency)))
 
+    @property
+    def rules(self) -> AuditRules:
+        """The rules in force, as flags."""
+        return rules_of(self.rules_version)
+
     def is_below(self, amount: int, currency: str, limit: int) -> bool:
         """Whether cash is known to be worth less than ``limit`` of the home currency."""
         home = self.genesis.currency
-        if currency == home or self.rules_version < RULES_V2:
+        if currency == home or not self.rules.travel_rule_by_value:
             return amount < limit
         rates = {self.rate_name("USD"): 10_000}
         rates.update((name, self.fixings[name, day]) for name, day in self.latest_fixing.items())
@@ -242,7 +247,7 @@ class Books:
 
     def cum(self, series: Series, due: date) -> Cum:
         """Decide on the coupons of a deal that is made now."""
-        return Cum(terms.first_coupon(series, due, self.holidays), self.rules_version >= RULES_V3)
+        return Cum(terms.first_coupon(series, due, self.holidays), self.rules.coupons_fixed_at_deal)
 
     def clock_us(self, time_us: int) -> int:
         """A block time on the deadline clock, which may stop while the ledger is paused."""

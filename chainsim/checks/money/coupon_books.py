@@ -14,7 +14,6 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Cum, DueCoupon, Income, Orders, Security, Trade
 from chainsim.checks.money.step import ENTITLEMENTS, Delivery, Objection, Objections, Step
 from nodes.ledger.transactions import ForcedTransfer
-from nodes.ledger.versions import RULES_V2
 
 RECORD_HORIZON: Final = timedelta(days=400)
 """Coupons further in the past are not examined, for speed."""
@@ -143,7 +142,7 @@ def _attached(
     amount = earned(security, coupon, held) - earned(security, coupon, held - quantity)
     books = step.books
     has = unpromised(books, security, coupon, account, step.released)
-    if books.rules_version >= RULES_V2:
+    if books.rules.seizures_move_claims:
         amount += earned(security, coupon, quantity - held)
         if books.is_issuers(security, account):
             has = coupon.claims.get(account, 0)
@@ -159,7 +158,7 @@ def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
     security = books.security(trade.series)
     _, matched_on = books.matched.get(trade.id, (0, None))
     due = trade.due or matched_on
-    is_dated = due is not None and books.rules_version >= RULES_V2
+    is_dated = due is not None and books.rules.late_market_claims
     return [
         coupon
         for number, coupon in security.coupons.items()

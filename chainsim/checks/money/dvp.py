@@ -29,7 +29,6 @@ from chainsim.checks.money.step import (
 from nodes.ledger.receipts import Posting
 from nodes.ledger.records import Account
 from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle
-from nodes.ledger.versions import RULES_V3
 
 HALF: Final = "half"
 STRANDED: Final = "stranded"
@@ -129,7 +128,7 @@ def _propose(step: Step, body: DvpPropose) -> Objections:
         yield Objection(DVP, "the deadline has passed")
     is_cash = body.payment.amount.asset in books.genesis.currencies
     is_exchange = sold.asset in set(books.genesis.currencies) - {body.payment.amount.asset}
-    may_sell = sold.asset in books.securities or (is_exchange and books.rules_version >= RULES_V3)
+    may_sell = sold.asset in books.securities or (is_exchange and books.rules.currency_exchange)
     if not may_sell or not is_cash:
         yield Objection(DVP, "the trade is not of securities or another currency against cash")
     yield from may_agree(step, trade)

@@ -136,7 +136,7 @@ class Economics(MoneyProperty):
     def _judged(self, findings: Iterable[str], is_old: bool) -> Iterator[str]:
         """Yield the findings as violations, or keep them as notes if earlier rules allow them."""
         for what in findings:
-            if not is_old and self.books.rules_version >= RULES_V3:
+            if not is_old and self.books.rules.strict_outcomes:
                 yield what
             elif not self._note:
                 self._note = f"{what}, as ledger rules before version {RULES_V3} allow"

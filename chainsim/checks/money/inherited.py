@@ -29,7 +29,6 @@ from chainsim.checks.money.entries import (
 )
 from nodes.ledger.records import Order, Stopped
 from nodes.ledger.transactions import Bid, Leg, Money, OfferOpen, PaymentQueue
-from nodes.ledger.versions import RULES_V2, RULES_V3
 
 LIVE: Final = ("PROPOSED", "ACCEPTED", "MATCHED")
 
@@ -187,7 +186,6 @@ def _auctions(books: Books, entries: Entries) -> None:
         series = security.terms
         if series.terms and series.terms.fixings:
             series = replace(series, terms=replace(series.terms, fixings=fixings))
-        version = RULES_V3 if it.first_coupon else RULES_V2
         books.auctions[it.id] = Auction(
             security=security,
             target=it.target,
@@ -195,7 +193,9 @@ def _auctions(books: Books, entries: Entries) -> None:
             due=it.settlement_date,
             closes_us=None if it.closes_at_us is None else it.closes_at_us - (it.stopped_us or 0),
             by_rate=it.by_rate,
-            pricer=terms.Pricer(series, it.settlement_date, ex_coupons, version),
+            pricer=terms.Pricer(
+                series, it.settlement_date, ex_coupons, exact=bool(it.first_coupon)
+            ),
             opened=series,
             cum=_cum(books, it),
             status=it.status.lower(),

@@ -23,7 +23,6 @@ from chainsim.checks.results import label
 from chainsim.trace.records import Executed
 from nodes.ledger.receipts import NETTING, PAYMENT_SETTLE, Receipt
 from nodes.ledger.transactions import types_with
-from nodes.ledger.versions import RULES_V3
 
 WITHOUT_OBLIGATION: Final = frozenset((*types_with("payment"), "FORCED_TRANSFER"))
 
@@ -83,7 +82,7 @@ class SettledObligations(MoneyProperty):
 
     def _judge(self, record: Executed, receipt: Receipt, cash: Cash) -> None:
         if what := next(self._differences(receipt, cash), ""):
-            if self.books.rules_version >= RULES_V3 and not cash.is_legacy:
+            if self.books.rules.strict_outcomes and not cash.is_legacy:
                 self.fail_at(record, f"{label(receipt)} {what}")
             else:
                 self._excused.append(f"{label(receipt)} {what}")

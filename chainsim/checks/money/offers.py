@@ -33,7 +33,6 @@ from chainsim.checks.money.step import (
 from chainsim.checks.money.versions import MAX_PRICE_E4
 from nodes.ledger.records import MAX_SUPPLY
 from nodes.ledger.transactions import OfferClose, OfferOpen, OfferSettle, Subscribe, Tender
-from nodes.ledger.versions import RULES_V3
 from scenarios.units import Amount
 
 
@@ -84,13 +83,13 @@ def _open(step: Step, body: OfferOpen) -> Objections:
         yield Objection(CONSENT, f"offers {series.id} without the consent of {treasury.owner}")
     yield from eligibility.verified(books, treasury)
     is_unset = terms.term(series, "coupon_type") == "fixed" and not series.coupon_e4
-    is_new = books.rules_version >= RULES_V3
-    if is_unset or (not is_new if series.metal else body.price_e4 > MAX_PRICE_E4):
+    if is_unset or (not books.rules.metal_offers if series.metal else body.price_e4 > MAX_PRICE_E4):
         yield Objection(OFFERS, f"{series.id} has no terms on which to offer it")
     due = body.settlement_date
     if due <= books.day() or due < series.issue_date or due >= series.maturity_date:
         raise Unknown(f"{series.id} can't settle on {due}")
-    if {books.party(id_).role for id_ in body.exchanges} - {"vasp", "dealer" if is_new else ""}:
+    distributors = {"vasp", "dealer"} if books.rules.banks_subscribe else {"vasp"}
+    if {books.party(id_).role for id_ in body.exchanges} - distributors:
         yield Objection(OFFERS, "a distributor is no exchange or bank")
     units = [series.id] if series.metal else [series.id, series.currency]
     for limit in (it for it in (body.minimum, body.increment) if it):
@@ -129,8 +128,7 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
         yield Objection(CONSENT, f"{cash.owner} and {holding.owner} didn't both place the order")
     if books.is_issuers(offer.security, cash.id):
         yield Objection(OFFERS, "the issuer takes part in its own offer")
-    is_new = books.rules_version >= RULES_V3
-    through = holding.custodian or (holding.owner if is_new else "")
+    through = holding.custodian or (holding.owner if books.rules.banks_subscribe else "")
     if through not in (offer.terms.exchanges or (through,)):
         yield Objection(OFFERS, f"{holding.id} is not kept by a distributor of the offer")
     if sells:
@@ -141,7 +139,8 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
         source, placed = cash.id, Placed(face, series.currency, price, holding.id)
         keeper = books.parties.get(holding.custodian)
         is_licensed = keeper is not None and (keeper.role, keeper.licence) == ("vasp", "LICENSED")
-        if not is_licensed and not (is_new and books.party(through).role == "dealer"):
+        banks_may = books.rules.banks_subscribe
+        if not is_licensed and not (banks_may and books.party(through).role == "dealer"):
             yield Objection(RESTRAINTS, f"no licensed exchange or bank keeps {holding.id}")
         yield from eligibility.may_hold(step, series, holding.owner, face)
     if source in offer.orders:
@@ -162,7 +161,7 @@ def _close(step: Step, body: OfferClose) -> Objections:
     if step.succeeded:
         offer.status = "CANCELLED" if body.cancel else "CLOSED"
         offer.was_closed |= not body.cancel
-        if not body.cancel and step.books.rules_version >= RULES_V3:
+        if not body.cancel and step.books.rules.largest_remainders:
             offer.raised = _raised(offer)
 
 
@@ -216,7 +215,8 @@ def _lapses(step: Step, offer: Offer, source: str, face: int, issued: int) -> bo
     if any(eligibility.verified(books, books.account(source), books.account(target))):
         return True
     firm = books.keeper_of(books.account(target))
-    may_settle = books.rules_version >= RULES_V3 and books.policies.suspended_settlement == "settle"
+    is_policy = books.policies.suspended_settlement == "settle"
+    may_settle = is_policy and books.rules.suspended_orders_settle
     is_exempt = may_settle and firm is not None and firm.licence == "SUSPENDED"
     if not is_exempt and any(eligibility.may_receive(books, books.account(target))):
         return True

@@ -40,7 +40,6 @@ from nodes.ledger.transactions import (
     SeriesDefine,
     VaultAttest,
 )
-from nodes.ledger.versions import RULES_V1, RULES_V3
 from scenarios.units import Amount
 
 
@@ -116,7 +115,7 @@ def _register_asset(step: Step, body: AssetRegister) -> Objections:
     books = step.books
     if body.id in books.asset_values or body.title in books.titles:
         yield Objection(SECURITIES, f"asset {body.id} or its title is registered already")
-    allowed = books.genesis.currencies if books.rules_version > RULES_V1 else ("PKR",)
+    allowed = books.genesis.currencies if books.rules.any_currency else ("PKR",)
     if body.value.asset not in allowed:
         yield Objection(SECURITIES, f"the asset is not valued in {' or '.join(allowed)}")
     if step.succeeded:
@@ -131,7 +130,7 @@ def _define(step: Step, body: SeriesDefine) -> Objections:
         yield Objection(SECURITIES, f"{body.id} exists")
     if books.account(body.issuer_account).owner != step.sender:
         yield Objection(CONSENT, f"makes {body.issuer_account} pay for another party's series")
-    invalid = list(terms.invalid_terms(series, books.rules_version))
+    invalid = list(terms.invalid_terms(series, books.rules))
     if invalid or body.currency not in books.genesis.currencies:
         yield Objection(SECURITIES, f"{body.id} has an invalid {', '.join(invalid) or 'currency'}")
     if body.underlying and body.underlying not in books.asset_values:
@@ -141,7 +140,7 @@ def _define(step: Step, body: SeriesDefine) -> Objections:
     if series.tax:
         books.account(series.tax.account)
     user = books.backs.get(body.underlying)
-    if user and not (books.securities[user].redeemed and books.rules_version >= RULES_V3):
+    if user and not (books.securities[user].redeemed and books.rules.reusable_assets):
         yield Objection(SECURITIES, f"{body.underlying} backs {user} already")
     if body.isin and body.isin in books.isins:
         yield Objection(SECURITIES, f"{body.isin} is the ISIN of {books.isins[body.isin]}")

@@ -122,7 +122,7 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
     yield ("day",), books.today
     yield ("configuration",), books.members
     yield ("holidays",), tuple(sorted(books.holidays.difference(books.genesis.holidays)))
-    yield ("rules-version",), books.rules_version > 1 and books.rules_version
+    yield ("rules-version",), books.rules.version_in_state and books.rules_version
     yield ("paused",), books.paused_since_us is not None
     stopped = Stopped(books.paused_total_us, books.paused_since_us)
     if books.policies.deadlines_while_paused == "stop" and stopped != Stopped():

@@ -16,8 +16,8 @@ from functools import lru_cache
 from itertools import pairwise, takewhile
 from typing import Any, Final
 
+from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.records import OPEN_ENDED, Series
-from nodes.ledger.versions import RULES_V1, RULES_V3
 
 PAR_E4: Final = 1_000_000
 """A price of 100, or a rate of 100 %, in 10^-4."""
@@ -209,13 +209,13 @@ def accrued(series: Series, day: date, skipped: int = 0) -> Fraction:
 class Pricer:
     """Converts between clean prices (10^-4) and annual yields (0.07 is 7 %) on one day."""
 
-    def __init__(self, series: Series, day: date, skipped: int = 0, version: int = 0) -> None:
-        """``version`` is that of the rules under which the auction opened."""
+    def __init__(self, series: Series, day: date, skipped: int = 0, exact: bool = False) -> None:
+        """``exact``: the auction opened under rules that don't round a simple yield's price."""
         self._basis: Final = term(series, "yield_basis")
         self._frequency: Final = term(series, "frequency")
         self._tick: Final = Fraction(10_000, 10 ** term(series, "price_decimals"))
         is_stated = getattr(series.terms, "price_decimals", None) is not None
-        self._is_exact: Final = version >= RULES_V3 and self._basis == "simple" and not is_stated
+        self._is_exact: Final = exact and self._basis == "simple" and not is_stated
         self._accrued: Final = float(accrued(series, day, skipped))
         self._flows: Final[list[tuple[float, float]]] = []
         """(years from the day, share of face value); empty unless the yield is compounded."""
@@ -302,7 +302,7 @@ def _are_valid_conventions(series: Series) -> bool:
     )
 
 
-def invalid_terms(series: Series, rules_version: int) -> Iterator[str]:
+def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
     """Yield the names of the terms that the series' instrument doesn't allow."""
     kind, rules = series.instrument, series.rules
     issue, maturity = series.issue_date, series.maturity_date
@@ -319,7 +319,7 @@ def invalid_terms(series: Series, rules_version: int) -> Iterator[str]:
         tenor = 12 <= months <= 600 and (
             _months_later(issue, months) == maturity or _months_later(maturity, -months) == issue
         )
-    is_free = rules_version > RULES_V1 and kind != "commodity"
+    is_free = in_force.custom_terms and kind != "commodity"
     limits = (rules.max_balance, rules.supply_limit, rules.window_days, rules.window_limit)
     countries = [it.country for it in series.tax.countries] if series.tax else []
     valid = {
@@ -327,7 +327,7 @@ def invalid_terms(series: Series, rules_version: int) -> Iterator[str]:
         "denomination": is_free or series.denomination == DENOMINATIONS.get(kind),
         "coupon": _is_valid_coupon(series),
         "conventions": not series.terms or (tenor and _are_valid_conventions(series)),
-        "currency": rules_version > RULES_V1 or series.currency == "PKR",
+        "currency": in_force.any_currency or series.currency == "PKR",
         "underlying": bool(series.underlying) == (kind == "sukuk"),
         "ISIN": not series.isin or _is_isin(series.isin),
         "metal": bool(series.metal) == (kind == "commodity"),

@@ -1,7 +1,11 @@
-"""The transactions that each version of the rules can read (docs/reference/ledger.md)."""
+"""What each version of the rules changed, and which transactions it can read.
+
+This is written from docs/reference/ledger.md, and shares nothing with the ledger's own table.
+"""
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Final
 
 from nodes.ledger.terms import Tax, Terms
@@ -19,6 +23,34 @@ from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3
 
 MAX_PRICE_E4: Final = 10**9
 """The highest price in an offer of debt, and under earlier rules in any offer."""
+
+
+class AuditRules:
+    """The rules of one version, as flags. Those without a comment are explained in ``RuleSet``."""
+
+    def __init__(self, version: int) -> None:
+        self.version_in_state: Final = version >= RULES_V2
+        self.any_currency: Final = version >= RULES_V2
+        self.custom_terms: Final = version >= RULES_V2
+        self.travel_rule_by_value: Final = version >= RULES_V2
+        self.cutoff_is_accepted_bid: Final = version >= RULES_V2
+        self.recorded_rental_stays: Final = version >= RULES_V2
+        self.late_market_claims: Final = version >= RULES_V2
+        self.seizures_move_claims: Final = version >= RULES_V2
+
+        self.currency_exchange: Final = version >= RULES_V3
+        self.metal_offers: Final = version >= RULES_V3
+        self.banks_subscribe: Final = version >= RULES_V3
+        self.largest_remainders: Final = version >= RULES_V3
+        self.suspended_orders_settle: Final = version >= RULES_V3
+        self.fine_pro_rata: Final = version >= RULES_V3
+        self.exact_simple_yields: Final = version >= RULES_V3
+        self.coupons_fixed_at_deal: Final = version >= RULES_V3
+        self.reusable_assets: Final = version >= RULES_V3
+        self.strict_outcomes: Final = version >= RULES_V3  # An unfair result is a violation.
+
+
+rules_of: Final = cache(AuditRules)
 
 
 def readable(operation: bytes, rules_version: int) -> Transaction | None:

@@ -22,6 +22,7 @@ from chainsim.text.amounts import tokens_of
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Transaction
 from nodes.ledger.versions import RULES_V1
 from scenarios.keys import Keys
@@ -191,7 +192,7 @@ def _encode(
             fields = convert_amounts(type_name, fields, as_loaded, decimals)
         except UnitError as error:
             raise Unusable(str(error)) from None
-    if rules_version == RULES_V1 and (errors := from_minor(fields, LATER_CODES)):
+    if not RuleSet(rules_version).currency_decimals and (errors := from_minor(fields, LATER_CODES)):
         raise Unusable("; ".join(f"body.{error.path}: {error.message}" for error in errors))
     wrong: list[str] = []
     read = read_body(

@@ -35,8 +35,8 @@ from nodes.client_log import Settled
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestSigned, SubmissionRefused
 from nodes.ledger.records import Referenced
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Transaction, decode, type_of
-from nodes.ledger.versions import RULES_V2
 from scenarios.schema import client_id
 
 ABANDONED: Final = "abandoned"
@@ -255,7 +255,7 @@ class OperatorClient(DeployedDriver):
         while True:
             committee = self.gate.committee
             versions = [int.from_bytes(it) for id_, it in self._rules.items() if id_ in committee]
-            claims = sum(version >= RULES_V2 for version in versions)
+            claims = sum(RuleSet(version).envelope_fields for version in versions)
             if claims >= committee.weak_quorum:
                 break
             if not claims or len(versions) - claims >= committee.quorum:
@@ -368,7 +368,7 @@ class OperatorClient(DeployedDriver):
 
     def _next_intent(self) -> Intent:
         ticket = max(wall_clock.calendar_us(), max(self.intents.by_ticket, default=0) + 2)
-        on_ledger = self.folder.spec.genesis.rules_version >= RULES_V2
+        on_ledger = self.folder.spec.genesis.rules.envelope_fields
         return Intent(ticket, self.chain, b"", on_ledger=on_ledger)
 
     def _adopt(self, number: int, operation: bytes) -> None:

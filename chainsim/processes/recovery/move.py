@@ -42,7 +42,6 @@ from chainsim.processes.recovery.salvage import Salvage
 from chainsim.results.run_folder import GENESIS, SCENARIO
 from consensus.protocol import declaration_of
 from nodes.durable import formats
-from nodes.ledger.versions import RULES_V1
 from nodes.state_tree import StateTree
 from scenarios import loader
 from scenarios.table import Name
@@ -82,7 +81,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
             f"The references of {member.id} were lost with its folder, because this network began "
             "under version 1 of the rules. Don't repeat an earlier call: it would pay again."
         )
-        return [warning] if genesis.rules_version == RULES_V1 else []
+        return [] if genesis.rules.envelope_fields else [warning]
     folder = Folder(path)
     if folder.spec.genesis.hash == genesis.hash:
         return [f"{path} already belongs to the successor network."]

@@ -26,7 +26,6 @@ from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.kinds import DAY, FROZEN, WINDOW
 from nodes.ledger.records import Account, Party, Series, Window
 from nodes.ledger.state import latest_fx_key
-from nodes.ledger.versions import RULES_V2
 
 
 def verified_account(ctx: TxContext, id_: str) -> Account:
@@ -120,7 +119,7 @@ def check_travel_rule(
     if threshold is None or travel_hash is not None or asset not in ctx.genesis.currencies:
         return
     home = ctx.genesis.currency
-    if asset != home and ctx.rules_version >= RULES_V2:
+    if asset != home and ctx.rules.travel_rule_by_value:
         own, other = _minor_per_usd(ctx, asset), _minor_per_usd(ctx, home)
         threshold = -(-threshold * own // other) if own and other else 0
     if amount < threshold:

@@ -11,7 +11,7 @@ from nodes.ledger.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.kinds import BARRED, MINTER
 from nodes.ledger.records import Minter
-from nodes.ledger.versions import RULES_V2
+from nodes.ledger.rules import RuleSet
 
 __all__ = ["MinterAuthorise", "MinterRevoke"]
 
@@ -19,7 +19,7 @@ __all__ = ["MinterAuthorise", "MinterRevoke"]
 class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
     """Lets an exchange or dealer mint and burn a cash token, or changes its limit."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.minters.since
 
     party: Name
     limit: Money
@@ -39,7 +39,7 @@ def authorise(ctx: TxContext, body: MinterAuthorise) -> None:
 class MinterRevoke(Body, frozen=True, kw_only=True, tag="MINTER_REVOKE"):
     """Ends a party's authority over a cash token. Tokens in circulation stay valid."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.minters.since
 
     party: Name
     currency: Name

@@ -33,7 +33,8 @@ from nodes.ledger.instruments.pricing import (
     solve_yield,
 )
 from nodes.ledger.records import Series
-from nodes.ledger.versions import RULES_V2, RULES_V3
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.versions import RULES_V2
 
 MAX_COUPON_E4: Final = 1_000_000
 
@@ -184,7 +185,8 @@ def price_at_yield_e4(
     From rules version 3, that of a simple yield is exact unless the series sets the term."""
     terms = conventions(series)
     is_stated = series.terms and series.terms.price_decimals is not None
-    if rules_version >= RULES_V3 and terms.yield_basis == "simple" and not is_stated:
+    is_exact = RuleSet(rules_version).exact_simple_yields and not is_stated
+    if is_exact and terms.yield_basis == "simple":
         days, year = _time_to_maturity(series, settlement)
         return Fraction(PER_100_E4**2 * year, PER_100_E4 * year + yield_e4 * days)
     scale = 10**terms.price_decimals

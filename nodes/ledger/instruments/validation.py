@@ -16,7 +16,8 @@ from nodes.ledger.instruments.bonds import MAX_COUPON_E4, coupon_dates
 from nodes.ledger.instruments.periods import YEAR, runs_whole_years
 from nodes.ledger.instruments.presets import PRESETS, conventions
 from nodes.ledger.records import MAX_AMOUNT, OPEN_ENDED, Series
-from nodes.ledger.versions import LATEST_RULES, RULES_V1, RULES_V3
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.versions import LATEST_RULES
 
 EARLIEST_YEAR: Final = 1900
 LATEST_YEAR: Final = 2200
@@ -31,10 +32,10 @@ MAX_COUPONS: Final = 999
 
 def term_problems(series: Series, rules_version: int = LATEST_RULES) -> list[str]:
     """All errors in the terms of ``series``. Rules version 1 allows no custom conventions."""
-    preset, is_fixed = PRESETS[series.instrument], rules_version == RULES_V1
-    if is_fixed and (series.terms or preset.tenor == "any"):
+    preset, rules = PRESETS[series.instrument], RuleSet(rules_version)
+    if not rules.custom_terms and (series.terms or preset.tenor == "any"):
         return ["terms: these need rules version 2, as do the instruments bond and bill"]
-    if series.tax and rules_version < RULES_V3:
+    if series.tax and not rules.withholding_tax:
         return ["terms.tax: this needs rules version 3"]
     for field, day in (("issue_date", series.issue_date), ("maturity_date", series.maturity_date)):
         if not EARLIEST_YEAR <= day.year <= LATEST_YEAR:
@@ -45,7 +46,7 @@ def term_problems(series: Series, rules_version: int = LATEST_RULES) -> list[str
         found = list(_metal_problems(series))
     else:
         found = list(_tenor_problems(series))
-        if is_fixed and series.denomination != preset.denomination:
+        if not rules.custom_terms and series.denomination != preset.denomination:
             found.append(f"denomination: of a {preset.noun} it is {preset.denomination}")
         elif not 0 < series.denomination <= MAX_AMOUNT:
             found.append(f"denomination: must be above 0 and at most {MAX_AMOUNT} minor units")
@@ -61,7 +62,7 @@ def term_problems(series: Series, rules_version: int = LATEST_RULES) -> list[str
         for name, other in PRESETS.items()
         if other.backing not in ("", preset.backing) and getattr(series, other.backing)
     ]
-    if is_fixed and series.currency != PKR:
+    if not rules.any_currency and series.currency != PKR:
         found.append(f"currency: securities are in {PKR}")
     return found
 

@@ -25,7 +25,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.pricing import Ceiling, round_half_up
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.records import MAX_AMOUNT, Series
-from nodes.ledger.versions import RULES_V3
+from nodes.ledger.rules import RuleSet
 
 PRO_RATA_STEP: Final = 5_000_000_000
 """PKR 50 million in paisa."""
@@ -50,9 +50,9 @@ def pro_rata_step(genesis: Genesis, series: Series) -> int:
     return step + -step % series.denomination
 
 
-def fine_step(series: Series, rules_version: int) -> int:
+def fine_step(series: Series, rules: RuleSet) -> int:
     """The step for an amount that is too small for ``pro_rata_step``; 0 if the rules have none."""
-    return series.denomination if rules_version >= RULES_V3 else 0
+    return series.denomination if rules.fine_pro_rata else 0
 
 
 def non_competitive_ceiling(genesis: Genesis, series: Series) -> Ceiling:

@@ -55,7 +55,7 @@ from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.kinds import AUCTION, BID_REFERENCE, NON_COMPETITIVE
 from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
 from nodes.ledger.records import MAX_AMOUNT, Series
-from nodes.ledger.versions import RULES_V2, RULES_V3
+from nodes.ledger.rules import RuleSet
 
 __all__ = ["AuctionClose", "AuctionOpen", "Bid"]
 
@@ -76,7 +76,9 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
     """The business days from the auction to its settlement, n of T+n; by default 1."""
 
     def rules_needed(self) -> int:
-        return self.SINCE if self.settlement_days is msgspec.UNSET else RULES_V3
+        return (
+            self.SINCE if self.settlement_days is msgspec.UNSET else RuleSet.settlement_days.since
+        )
 
 
 def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
@@ -108,7 +110,7 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
         basis=msgspec.UNSET if basis == PricingBasis() else basis,
         stopped_us=ctx.stopped_us or msgspec.UNSET,
     )
-    if ctx.rules_version >= RULES_V3:
+    if ctx.rules.coupons_fixed_at_deal:
         auction = replace(auction, first_coupon=first_coupon(series, ctx.closed, settlement))
         note(ctx, first_coupon=auction.first_coupon)
     ctx.put((AUCTION, body.id), auction)
@@ -259,7 +261,7 @@ def close(ctx: TxContext, body: AuctionClose) -> None:
     if 0 < body.amount < better:
         raise Refused(E_PRICE, "bids above the cut-off exceed the amount")
     uniform = auction_rules(series_of(ctx, auction)).uniform_price
-    if 0 < body.amount == better and uniform and ctx.rules_version >= RULES_V2:
+    if 0 < body.amount == better and uniform and ctx.rules.cutoff_is_accepted_bid:
         raise Refused(E_PRICE, "all pay the cut-off, so it must be that of the last accepted bid")
     if body.amount > sum(bid.amount for bid in bids if bid.price_e4 >= cutoff):
         raise Refused(E_PRICE, "bids down to the cut-off don't reach the amount")

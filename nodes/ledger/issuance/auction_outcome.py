@@ -44,7 +44,6 @@ from nodes.ledger.market_records import Auction, BidEntry
 from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import current_fx
 from nodes.ledger.settlement.entitlement import owe_since
-from nodes.ledger.versions import RULES_V2
 
 __all__ = ["Allotment", "AuctionAllot", "AuctionSettle"]
 
@@ -93,7 +92,7 @@ def _set_rental(ctx: TxContext, auction: Auction) -> None:
     if series.coupon_e4:
         raise Refused(E_STATE, f"the rental rate of {series.id} is set")
     upcoming, was_issued = ctx.get((UPCOMING, series.id)), ctx.get((SUPPLY, series.id))
-    is_guarded = was_issued and ctx.rules_version >= RULES_V2
+    is_guarded = was_issued and ctx.rules.recorded_rental_stays
     if upcoming and upcoming.record_date < ctx.today() and is_guarded:
         raise Refused(E_STATE, f"the rate would change coupon {upcoming.number}: pay it first")
     ctx.put((SERIES, series.id), replace(series, coupon_e4=auction.cutoff_e4))
@@ -124,7 +123,7 @@ def _allotments(
     step = pro_rata_step(ctx.genesis, series_of(ctx, auction))
     priced = [bid for bid in bids if is_competitive(bid)]
     cutoff = cutoff_worth(auction, auction.cutoff_e4)
-    unit = fine_step(series_of(ctx, auction), ctx.rules_version)
+    unit = fine_step(series_of(ctx, auction), ctx.rules)
     shares = allot_competitive(offers(bids), cutoff, auction.amount, step, unit)
     if not shares:
         return {}, 0

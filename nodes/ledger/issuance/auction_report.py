@@ -32,6 +32,7 @@ from nodes.ledger.instruments.pricing import (
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import InstrumentName, Series
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import Terms
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
@@ -249,7 +250,7 @@ def _rows(
 ) -> Iterable[Row]:
     rules, ex_coupons = auction_rules(series), int(facts.get("ex_coupons", 0))
     version = RULES_V3 if "first_coupon" in facts else RULES_V2
-    if version >= RULES_V3:
+    if RuleSet(version).coupons_fixed_at_deal:
         past = sum(day <= settlement for day in bonds.coupon_dates(series))
         ex_coupons = int(facts["first_coupon"]) - 1 - past
     accrued_e4 = bonds.accrued_e4(series, settlement, ex_coupons)

@@ -37,9 +37,9 @@ from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.kinds import LIVE_OFFER, OFFER, PLACEMENT
 from nodes.ledger.market_records import Offer
 from nodes.ledger.records import Account, Series
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.servicing.days import current_fx
 from nodes.ledger.settlement.entitlement import owe_since
-from nodes.ledger.versions import RULES_V2, RULES_V3
 
 __all__ = ["OfferSettle"]
 
@@ -48,7 +48,7 @@ class OfferSettle(Body, frozen=True, kw_only=True, tag="OFFER_SETTLE"):
     """Allots and settles the orders of a closed offer, and refunds what they didn't get."""
 
     TRAITS = ("meets obligations",)
-    SINCE = RULES_V2
+    SINCE = RuleSet.offers.since
 
     offer: Name
     limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None
@@ -134,7 +134,8 @@ def _is_exempt(ctx: TxContext, account: Account) -> bool:
     """Whether the account's exchange is suspended, and may settle what was reserved before."""
     firm = firm_of(ctx, account)
     settles = ctx.genesis.policies.suspended_settlement == "settle"
-    return ctx.rules_version >= RULES_V3 and settles and bool(firm and firm.licence == "SUSPENDED")
+    is_suspended = firm is not None and firm.licence == "SUSPENDED"
+    return ctx.rules.suspended_orders_settle and settles and is_suspended
 
 
 def _issue(

@@ -47,8 +47,8 @@ from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.kinds import LIVE_OFFER, OFFER, PARTY, PLACEMENT, SERIES
 from nodes.ledger.market_records import Offer, Placement
 from nodes.ledger.records import MAX_SUPPLY, Account, Series
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import is_issuers
-from nodes.ledger.versions import RULES_V2, RULES_V3
 
 __all__ = ["OfferClose", "OfferOpen", "Subscribe", "Tender"]
 
@@ -58,7 +58,7 @@ MAX_DEBT_PRICE_E4: Final = 10**9
 class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     """Offers to sell a series at a fixed price, or to buy it back."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.offers.since
 
     id: NewName
     amount: Money
@@ -76,8 +76,9 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     """The step in which orders may exceed the minimum; by default the denomination."""
 
     def rules_needed(self) -> int:
-        is_new = self.minimum or self.increment or self.price_e4 > MAX_DEBT_PRICE_E4
-        return RULES_V3 if is_new else self.SINCE
+        if self.minimum or self.increment:
+            return RuleSet.order_sizes.since
+        return RuleSet.metal_offers.since if self.price_e4 > MAX_DEBT_PRICE_E4 else self.SINCE
 
 
 def open_offer(ctx: TxContext, body: OfferOpen) -> None:
@@ -85,8 +86,7 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
     if ctx.get((OFFER, body.id)) is not None:
         raise Refused(E_DUP, f"offer {body.id} exists")
     series, size, due = ctx.series(body.amount.asset), body.amount.amount, body.settlement_date
-    is_new = ctx.rules_version >= RULES_V3
-    if series is None or (series.metal and not is_new):
+    if series is None or (series.metal and not ctx.rules.metal_offers):
         raise Refused(E_TERMS, f"{body.amount.asset} is no bond or bill")
     if verified_account(ctx, series.issuer_account).owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} is not the issuer of {series.id}")
@@ -97,13 +97,15 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
     if not series.metal and auction_rules(series).sets_coupon and not series.coupon_e4:
         raise Refused(E_TERMS, f"an auction must first set the rental rate of {series.id}")
     check_denomination(ctx, series.id, size)
+    distributors = ("vasp", "dealer") if ctx.rules.banks_subscribe else ("vasp",)
     for id_ in body.exchanges:
         exchange = ctx.party(id_)
-        if exchange is None or exchange.role not in (("vasp", "dealer") if is_new else ("vasp",)):
+        if exchange is None or exchange.role not in distributors:
             raise Refused(E_TERMS, f"{id_} is no exchange")
     if not body.buyback:
         check_supply(ctx, series, size)
         check_backing(ctx, series, size)
+    is_fixed = ctx.rules.coupons_fixed_at_deal
     offer = Offer(
         id=body.id,
         series=series.id,
@@ -113,7 +115,7 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
         buyback=body.buyback,
         exchanges=body.exchanges,
         accrued_e4=accrued_on(ctx, series, due).as_integer_ratio(),
-        first_coupon=first_coupon(series, ctx.closed, due) if is_new else msgspec.UNSET,
+        first_coupon=first_coupon(series, ctx.closed, due) if is_fixed else msgspec.UNSET,
         minimum=_order_size(ctx, series, body.minimum, size),
         increment=_order_size(ctx, series, body.increment, size),
     )
@@ -138,7 +140,7 @@ def _order_size(
 class _Order(Body, frozen=True, kw_only=True):
     """An order in an offer. The owner of both accounts sends it, or their custodian."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.offers.since
 
     offer: Name
     amount: Money
@@ -155,7 +157,7 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
     """SUBSCRIBE: reserve the cost of an order, with interest accrued to the settlement date."""
     offer, series, cash, securities = _check_order(ctx, body, buyback=False)
     keeper = ctx.existing((PARTY, securities.custodian or securities.owner))
-    if keeper.role != "dealer" or ctx.rules_version < RULES_V3:
+    if keeper.role != "dealer" or not ctx.rules.banks_subscribe:
         firm = firm_of(ctx, securities)
         if firm is None or firm.id != securities.custodian:
             raise Refused(E_CUSTODY, f"{securities.id} is not a client's account at an exchange")
@@ -206,7 +208,7 @@ def _check_order(
         raise Refused(E_ROLE, "both accounts must have one owner, which is not the issuer")
     if ctx.sender.id != cash.owner and {cash.custodian, securities.custodian} != {ctx.sender.id}:
         raise Refused(E_ROLE, f"{ctx.sender.id} neither owns nor keeps both accounts")
-    keeper = securities.custodian or (securities.owner if ctx.rules_version >= RULES_V3 else "")
+    keeper = securities.custodian or (securities.owner if ctx.rules.banks_subscribe else "")
     if offer.exchanges and keeper not in offer.exchanges:
         raise Refused(E_CUSTODY, f"orders come through {', '.join(offer.exchanges)}")
     return offer, series, cash, securities
@@ -224,7 +226,7 @@ def _place(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> 
 class OfferClose(Body, frozen=True, kw_only=True, tag="OFFER_CLOSE"):
     """Ends the taking of orders, which fixes the demand by which they are scaled."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.offers.since
 
     offer: Name
     cancel: bool = False
@@ -236,7 +238,7 @@ def close(ctx: TxContext, body: OfferClose) -> None:
     offer, series = find(ctx, body.offer)
     if offer.status not in (("OPEN", "CLOSED") if body.cancel else ("OPEN",)):
         raise Refused(E_DUP, f"{offer.id} is {offer.status}")
-    if ctx.rules_version >= RULES_V3 and offer.demand > offer.size and not body.cancel:
+    if ctx.rules.largest_remainders and offer.demand > offer.size and not body.cancel:
         offer = replace(offer, last_raised=_last_raised(ctx, offer, series.denomination))
     ctx.put((OFFER, offer.id), replace(offer, status="CANCELLED" if body.cancel else "CLOSED"))
     ctx.note("offer", offer.id)

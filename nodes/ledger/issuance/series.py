@@ -17,8 +17,8 @@ from nodes.ledger.currencies import PKR
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.instruments.schedule import upcoming
 from nodes.ledger.records import NO_RULES, OPEN_ENDED, FederalAsset, InstrumentName, Rules, Series
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import Terms
-from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3
 
 __all__ = ["AssetRegister", "SeriesDefine"]
 
@@ -49,13 +49,13 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
 
     def rules_needed(self) -> int:
         if self.terms and self.terms.tax:
-            return RULES_V3
-        is_new = self.terms is not msgspec.UNSET or self.instrument in ("bond", "bill")
-        return RULES_V2 if is_new else self.SINCE
+            return RuleSet.withholding_tax.since
+        is_custom = self.terms is not msgspec.UNSET or self.instrument in ("bond", "bill")
+        return RuleSet.custom_terms.since if is_custom else self.SINCE
 
 
 def define_series(ctx: TxContext, body: SeriesDefine) -> None:
-    """SERIES_DEFINE: validate and store a series with a unique id and kinds.ISIN."""
+    """SERIES_DEFINE: validate and store a series with a unique id and ISIN."""
     if ctx.series(body.id) is not None or body.id in ctx.genesis.currencies:
         raise Refused(E_DUP, f"{body.id} exists")
     if body.currency not in ctx.genesis.currencies:
@@ -111,7 +111,7 @@ def register_asset(ctx: TxContext, body: AssetRegister) -> None:
     other = ctx.get((kinds.TITLE, body.title))
     if other is not None:
         raise Refused(E_BACKING, f"its title is that of {other}")
-    currencies = (PKR,) if ctx.rules_version == RULES_V1 else ctx.genesis.currencies
+    currencies = ctx.genesis.currencies if ctx.rules.any_currency else (PKR,)
     if body.value.asset not in currencies:
         raise Refused(E_BACKING, f"assets are valued in {' or '.join(currencies)}")
     asset = FederalAsset(id=body.id, title=body.title, value=body.value.amount)
@@ -131,9 +131,7 @@ def encumber(ctx: TxContext, series: Series) -> None:
     if (asset.currency or ctx.genesis.currency) != series.currency:
         raise Refused(E_BACKING, f"{asset.id} is not valued in {series.currency}")
     user = ctx.get((kinds.BACKS, asset.id))
-    is_released = (
-        ctx.rules_version >= RULES_V3 and ctx.get((kinds.REDEEMED, user or "")) is not None
-    )
+    is_released = ctx.rules.reusable_assets and ctx.get((kinds.REDEEMED, user or "")) is not None
     if user is not None and not is_released:
         raise Refused(E_BACKING, f"{asset.id} backs {user}")
     ctx.put((kinds.BACKS, asset.id), series.id)

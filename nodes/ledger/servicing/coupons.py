@@ -25,11 +25,11 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.kinds import COUPON, SERIES, UPCOMING, KeyOf
 from nodes.ledger.market_records import Coupon, Upcoming
 from nodes.ledger.records import Order, Series
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import tax
 from nodes.ledger.settlement.entitlement import Income
 from nodes.ledger.settlement.restraint import adjust_freeze
 from nodes.ledger.terms import CouponNumber, Fixing, SignedRate
-from nodes.ledger.versions import RULES_V2
 
 __all__ = ["CouponDeclare", "CouponPay", "RateFixing"]
 
@@ -40,7 +40,7 @@ MAX_FIXING_LEAD_DAYS: Final = 31
 class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
     """Sets the reference rate of a floating coupon, in percent, before the series' spread."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.coupon_fixings.since
 
     series: Name
     number: CouponNumber

@@ -15,9 +15,9 @@ from nodes.ledger.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.kinds import DAY, PRICE
 from nodes.ledger.records import MAX_RATE_E4, Day, FxFix, PriceFix
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import close_day
 from nodes.ledger.state import latest_fx_key
-from nodes.ledger.versions import RULES_V2
 
 __all__ = ["DayOpen", "FxFixing", "PriceFixing"]
 
@@ -39,7 +39,7 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
     )
     if not genesis.knows(wanted) and all(day.year != wanted.year for day in ctx.closed):
         remedy = "add that year's to genesis.calendar"  # receipts are hashed, so this text stays
-        if ctx.rules_version >= RULES_V2:
+        if ctx.rules.added_holidays:
             remedy += ", or send HOLIDAYS_ADD"
         raise Refused(E_CALENDAR, f"the calendar lists no holidays of {wanted.year}: {remedy}")
     if body.date != wanted:
@@ -57,7 +57,7 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
     """Left out: the home currency."""
 
     def rules_needed(self) -> int:
-        return self.SINCE if self.currency is msgspec.UNSET else RULES_V2
+        return self.SINCE if self.currency is msgspec.UNSET else RuleSet.any_currency.since
 
 
 def fix_fx(ctx: TxContext, body: FxFixing) -> None:

@@ -19,7 +19,7 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.kinds import DAY, HOLIDAYS, SERIES, UPCOMING
 from nodes.ledger.market_records import Upcoming
 from nodes.ledger.records import Holidays
-from nodes.ledger.versions import RULES_V2
+from nodes.ledger.rules import RuleSet
 
 __all__ = ["HolidaysAdd"]
 
@@ -27,7 +27,7 @@ __all__ = ["HolidaysAdd"]
 class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
     """Adds future bank holidays to the calendar, which then covers their years."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.added_holidays.since
 
     dates: Annotated[tuple[date, ...], msgspec.Meta(min_length=1, max_length=1000)]
 

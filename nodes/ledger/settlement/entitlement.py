@@ -52,7 +52,6 @@ from nodes.ledger.market_records import (
 )
 from nodes.ledger.records import Order, Series
 from nodes.ledger.settlement import tax
-from nodes.ledger.versions import RULES_V2
 
 NO_NOTE: Final = IncomeNote()
 
@@ -253,7 +252,7 @@ def drop_claims(ctx: TxContext, id_: str) -> MarketClaims | None:
 def pass_on(ctx: TxContext, instruction: Instruction) -> None:
     """Pass a settled trade's market claims from the seller to the buyer."""
     pending = (drop_claims(ctx, instruction.id) or MarketClaims(())).claims
-    claims_late = ctx.rules_version >= RULES_V2 and ctx.get(kinds.DAY) is not None
+    claims_late = ctx.rules.late_market_claims and ctx.get(kinds.DAY) is not None
     due = (instruction.settlement_date or instruction.matched_on) if claims_late else None
     series = ctx.series(instruction.series)
     if series is None:  # one currency against another
@@ -334,7 +333,7 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
     closed = ctx.closed
     for coupon in list(recorded_by(series, closed, upcoming.number, day.date)):
         income = Income(ctx, series, coupon.number)
-        if ctx.rules_version >= RULES_V2:
+        if ctx.rules.seizures_move_claims:
             amount = min(income.transferable(source), income.carried_by(source, quantity))
         else:  # coupons that the source received with claims stay behind
             left = income.owed(source) - income.promised(source)

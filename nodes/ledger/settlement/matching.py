@@ -22,8 +22,8 @@ from nodes.ledger.compliance.conditions import (
 from nodes.ledger.context import BlockScope, Probe, TxContext
 from nodes.ledger.kinds import BALANCE, DAY, DVP
 from nodes.ledger.market_records import Instruction
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import dvp, queue
-from nodes.ledger.versions import RULES_V2
 
 __all__ = ["DvpMatch"]
 
@@ -32,7 +32,7 @@ class DvpMatch(Body, frozen=True, kw_only=True, tag="DVP_MATCH"):
     """The counterparty agrees, and nothing is reserved; the ledger settles once both can pay."""
 
     TRAITS = ("queues",)
-    SINCE = RULES_V2
+    SINCE = RuleSet.queues.since
 
     id: Name
 

@@ -24,7 +24,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.kinds import PAYMENT, QUEUE
 from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
 from nodes.ledger.records import Account
-from nodes.ledger.versions import RULES_V2
+from nodes.ledger.rules import RuleSet
 
 __all__ = ["PaymentCancel", "PaymentQueue"]
 
@@ -38,7 +38,7 @@ class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
     """Queues a payment of cash, which settles as soon as it is funded, alone or by netting."""
 
     TRAITS = ("payment", "queues")
-    SINCE = RULES_V2
+    SINCE = RuleSet.queues.since
 
     source: Name
     target: Name
@@ -84,7 +84,7 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
 class PaymentCancel(Body, frozen=True, kw_only=True, tag="PAYMENT_CANCEL"):
     """Takes a payment of the sender out of the queue."""
 
-    SINCE = RULES_V2
+    SINCE = RuleSet.queues.since
 
     id: Text
 

@@ -40,6 +40,7 @@ from nodes.ledger.issuance.offers import *
 from nodes.ledger.issuance.sealed_bids import *
 from nodes.ledger.issuance.series import *
 from nodes.ledger.noop import *
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.servicing.coupons import *
 from nodes.ledger.servicing.days import *
 from nodes.ledger.servicing.holidays import *
@@ -49,7 +50,6 @@ from nodes.ledger.settlement.matching import *
 from nodes.ledger.settlement.payments import *
 from nodes.ledger.settlement.queue import *
 from nodes.ledger.settlement.restraint import *
-from nodes.ledger.versions import RULES_V2
 
 TYPES: Final[dict[type[Body], str]] = {
     found: str(found.__struct_config__.tag)
@@ -120,7 +120,7 @@ def decode_under(rules_version: int, operation: bytes) -> Transaction | None:
     if transaction is None or transaction.body.rules_needed() > rules_version:
         return None
     is_plain = transaction.units is msgspec.UNSET and transaction.reference is msgspec.UNSET
-    if (transaction.approvals or not is_plain) and rules_version < RULES_V2:
+    if (transaction.approvals or not is_plain) and not RuleSet(rules_version).envelope_fields:
         return None
     return transaction
 

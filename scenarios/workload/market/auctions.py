@@ -20,7 +20,7 @@ from nodes.ledger.issuance.allotment import (
 )
 from nodes.ledger.issuance.sealed_bids import commitment_to
 from nodes.ledger.records import MAX_RATE_E4, Series
-from nodes.ledger.versions import RULES_V3
+from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade, transfer
@@ -99,7 +99,8 @@ class _Auction:
     def take_bids(self) -> None:
         cycle, plan, series = self._cycle, self._cycle.plan, self._series
         cycle.keep_day(2)
-        days = plan.pick(0, 1, 2, 3) if plan.allows(RULES_V3) and plan.one_in(3) else None
+        states_days = plan.allows(RuleSet.settlement_days) and plan.one_in(3)
+        days = plan.pick(0, 1, 2, 3) if states_days else None
         self._due = cycle.day + (1 if days is None else days)
         window_end = cycle.round + SEALED_ROUNDS
         timed = series.sealed or plan.one_in(4)
@@ -239,7 +240,7 @@ class _Auction:
         dealer, _, bid = self._bids[0]
         cycle.wrong(dealer, [replace(bid, reference=1_002)])
         step = pro_rata_step(plan.genesis, self._series)
-        unit = fine_step(self._series, plan.genesis.rules_version)
+        unit = fine_step(self._series, plan.genesis.rules)
         self._send_allotment(allot(offers, cutoff, amount, step, unit) if closing.amount else {})
 
     def _send_allotment(self, shares: dict[int, int]) -> None:

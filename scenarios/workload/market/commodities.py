@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
-from nodes.ledger.versions import RULES_V3
+from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.offers import buy_back, sell
 from scenarios.workload.market.orders import freeze
@@ -30,7 +30,7 @@ def commodities(cycle: Cycle) -> None:
     minting = tx.CommodityMint(series=series.id, account=holder.securities, amount=sold + kept)
     cycle.wrong_first(mof, [minting], sbp)
     attestation = _attest(cycle, series, vault, minting.amount)
-    if plan.allows(RULES_V3) and plan.one_in(2):
+    if plan.allows(RuleSet.metal_offers) and plan.one_in(2):
         _sell(cycle, series, vault, attestation)
         return
     if cycle.misses():  # the price or the attestation grows old

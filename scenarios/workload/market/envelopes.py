@@ -5,7 +5,6 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.versions import RULES_V2
 from scenarios.workload.envelope import Approving
 from scenarios.workload.market.plan import Draft, Plan
 
@@ -21,7 +20,7 @@ def add_envelopes(plan: Plan) -> None:
         for draft in drafts:
             dressed = _with_reference(plan, round_, _with_approvals(plan, round_, draft))
             plan.add(round_, dressed)
-            if dressed is not draft and plan.genesis.rules_version < RULES_V2:
+            if dressed is not draft and not plan.genesis.rules.envelope_fields:
                 plan.add(round_, draft)
         plan.rounds[round_] += repeats
 

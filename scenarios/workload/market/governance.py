@@ -30,7 +30,7 @@ def holidays(cycle: Cycle) -> None:
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     cycle.keep_day(2)
     dated = [it for it in plan.context.workloads if not isinstance(it, Transfers | EvidenceDesk)]
-    if plan.genesis.rules_version >= RULES_V2 and len(dated) == 1:
+    if plan.genesis.rules.added_holidays and len(dated) == 1:
         day = plan.close(cycle.day + plan.pick(1, 1, 2, 3))
     else:
         day = plan.date_of(plan.context.duration_us // plan.context.day_us + 30)

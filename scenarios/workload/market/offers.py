@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
-from nodes.ledger.versions import RULES_V3
+from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
 from scenarios.workload.market.orders import freeze, seize
@@ -83,7 +83,7 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
         buyback=buyback,
         exchanges=tuple(plan.stream.sample(firms, 3)) if plan.one_in(5) else (),
     )
-    if plan.allows(RULES_V3) and plan.one_in(3):
+    if plan.allows(RuleSet.order_sizes) and plan.one_in(3):
         unit = tx.Money(plan.pick(series.id, series.id, series.currency), series.denomination)
         sizes = (msgspec.UNSET, unit, replace(unit, amount=2 * unit.amount))
         opening = replace(opening, minimum=plan.pick(*sizes), increment=plan.pick(*sizes))

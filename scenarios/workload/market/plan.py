@@ -13,6 +13,7 @@ from typing import Final, TypeVar
 import msgspec
 
 from nodes.ledger.calendar import next_business_day
+from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import AnyBody, Transaction
 from scenarios.rng import PPM
 from scenarios.workload.base import Context, Submission
@@ -114,9 +115,9 @@ class Plan:
         self.claimed.add(thing)
         return is_free
 
-    def allows(self, version: int) -> bool:
-        """Whether to plan something that needs a rules version; rarely so if genesis lacks it."""
-        return self.genesis.rules_version >= version or self.one_in(8)
+    def allows(self, rule: Rule) -> bool:
+        """Whether to plan something that needs ``rule``; rarely so if the chain lacks it."""
+        return self.genesis.rules_version >= rule.since or self.one_in(8)
 
     def one_in(self, count: int) -> bool:
         return self.stream.chance(PPM // count)

@@ -17,7 +17,7 @@ from nodes.ledger.instruments.registry import INSTRUMENTS
 from nodes.ledger.instruments.validation import MAX_WEEKS, MAX_WHOLE_YEARS, MAX_YEARS
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.records import OPEN_ENDED, InstrumentName, Rules, Series
-from nodes.ledger.versions import RULES_V3
+from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.plan import UNKNOWN
 
@@ -163,7 +163,7 @@ def define(cycle: Cycle, instrument: InstrumentName) -> Series:
     if terms.maturity_date != OPEN_ENDED and plan.one_in(4):  # issued around its first auction
         issue = plan.date_of(cycle.day + plan.pick(1, 1, 2))
         terms = replace(terms, issue_date=issue, maturity_date=_after(terms, issue, 1))
-    if not terms.metal and plan.allows(RULES_V3) and plan.one_in(3):
+    if not terms.metal and plan.allows(RuleSet.withholding_tax) and plan.one_in(3):
         terms = replace(terms, terms=replace(terms.terms or terms_.Terms(), tax=_tax(cycle)))
     cycle.send(participants.mof, terms, participants.sbp)
     cycle.wrong(participants.mof, _wrong_terms(cycle, terms), participants.sbp)

@@ -8,9 +8,12 @@ from itertools import pairwise
 import pytest
 from msgspec.structs import replace
 
+from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.records import FederalAsset
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import RulesUpgrade, body_of
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
@@ -20,6 +23,18 @@ QUORUM = ("node-2", "node-3", "node-4")
 LOT = 100 * MILLION
 COUPON = LOT * 35 // 1000
 HOLDERS = ("dealer-1", "dealer-2", "exchange-a", "exchange-b", "sbp", "ali")
+
+
+def test_flag_is_true_from_the_version_that_introduces_it():
+    assert [RuleSet(version).banks_subscribe for version in (1, 2, 3, 4)] == [0, 0, 1, 1]
+    assert RuleSet.banks_subscribe.since == 3
+
+
+@pytest.mark.parametrize("version", range(1, LATEST_RULES + 1))
+def test_ledger_and_audit_agree_on_each_flag_that_both_have(version):
+    audited = vars(AuditRules(version))
+    del audited["strict_outcomes"]
+    assert {name: getattr(RuleSet(version), name) for name in audited} == audited
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,64 @@
+"""What each version of the ledger's rules changed, as flags with names.
+
+Code asks for a flag, as in ``ctx.rules.banks_subscribe``, and does not compare versions. On the
+class, a flag gives the version that introduced it: ``RuleSet.banks_subscribe.since``. The column
+``since`` of ``roles.csv`` says from which version a role may send a transaction type.
+"""
+
+from __future__ import annotations
+
+from typing import Final, overload
+
+
+class Rule:
+    """A flag of ``RuleSet`` that is true from the version ``since`` on."""
+
+    def __init__(self, since: int) -> None:
+        self.since: Final = since
+
+    @overload
+    def __get__(self, rules: None, owner: type) -> Rule: ...
+    @overload
+    def __get__(self, rules: RuleSet, owner: type) -> bool: ...
+    def __get__(self, rules: RuleSet | None, owner: type) -> Rule | bool:
+        return self if rules is None else rules.version >= self.since
+
+
+class RuleSet:
+    """The rules of one version. The rows of a released version must never change."""
+
+    def __init__(self, version: int) -> None:
+        self.version: Final = version
+
+    version_in_state = Rule(2)  # The state has an entry with the version in force.
+    envelope_fields = Rule(2)  # A transaction may have a reference, units and approvals.
+    any_currency = Rule(2)  # Series, assets, rates and the home currency need not be in PKR.
+    currency_decimals = Rule(2)  # Each currency is written with its own decimal places.
+    custom_terms = Rule(2)  # Series may have their own conventions and denomination.
+    zero_coupon_sukuk = Rule(2)  # In a scenario, a sukuk with a coupon of 0 pays no rental.
+    coupon_fixings = Rule(2)  # A transaction can fix the rate of a floating coupon.
+    added_holidays = Rule(2)  # HOLIDAYS_ADD extends the calendar.
+    minters = Rule(2)  # Exchanges and dealers can be authorised to mint cash tokens.
+    offers = Rule(2)  # The issuer can sell and buy back at a fixed price.
+    queues = Rule(2)  # Payments and matched trades can wait for funds.
+    travel_rule_by_value = Rule(2)  # The threshold is converted into the transfer's currency.
+    cutoff_is_accepted_bid = Rule(2)  # A uniform price must be that of the last accepted bid.
+    recorded_rental_stays = Rule(2)  # An auction can't set a rental after its record date.
+    late_market_claims = Rule(2)  # A trade that is funded after the record date has a claim.
+    seizures_move_claims = Rule(2)  # A forced transfer also moves coupons that claims brought.
+
+    noop = Rule(3)  # NOOP is a transaction type.
+    withholding_tax = Rule(3)  # Tax can be withheld from coupons and from a bill's discount.
+    token_decimals = Rule(3)  # Genesis can give a token decimal places.
+    currency_exchange = Rule(3)  # A trade may deliver one currency against another.
+    metal_offers = Rule(3)  # Metal can be offered, also at prices above the limit for debt.
+    order_sizes = Rule(3)  # An offer may have a minimum order and an increment.
+    banks_subscribe = Rule(3)  # Banks distribute offers, and order for themselves or clients.
+    largest_remainders = Rule(3)  # Oversubscribed orders are rounded up by largest remainder.
+    suspended_orders_settle = Rule(3)  # Policy may let an order at a suspended exchange settle.
+    settlement_days = Rule(3)  # An auction may settle on T+n.
+    fine_pro_rata = Rule(3)  # A small amount at the cut-off is shared in denominations.
+    exact_simple_yields = Rule(3)  # The price of a simple yield is not rounded.
+    coupons_fixed_at_deal = Rule(3)  # A deal stores the buyer's first coupon when it is made.
+    reusable_assets = Rule(3)  # The asset of a redeemed sukuk can back another sukuk.
+    coupons_of_new_series = Rule(3)  # The coupons workload also pays series defined in the run.
