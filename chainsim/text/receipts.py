@@ -2,37 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from msgspec.structs import asdict
+
 from chainsim.text.amounts import OUNCES, amount, unit_of
-from nodes.ledger.currencies import CURRENCIES, USD
+from nodes.ledger import details
+from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.transactions import AuctionOpen, Body, DvpPropose, Money, SeriesDefine, decode
 from scenarios.genesis import decimals_of, home_currency, merged, series_currency
 from scenarios.schema import Scenario
 from scenarios.units import NO_DECIMALS, Decimals
 from scenarios.workload import Submission
-
-_DETAILS: Final = tuple(
-    re.compile(pattern.replace("#", "[0-9]+"))
-    for pattern in (
-        r"\S+ has (#)(?P<named> (?P<asset>\S+)) free",
-        r"\S+ (?:lacks|would hold) (#)(?P<named> (?P<asset>\S+))",
-        r"at most (#)(?P<named> (?P<asset>\S+)) may be outstanding",
-        r"\S+ may mint (?P<asset>\S+) up to a supply of (#)",
-        r"(#) of (#)(?P<named> (?P<asset>US cents)) would be outstanding",
-        r"(?:not a multiple of|at most|the target is|\S+ has no approval to send) (#)",
-        r"(?:bid \S+ of \S+ gets|\S+ is worth) (#), not (#)",
-        r"orders are (#) and multiples of (#) above it",
-        r"the (?:order is too large for an|minimum or increment exceeds the) offer of (#)",
-        r"only (#) is frozen under that order",
-        r"(#)(?P<named> units) don't cover (#) outstanding",
-        r"(#)(?P<named> units) are attested",
-    )
-)
-"""The details that contain amounts, each in an unnamed group. They are of ``asset``, or else of
-the asset that the transaction is about. ``named`` is a unit that the shown amount replaces."""
 
 
 def readable(
@@ -43,19 +25,19 @@ def readable(
 ) -> str:
     """A receipt's detail with amounts in major units, or marked if their unit is unknown. ``units``
     gives the unit of each series, and ``subject`` is the asset that the transaction is about."""
-    found = next(filter(None, (pattern.fullmatch(detail) for pattern in _DETAILS)), None)
-    if found is None:
+    parsed = details.parse(detail)
+    if parsed is None:
         return detail
-    asset = found.groupdict().get("asset", subject).replace("US cents", USD)
-    unit, groups = (units or {}).get(asset, ""), found.re.groupindex
+    template, fields = parsed
+    asset = fields.asset or subject
+    unit = (units or {}).get(asset, "")
     if not unit and asset not in CURRENCIES and asset not in decimals:
         return f"{detail} (in minor units)"
-    for group in range(found.re.groups, 0, -1):
-        if group != groups.get("asset"):
-            is_unit = group == groups.get("named")
-            text = "" if is_unit else amount(int(found[group]), asset, unit, decimals)
-            detail = detail[: found.start(group)] + text + detail[found.end(group) :]
-    return detail
+    first, other = (amount(it, asset, unit, decimals) for it in (fields.amount, fields.other))
+    wording = template.wording
+    if template.unit:  # A formatted amount names its own unit.
+        wording = wording.replace(f" {template.unit}", "")
+    return wording.format_map(asdict(fields) | {"amount": first, "other": other})
 
 
 class Refusals:

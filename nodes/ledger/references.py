@@ -6,12 +6,14 @@ Every later one is refused with E_DUP. If it has the same content, the detail re
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 import msgspec
+from msgspec.structs import asdict, replace
 
 from consensus.encoding import digest_of, encode
+from consensus.types import DIGEST_SIZE
+from nodes.ledger import details
 from nodes.ledger.codes import E_DUP, Refused
 from nodes.ledger.context import BlockScope
 from nodes.ledger.kinds import REFERENCE
@@ -22,10 +24,10 @@ from nodes.ledger.transactions import Transaction
 CONFLICT: Final = "the reference belongs to another transaction"
 REPEAT: Final = "REPEAT"
 """The code under which summaries and exports show a repetition; no hashed receipt has it."""
-_REPEAT: Final = re.compile(
-    r"repeats request (\d+) in block (\d+) at index (\d+) of chain ([0-9a-f]{64}): (\w+) (.*)",
-    re.DOTALL,
+_REPETITION: Final = (
+    "repeats request {number} in block {height} at index {index} of chain {chain}: {code} {detail}"
 )
+"""The detail of a repetition, with the fields of the first result."""
 
 
 def content_of(transaction: Transaction) -> bytes:
@@ -40,8 +42,7 @@ def check(block: BlockScope, sender: str, transaction: Transaction) -> None:
         return
     if first.content != content_of(transaction):
         raise Refused(E_DUP, CONFLICT)
-    place = f"block {first.height} at index {first.index} of chain {first.chain.hex()}"
-    raise Refused(E_DUP, f"repeats request {first.number} in {place}: {first.code} {first.detail}")
+    raise Refused(E_DUP, _REPETITION.format_map(asdict(first) | {"chain": first.chain.hex()}))
 
 
 def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> None:
@@ -61,20 +62,24 @@ def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> Non
 
 def shown_code(code: str, detail: str) -> str:
     """``REPEAT`` for a receipt that only repeats an earlier result, otherwise its own code."""
-    return REPEAT if code == E_DUP and _REPEAT.fullmatch(detail) else code
+    return REPEAT if code == E_DUP and _first_result(detail) else code
 
 
 def repeated(transaction: Transaction, code: str, detail: str) -> Referenced | None:
     """The first result, if ``code`` and ``detail`` say that ``transaction`` was a repetition."""
-    found = _REPEAT.fullmatch(detail)
-    if found is None or code != E_DUP or transaction.reference is msgspec.UNSET:
+    first = _first_result(detail)
+    if first is None or code != E_DUP or transaction.reference is msgspec.UNSET:
         return None
-    return Referenced(
-        content=content_of(transaction),
-        chain=bytes.fromhex(found[4]),
-        number=int(found[1]),
-        height=int(found[2]),
-        index=int(found[3]),
-        code=found[5],
-        detail=found[6],
-    )
+    return replace(first, content=content_of(transaction))
+
+
+def _first_result(detail: str) -> Referenced | None:
+    """The result that ``detail`` repeats, without its content; None for any other detail."""
+    if not (fields := details.split(_REPETITION, detail)):
+        return None
+    try:
+        binary = {"content": b"", "chain": bytes.fromhex(fields["chain"])}
+        first = msgspec.convert(fields | binary, Referenced, strict=False)
+    except (ValueError, msgspec.ValidationError):
+        return None
+    return first if len(first.chain) == DIGEST_SIZE else None

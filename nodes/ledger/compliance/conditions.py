@@ -6,6 +6,7 @@ during a pause.
 
 from __future__ import annotations
 
+from nodes.ledger import details
 from nodes.ledger.codes import (
     E_CAP,
     E_COUNTRY,
@@ -85,7 +86,7 @@ def check_denomination(ctx: TxContext, asset: str, amount: int) -> None:
     """E_DENOM unless a quantity of a series is a multiple of its denomination."""
     series = ctx.series(asset)
     if series is not None and amount % series.denomination:
-        raise Refused(E_DENOM, f"not a multiple of {series.denomination}")
+        raise Refused(E_DENOM, details.NO_MULTIPLE.text(series.denomination))
 
 
 def check_not_frozen(ctx: TxContext, account: Account) -> None:
@@ -103,7 +104,7 @@ def check_covered(ctx: TxContext, account: str, asset: str, amount: int, shortfa
     held = ctx.balance(account, asset)
     if held.free < amount:
         code = E_FROZEN if held.free + held.frozen >= amount else shortfall
-        raise Refused(code, f"{account} has {held.free} {asset} free")
+        raise Refused(code, details.ONLY_FREE.text(held.free, asset=asset, name=account))
 
 
 def check_travel_rule(
@@ -148,16 +149,16 @@ def check_holder(ctx: TxContext, series: Series, account: Account, amount: int) 
             raise Refused(E_TOPIC, f"{owner.id} has no claim of the topic {topic}")
     if rules.max_balance:
         accounts = ctx.group("accounts", owner.id)
-        held = sum(ctx.balance(id_, series.id).total for id_ in accounts)
-        if held + amount > rules.max_balance:
-            raise Refused(E_MAXBAL, f"{owner.id} would hold {held + amount} {series.id}")
+        total = amount + sum(ctx.balance(id_, series.id).total for id_ in accounts)
+        if total > rules.max_balance:
+            raise Refused(E_MAXBAL, details.WOULD_HOLD.text(total, asset=series.id, name=owner.id))
 
 
 def check_supply(ctx: TxContext, series: Series, amount: int) -> None:
     """Raise E_CAP if issuing ``amount`` more would exceed the series' supply limit."""
     limit = series.rules.supply_limit
     if limit and ctx.outstanding(series.id) + amount > limit:
-        raise Refused(E_CAP, f"at most {limit} {series.id} may be outstanding")
+        raise Refused(E_CAP, details.SUPPLY_LIMIT.text(limit, asset=series.id))
 
 
 def check_rules(
@@ -180,7 +181,7 @@ def check_rules(
     if series.rules.approval:
         approval = find_approval(ctx, source.owner, series.id, amount, target.owner)
         if approval is None:
-            raise Refused(E_TOPIC, f"{source.owner} has no approval to send {amount}")
+            raise Refused(E_TOPIC, details.NO_APPROVAL.text(amount, name=source.owner))
         if consume:
             consume_approval(ctx, source.owner, series.id, approval)
 

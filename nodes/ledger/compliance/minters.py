@@ -6,6 +6,7 @@ roles.csv; ``check_authority`` then limits it to its own tokens.
 
 from __future__ import annotations
 
+from nodes.ledger import details
 from nodes.ledger.bodies import Body, Money, Name
 from nodes.ledger.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
 from nodes.ledger.context import TxContext
@@ -71,4 +72,4 @@ def check_authority(ctx: TxContext, token: str, minted: int) -> None:
     if limit is None or ctx.get((BARRED, ctx.sender.id)) is not None:
         raise Refused(E_ROLE, f"{ctx.sender.id} may not issue {token}")
     if minted and ctx.outstanding(token) + minted > limit:
-        raise Refused(E_CAP, f"{ctx.sender.id} may mint {token} up to a supply of {limit}")
+        raise Refused(E_CAP, details.MINTER_LIMIT.text(limit, asset=token, name=ctx.sender.id))

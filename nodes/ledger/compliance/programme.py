@@ -7,6 +7,7 @@ Rounding therefore never lets the cap be exceeded.
 
 from __future__ import annotations
 
+from nodes.ledger import details
 from nodes.ledger.codes import E_CAP, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.kinds import PROGRAMME
@@ -19,7 +20,7 @@ def reserve(ctx: TxContext, cents: int) -> None:
     locked_cents = used.locked_cents + cents
     cap_cents = ctx.genesis.policies.programme_cap_cents
     if locked_cents > cap_cents:
-        raise Refused(E_CAP, f"{locked_cents} of {cap_cents} US cents would be outstanding")
+        raise Refused(E_CAP, details.ISSUANCE_CAP.text(locked_cents, cap_cents))
     ctx.put(PROGRAMME, Programme(locked_cents))
     ctx.note("programme_cents", locked_cents)
 

@@ -17,6 +17,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import details
 from nodes.ledger.bodies import Amount, Body, Name, NewName, Price, TimeUs
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import (
@@ -207,7 +208,7 @@ def _check_non_competitive(ctx: TxContext, auction: Auction, investor: str, amou
         raise Refused(E_ROLE, "banks may not bid non-competitively")
     ceiling = non_competitive_ceiling(ctx.genesis, series_of(ctx, auction)).of(auction.target)
     if amount > ceiling:
-        raise Refused(E_NCB_CAP, f"at most {ceiling}")
+        raise Refused(E_NCB_CAP, details.BID_CEILING.text(ceiling))
     # An investor's second bid is accepted, but voids all of that investor's bids.
     key = (NON_COMPETITIVE, auction.id, investor)
     earlier = ctx.get(key) or "0"
@@ -254,7 +255,7 @@ def close(ctx: TxContext, body: AuctionClose) -> None:
     auction = in_state(ctx, body.auction, "OPEN")
     check_denomination(ctx, auction.series, body.amount)
     if body.amount > auction.target:
-        raise Refused(E_CAP, f"the target is {auction.target}")
+        raise Refused(E_CAP, details.AUCTION_TARGET.text(auction.target))
     bids = offers(bids_of(ctx, auction))
     cutoff = cutoff_worth(auction, body.cutoff_e4)
     better = sum(bid.amount for bid in bids if bid.price_e4 > cutoff)

@@ -8,6 +8,7 @@ from fractions import Fraction
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import details
 from nodes.ledger.bodies import Amount, Body, Index, Name
 from nodes.ledger.codes import E_ALLOT_MISMATCH, E_DATE, E_FUNDS, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
@@ -106,7 +107,7 @@ def _first_difference(
         amount = stated.get((dealer, reference), 0)
         right = expected.get((dealer, reference), 0)
         if amount != right:
-            return f"bid {reference} of {dealer} gets {right}, not {amount}"
+            return details.ALLOTMENT.text(right, amount, name=dealer, bid=reference)
     return "a bid is named twice"
 
 

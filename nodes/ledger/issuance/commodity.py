@@ -12,6 +12,7 @@ from __future__ import annotations
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import details
 from nodes.ledger.bodies import Amount, Body, Name
 from nodes.ledger.calendar import business_days_before
 from nodes.ledger.codes import E_BACKING, E_DUP, E_FREE_BAL, E_ROLE, E_STALE_ATTEST, Refused
@@ -65,7 +66,7 @@ def attest(ctx: TxContext, body: VaultAttest) -> None:
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
     outstanding = ctx.outstanding(series.id)
     if weight < outstanding:
-        raise Refused(E_BACKING, f"{weight} units don't cover {outstanding} outstanding")
+        raise Refused(E_BACKING, details.NOT_COVERED.text(weight, outstanding))
     for serial in before.bars if before is not None else ():
         ctx.put((BAR, serial), None)
     for serial in serials:

@@ -14,6 +14,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import details
 from nodes.ledger.bodies import Body, Money, Name, NewName
 from nodes.ledger.codes import (
     E_CUSTODY,
@@ -132,7 +133,7 @@ def _order_size(
     if stated.asset != series.id and (series.metal or stated.asset != series.currency):
         raise Refused(E_TERMS, f"orders are amounts of {series.id}, not of {stated.asset}")
     if stated.amount > size:
-        raise Refused(E_TERMS, f"the minimum or increment exceeds the offer of {size}")
+        raise Refused(E_TERMS, details.STEP_TOO_LARGE.text(size))
     check_denomination(ctx, series.id, stated.amount)
     return stated.amount
 
@@ -195,12 +196,12 @@ def _check_order(
     if body.amount.asset != series.id:
         raise Refused(E_TERMS, f"{offer.id} is an offer of {series.id}")
     if body.amount.amount > offer.size or offer.demand + body.amount.amount > MAX_SUPPLY:
-        raise Refused(E_TERMS, f"the order is too large for an offer of {offer.size}")
+        raise Refused(E_TERMS, details.ORDER_TOO_LARGE.text(offer.size))
     check_denomination(ctx, series.id, body.amount.amount)
     excess = body.amount.amount - (offer.minimum or 0)
     if excess < 0 or excess % (offer.increment or 1):
-        steps = f"{offer.minimum or 0} and multiples of {offer.increment or series.denomination}"
-        raise Refused(E_DENOM, f"orders are {steps} above it")
+        step = offer.increment or series.denomination
+        raise Refused(E_DENOM, details.ORDER_SIZES.text(offer.minimum or 0, step))
     cash = securities = verified_account(ctx, body.cash_account)
     if body.securities_account != cash.id:
         securities = verified_account(ctx, body.securities_account)

@@ -8,7 +8,7 @@ from typing import Annotated
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import kinds
+from nodes.ledger import details, kinds
 from nodes.ledger.bodies import Amount, Body, Money, Name, NewName, Price, Text
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import E_BACKING, E_DUP, E_TERMS, Refused
@@ -143,10 +143,10 @@ def check_backing(ctx: TxContext, series: Series, amount: int) -> None:
         attestation = ctx.get((kinds.ATTESTATION, series.id))
         attested = attestation.fine_units if attestation else 0
         if ctx.outstanding(series.id) + amount > attested:
-            raise Refused(E_BACKING, f"{attested} units are attested")
+            raise Refused(E_BACKING, details.ONLY_ATTESTED.text(attested))
     if not series.underlying:
         return
     asset = ctx.existing((kinds.ASSET, series.underlying))
     outstanding = ctx.outstanding(series.id) + amount
     if outstanding > asset.value:
-        raise Refused(E_BACKING, f"{asset.id} is worth {asset.value}, not {outstanding}")
+        raise Refused(E_BACKING, details.ASSET_VALUE.text(asset.value, outstanding, name=asset.id))

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import msgspec
 
+from nodes.ledger import details
 from nodes.ledger.bodies import Body, Money, Name, Text
 from nodes.ledger.codes import E_AMOUNT, E_DUP, E_NO_ORDER, E_STATE, E_UNVERIFIED, Refused
 from nodes.ledger.compliance.conditions import (
@@ -100,7 +101,7 @@ def unfreeze(ctx: TxContext, body: UnfreezeOrder) -> None:
     if not held:
         raise Refused(E_NO_ORDER, f"{ctx.sender.id} froze nothing there under that order")
     if held < amount:
-        raise Refused(E_AMOUNT, f"only {held} is frozen under that order")
+        raise Refused(E_AMOUNT, details.ONLY_FROZEN.text(held))
     check_denomination(ctx, asset, amount)
     adjust_freeze(ctx, body.account, asset, Order(ctx.sender.id, body.order, -amount))
     ctx.move(asset, amount, (body.account, "frozen"), (body.account, "free"))

@@ -1,0 +1,86 @@
+"""Templates for the details of refusals that contain amounts.
+
+Receipts and replies carry a detail only as text, in minor units. That text is hashed, so a template
+must never change. ``Template.text`` writes it, and ``parse`` gives the typed fields back.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final
+
+import msgspec
+from msgspec.structs import asdict
+
+from nodes.ledger.currencies import USD
+
+
+class Fields(msgspec.Struct, frozen=True):
+    """The values in a detail. ``amount`` and ``other`` are minor units of the same asset."""
+
+    amount: int
+    other: int = 0
+    asset: str = ""
+    """Empty if the amounts are of the asset that the transaction is about."""
+    name: str = ""
+    """The account, party or federal asset that the detail names."""
+    bid: int = 0
+
+
+class Template(msgspec.Struct, frozen=True):
+    """The wording of a detail, with the names of ``Fields`` in braces."""
+
+    wording: str
+    unit: str = ""
+    """The part of the wording that names the unit of the amounts."""
+    asset: str = ""
+    """The asset of the amounts, if it is always the same."""
+
+    def text(
+        self, amount: int, other: int = 0, *, asset: str = "", name: str = "", bid: int = 0
+    ) -> str:
+        """The detail as the receipt has it."""
+        return self.wording.format(amount=amount, other=other, asset=asset, name=name, bid=bid)
+
+
+ONLY_FREE: Final = Template("{name} has {amount} {asset} free", "{asset}")
+LACKS: Final = Template("{name} lacks {amount} {asset}", "{asset}")
+WOULD_HOLD: Final = Template("{name} would hold {amount} {asset}", "{asset}")
+SUPPLY_LIMIT: Final = Template("at most {amount} {asset} may be outstanding", "{asset}")
+MINTER_LIMIT: Final = Template("{name} may mint {asset} up to a supply of {amount}")
+ISSUANCE_CAP: Final = Template("{amount} of {other} US cents would be outstanding", "US cents", USD)
+NO_MULTIPLE: Final = Template("not a multiple of {amount}")
+NO_APPROVAL: Final = Template("{name} has no approval to send {amount}")
+BID_CEILING: Final = Template("at most {amount}")
+AUCTION_TARGET: Final = Template("the target is {amount}")
+ALLOTMENT: Final = Template("bid {bid} of {name} gets {amount}, not {other}")
+ASSET_VALUE: Final = Template("{name} is worth {amount}, not {other}")
+ORDER_SIZES: Final = Template("orders are {amount} and multiples of {other} above it")
+ORDER_TOO_LARGE: Final = Template("the order is too large for an offer of {amount}")
+STEP_TOO_LARGE: Final = Template("the minimum or increment exceeds the offer of {amount}")
+ONLY_FROZEN: Final = Template("only {amount} is frozen under that order")
+NOT_COVERED: Final = Template("{amount} units don't cover {other} outstanding", "units")
+ONLY_ATTESTED: Final = Template("{amount} units are attested", "units")
+
+TEMPLATES: Final = tuple(it for it in globals().values() if isinstance(it, Template))
+
+
+def parse(detail: str) -> tuple[Template, Fields] | None:
+    """The template and the fields that give ``detail``; None if it contains no amount."""
+    for template in TEMPLATES:
+        words = split(template.wording, detail)
+        if words and all(word.split() == [word] for word in words.values()):
+            with suppress(msgspec.ValidationError):
+                fields = msgspec.convert({"asset": template.asset} | words, Fields, strict=False)
+                if template.text(**asdict(fields)) == detail:
+                    return template, fields
+    return None
+
+
+def split(wording: str, text: str) -> dict[str, str]:
+    """The inverse of ``wording.format``: the text of each field; empty if ``text`` doesn't fit."""
+    start, *pieces = wording.replace("}", "{").split("{")
+    rest, found = text.removeprefix(start), {}
+    for field, following in zip(pieces[::2], pieces[1::2], strict=True):
+        found[field], _, rest = rest.partition(following) if following else (rest, "", "")
+    return found if wording.format(**found) == text else {}
