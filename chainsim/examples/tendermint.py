@@ -68,10 +68,13 @@ class Node:
         match event:
             case {"type": "boot"}:
                 self.recover(event["disk"])
+                self.claim("round", (self.height, self.round), "at-least")
+                self.claim("lock", (self.height, self.lock[0]), "at-least")
                 self.emit("timer", name="gossip", after_us=self.timeout_us)
             case {"type": "submit"}:
                 self.tokens.append(event["token"])
             case {"type": "synced"}:
+                self.claim_signed(self.unsynced[0])
                 self.send(self.peers, [self.unsynced.pop(0)])
             case {"type": "receive", "data": data}:
                 self.learn(data["signed"])
@@ -103,6 +106,18 @@ class Node:
             labels.update(kind=messages[0].step, mutable=MUTABLE)
         for peer in peers:
             self.emit("send", to=peer, data=data, tokens=tokens, **labels)
+
+    def claim(self, key: str, value: object, rule: str = "same", scope: str = "node") -> None:
+        self.emit("claim", key=key, value=value, rule=rule, scope=scope)
+
+    def claim_signed(self, own: Signed) -> None:
+        """State what a message promises, as it leaves. Any two quorums share an honest node,
+        so all precommits of a round that are not nil have the same value."""
+        self.claim(f"{own.step}/{own.height}/{own.round}", own.value)
+        self.claim("round", (own.height, own.round), "grows")
+        if own.step == "precommit" and own.value != NIL:
+            self.claim("lock", (own.height, own.round), "grows")
+            self.claim(f"polka/{own.height}/{own.round}", own.value, scope="cluster")
 
     def learn(self, messages: Iterable[Any]) -> None:
         for it in map(Signed._make, messages):

@@ -31,5 +31,6 @@ validator that has it. That validator refuses a candidate with an older log. Thi
 only for an entry that reached the majority in its own term; earlier entries are committed with it
 (rule 14, the paper's figure 8).
 
-``log`` is the durable state, ``replica`` routes events, and ``messages`` has the wire format.
+``log`` is the durable state, ``replica`` routes events, ``messages`` has the wire format, and
+``claims`` states the steps of this argument for the checks (rule 19).
 """

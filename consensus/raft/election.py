@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from consensus.raft import claims
 from consensus.raft.core import Core, Role
 from consensus.raft.messages import RequestVote, VoteReply
 from consensus.types import NodeId
@@ -29,6 +30,7 @@ class Election:
     def _stand(self) -> None:
         """Start the next term with a vote for this validator (rule 6)."""
         self._log.set_term_and_vote(self._log.term + 1, self._core.env.id)
+        self._core.effects.extend(claims.voted(self._log.term, self._core.env.id))
         self._ask(Role.CANDIDATE)
 
     def _ask(self, role: Role) -> None:
@@ -63,6 +65,7 @@ class Election:
         if granted and not pre_vote:
             self._log.set_term_and_vote(self._log.term, request.sender)
             core.await_leader(Role.FOLLOWER)
+            core.effects.extend(claims.voted(request.view, request.sender))
         term = request.view if granted else self._log.term  # a candidate drops lower terms
         core.send(
             request.sender, VoteReply, request.sequence, term, pre_vote=pre_vote, granted=granted

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from consensus.raft import claims
 from consensus.raft.core import Core
 from consensus.raft.messages import AppendEntries, AppendReply
 
@@ -31,6 +32,7 @@ class Follower:
             self._log.store(entry)
         # Entries beyond this message may be left over from another leader.
         match = append.sequence + len(append.entries)
+        self._core.emit(claims.acknowledged(self._core.env.id, self._log))
         self._core.send(
             append.sender, AppendReply, append.sequence, success=True, match_index=match
         )

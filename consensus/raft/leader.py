@@ -9,6 +9,7 @@ import msgspec
 from consensus.declaration import LEADER_ELECTED
 from consensus.effects import AwaitSync, Milestone, SetTimer
 from consensus.messages import NULL_BATCH, Batch
+from consensus.raft import claims
 from consensus.raft.core import Core, Role
 from consensus.raft.log import Entry
 from consensus.raft.messages import AppendEntries, AppendReply
@@ -67,6 +68,7 @@ class Leader:
         entry = Entry(self._log.last.index + 1, self._log.term, batch)
         self._log.store(entry)
         self._core.emit(AwaitSync((SYNCED, str(entry.term), str(entry.index)), 0))
+        self._core.emit(claims.proposed(entry))
         for peer in self.progress:
             self._replicate(peer)
 
@@ -135,10 +137,19 @@ class Leader:
         stored = [self._durable_index, *(peer.match_index for peer in self.progress.values())]
         index = sorted(stored, reverse=True)[core.majority - 1]
         if index > core.commit_index and log.entries[index].term == log.term:
+            self._claim_commit(index)
             core.commit(index)
             for peer, progress in self.progress.items():
                 if not progress.is_probing:
                     self._send(peer)
+
+    def _claim_commit(self, index: Sequence) -> None:
+        core, log = self._core, self._log
+        stored = {peer: progress.match_index for peer, progress in self.progress.items()}
+        stored[core.env.id] = self._durable_index
+        core.effects.extend(claims.counted(core.env.id, log, stored))
+        entries = log.entries[core.commit_index + 1 : index + 1]
+        core.effects.extend(claims.committed(it) for it in entries if it.term == log.term)
 
     # Sending
 
@@ -151,7 +162,9 @@ class Leader:
 
     def _probe(self, peer: NodeId) -> None:
         """Send one message to a follower whose log may not connect to it (rule 13)."""
-        self._send(peer, self._unsent(self.progress[peer]))
+        core, progress = self._core, self.progress[peer]
+        core.effects.extend(claims.counted(core.env.id, self._log, {peer: progress.match_index}))
+        self._send(peer, self._unsent(progress))
 
     def _unsent(self, progress: Progress) -> tuple[Entry, ...]:
         """The entries for a follower's next message, within both limits."""

@@ -58,12 +58,15 @@ class Log:
             self._emit(Persist("log", entry))
 
     def restore(self, boot: Boot) -> None:
-        """Read the records on the disk, and repair what a torn write has left (rule 17)."""
+        """Read the records on the disk."""
         for record in boot.log:
             if isinstance(record, TermAndVote):
                 self.term, self.voted_for = record.term, record.voted_for
             else:
                 self.entries[record.index :] = [record]
+
+    def repair(self, boot: Boot) -> None:
+        """Take from the blocks the term and the entries that a torn write has lost (rule 17)."""
         if boot.blocks and (term := boot.blocks[-1].certificate.view) > self.term:
             self.set_term_and_vote(term, "")
         for block in boot.blocks:

@@ -13,6 +13,7 @@ from consensus.idle import Idle
 from consensus.messages import Batch, Request
 from consensus.opaque import OpaqueDeclaration
 from consensus.protocol import Environment
+from consensus.raft import claims
 from consensus.raft.core import ELECTION, Core, Role
 from consensus.raft.election import Election
 from consensus.raft.follower import Follower
@@ -94,6 +95,8 @@ class Replica:
         """Start as a follower. In a new network, the first validator stands early (rule 4)."""
         core = self.core
         core.log.restore(boot)
+        core.effects.extend(claims.restored(core.env.id, core.log))
+        core.log.repair(boot)
         self.executed = core.commit_index = len(boot.blocks)
         core.await_leader(Role.FOLLOWER)
         if core.log.term == 0 and core.env.id == self.committee.ids[0]:

@@ -1,5 +1,6 @@
 // An adapter that runs etcd's raft library under chainsim (docs/guides/external-protocol.md).
-// This file has the line protocol; node.go drives raft, and transport.go carries its messages.
+// This file has the line protocol; node.go drives raft, transport.go carries its messages, and
+// claims.go states its promises.
 package main
 
 import (
@@ -47,6 +48,9 @@ type effect struct {
 	Records []record `json:"records,omitempty"`
 	ID      string   `json:"id,omitempty"`
 	Text    string   `json:"text,omitempty"`
+	Key     string   `json:"key,omitempty"`
+	Rule    string   `json:"rule,omitempty"`
+	Value   []uint64 `json:"value,omitempty"`
 }
 
 var nodes = map[int]*node{}

@@ -71,6 +71,7 @@ func boot(e *event) *node {
 	}
 	snapshot, _ := n.storage.Snapshot()
 	n.adopt(snapshot)
+	n.claimRestored()
 	useRandom(n.random)
 	var err error
 	n.raw, err = raft.NewRawNode(&raft.Config{

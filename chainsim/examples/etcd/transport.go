@@ -11,6 +11,7 @@ import (
 
 func (n *node) send(messages ...pb.Message) {
 	for _, message := range messages {
+		n.claimSent(message)
 		n.emit(n.labelled(message))
 		if message.Type == pb.MsgSnap {
 			n.sending[message.To] = message.Snapshot.Metadata.Index

@@ -73,6 +73,8 @@ class Instance(Transport):
         self._names: Final = self._replacements(boot["seed"])
         self.install()
         self._log: Final = TokenLog(boot, self._conf, self)
+        self._id: Final[str] = boot["id"]
+        self._claim("voted", self._log.raftCurrentTerm, "at-least")
 
     def _replacements(self, seed: int) -> list[tuple[Any, dict[str, object]]]:
         disk, module = self._disk, SimpleNamespace
@@ -135,11 +137,19 @@ class Instance(Transport):
                     self._disk.emit({"type": "decide", "index": position + 1, "token": token})
             self._decided = list(self._log.tokens)
 
+    def _claim(self, key: str, value: object, rule: str) -> None:
+        """State a claim. Like a message, it waits for the disk."""
+        self._disk.emit({"type": "claim", "key": key, "value": value, "rule": rule})
+
     def send(self, node: Peer, message: dict[str, Any]) -> bool:
         """Implement ``Transport.send``: like TCP, it fails without a connection."""
         self._clock_s += self._conf.appendEntriesPeriod / SENDS_PER_HEARTBEAT
         if node.id not in self._connected:
             return False
+        if message["type"] in ("request_vote", "response_vote"):  # a refusal isn't sent
+            candidate = self._id if message["type"] == "request_vote" else node.id
+            self._claim(f"vote/{message['term']}", candidate, "same")
+            self._claim("voted", message["term"], "grows")
         labels = {"term": self._log.raftCurrentTerm, "index": len(self._log.tokens) + 1}
         self._disk.emit({"type": "send", "to": node.id, "data": to_json(message), **labels})
         return True
