@@ -69,8 +69,7 @@ class RequestPool(Protocol):
         ...
 
     def unproposed(self, limit: int) -> tuple[Request, ...]:
-        """The oldest unselected request of each client, and up to ``limit`` in all; they stay
-        unselected."""
+        """Return each client's oldest unselected request, and others up to ``limit`` in all."""
         ...
 
     def mark_selected(self, requests: tuple[Request, ...]) -> None:
@@ -213,8 +212,7 @@ class FullProtocol(ConsensusProtocol, Protocol):
         ...
 
     def states_since(self, epoch: int) -> tuple[CertifiedState, ...]:
-        """The checkpoints that prove all committees after ``epoch`` to a node that trusts that one
-        (rule 29)."""
+        """The checkpoints that prove each committee after that of ``epoch`` (rule 29)."""
         ...
 
     @property

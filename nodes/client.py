@@ -87,8 +87,7 @@ class _Outstanding:
         self.since_us = self.due_us = due_us
         self.sent = 1
         self.skipped = self.made_up = False
-        """Whether the rate limit skipped the last retransmission, and whether one was resent
-        since."""
+        """Whether the rate limit skipped the last retransmission; whether one was made up for."""
         self.answers: dict[NodeId, bytes] = {}
         """Each validator's first answer; a later one never replaces it (rule 32)."""
         self.views: dict[NodeId, View] = {}
@@ -238,8 +237,7 @@ class Client:
         return [*effects, *self._retransmit(now_us)]
 
     def _enqueue(self, submit: Submit, now_us: int) -> list[Effect]:
-        """Queue a submission. A gap in the tickets means that the disk was lost, so request numbers
-        skip ahead."""
+        """Queue a submission. A ticket gap means a lost disk, so request numbers skip ahead."""
         if submit.ticket > self._ticket + 1:
             self._skip_ahead(now_us)
         self._ticket = max(self._ticket, submit.ticket)

@@ -32,8 +32,7 @@ _HASHES_START: Final = 3
 _PATH: Final = itemgetter(0)
 EMPTY_ROOT: Final[Digest] = ZERO_DIGEST
 CACHED_UPDATES: Final = 32
-"""Updates that are cached, since all validators of a simulation make the same ones at about the
-same time."""
+"""The number of tree updates that are cached, since all simulated validators repeat them."""
 
 
 class Branch(msgspec.Struct, frozen=True, eq=False, gc=False):

@@ -326,8 +326,7 @@ class Validator:
     # -- booting ------------------------------------------------------------------------
 
     def _boot(self, event: Boot) -> list[Effect]:
-        """Start from the last stable state on the disk, execute the blocks after it, then boot
-        the replica."""
+        """Load the disk's last stable state, execute the later blocks, then boot the replica."""
         effects: list[Effect] = []
         if event.blocks or event.log:
             self.ledger.stop_sharing()

@@ -91,8 +91,7 @@ def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> I
 def _columns(
     rows: Sequence[Row], width: int, further: Iterable[Column]
 ) -> tuple[list[Column], list[Column]]:
-    """Returns (the columns of the settings, the result columns: worst verdict, ``further`` and
-    median figures)."""
+    """Returns the setting columns, and the result columns: verdict, ``further``, medians."""
     points = by_point(rows)
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))

@@ -48,8 +48,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     """Resource use in the measured period. Traffic excludes TLS and TCP overhead."""
 
     virtual_time_us: int
-    """The length of the period: the run or its opening hours, or a sample of trades after its
-    warm-up."""
+    """The measured time: the run, its opening hours, or a sample of trades after its warm-up."""
     final: int
     """The number of transactions that became final."""
     blocks: int

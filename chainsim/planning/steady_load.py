@@ -24,8 +24,7 @@ from scenarios.workload.steady import Steady
 LENGTHENING: Final = 10
 """The confirming run's load lasts at least this many times as long as the scenario's."""
 SETTLING: Final = 8
-"""Near capacity, blocks grow for a long time before the backlog settles: up to this many times the
-long run."""
+"""Near capacity, a backlog may take this many times the long run's length to settle."""
 MIN_REQUESTS: Final = 2_000
 """The number of requests that a run needs to reveal an overload of 1 %."""
 MIN_REQUESTS_WITHIN_US: Final = 600_000_000

@@ -76,8 +76,7 @@ class Flush:
                 _write(self._folder / area, data, offset, 0)
 
     def sync(self) -> None:
-        """Writes and fsyncs the data. Raises ``OSError``; a retry is safe, because it rewrites all
-        bytes."""
+        """Writes and fsyncs the data. Raises ``OSError``, after which a retry is safe."""
         for area, data, offset in self._parts:  # the vote log first: blocks depend on it
             if offset:
                 _write(self._folder / area, data, offset, 0, sync=True)

@@ -80,7 +80,6 @@ class NodeReport(msgspec.Struct, frozen=True, omit_defaults=True):
     """Whether a change of the committee is ordered and not in force yet."""
     halted: str = ""
     events: int = 0
-    """Number of unhandled events."""
     writes: int = 0
     """Number of writes that wait for an fsync."""
 

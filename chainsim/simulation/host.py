@@ -105,8 +105,7 @@ class Host(Processor):
             self.inbox.on_boot()
 
     def _resubmit(self, now_us: int) -> None:
-        """After a client restart, report lost signed requests and resubmit unsigned
-        transactions."""
+        """After a client restart, report lost signed requests and resubmit unsigned ones."""
         known = getattr(self.node, "open_numbers", self.user.signed_us)
         for number in [number for number in self.user.signed_us if number not in known]:
             self._world.emitter.answered(now_us, self, SubmissionRefused(0, number, "disk-lost"))

@@ -57,8 +57,7 @@ class Inbox:
         self._scheduler: Final = scheduler
         self._host = host
         self.arrivals: Final[list[Arrival]] = []
-        """A heap. Callers that push directly must call ``wake_for`` if the arrival precedes
-        ``due_us``."""
+        """A heap of arrivals. After pushing one before ``due_us``, call ``wake_for``."""
         self.reach_us = 0
         """The look-ahead horizon: every message that arrives within this time is already known."""
         self.due_us = NEVER_US

@@ -107,8 +107,7 @@ class Scheduler:
                 heappush(self.heap, self._latest_near)
 
     def next_barrier_us(self, now_us: int) -> int:
-        """When nodes may next be observed or changed: a fault begins or ends, or the run may
-        stop."""
+        """The next time at which a fault begins or ends, or the run may stop."""
         barriers = self._barriers
         while barriers and barriers[0] < now_us:
             heappop(barriers)

@@ -35,8 +35,7 @@ class Timers(nodes.host.Timers):
         self.due_us.pop(key, None)
 
     def runs(self, key: TimerKey, event_id: int) -> bool:
-        """Whether ``event_id`` is the current event of ``key``; false after a cancel, re-arm or
-        crash."""
+        """Whether ``event_id`` is the pending event of the timer ``key``, and not a stale one."""
         return self.ids.get(key) == event_id
 
     def clear(self) -> None:

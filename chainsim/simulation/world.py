@@ -96,8 +96,7 @@ class World:
         self.council: Council | None = None
         """Builds the co-signed transaction that rotates a validator's key."""
         self.prosecutors: Final[list[Prosecutor]] = []
-        """Callbacks that build the transactions with which parties submit evidence of
-        misbehaviour."""
+        """Callbacks that build parties' transactions with evidence of misbehaviour."""
         self.submissions_ahead = 0
         self.dispatcher: Final = Dispatcher(self)
         self.skipper: Final = Skipper(self, self.faults)
@@ -338,8 +337,7 @@ class World:
         self.faults.emit_all(self.now_us)
 
     def discard(self) -> None:
-        """Break the world's reference cycles to spare the garbage collector. It is unusable
-        afterwards."""
+        """Break the world's reference cycles to free it at once; it is unusable afterwards."""
         self.scheduler.discard()
         for host in self.hosts[1:]:
             host.discard()

@@ -215,8 +215,7 @@ class Recovered(Record, frozen=True, tag="recovered"):
 
 
 class Rebooted(Record, frozen=True, tag="rebooted"):
-    """A replica's durable commitments before a crash and after the next boot. For subscribers
-    only."""
+    """A replica's commitments before a crash and after the next boot. For subscribers only."""
 
     before: Promises
     after: Promises

@@ -149,8 +149,7 @@ class CatchUp(ABC, Generic[C]):
         self._target = max(self._target, sequence)
 
     def behind_epoch(self) -> None:
-        """Record that a later epoch exists: blocks are missing, and the known committee may have
-        been replaced."""
+        """Record that a later epoch exists, so the known committee may have been replaced."""
         self.lagging(self.core.executed + 1)
         self._silent = SILENCE
 

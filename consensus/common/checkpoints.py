@@ -64,8 +64,7 @@ class Checkpoints:
             self._adopt(proof)
 
     def sign_own(self, state: CheckpointState) -> None:
-        """Sign and persist a CHECKPOINT for the state after a block, unless a later one is
-        stable."""
+        """Sign and persist a CHECKPOINT for ``state``, unless a later one is stable."""
         core, sequence = self.core, state.sequence
         if sequence <= core.stable:
             return
@@ -136,8 +135,7 @@ class Checkpoints:
         self._adopt_if_quorum(message)
 
     def _adopt_if_quorum(self, message: Checkpoint) -> None:
-        """Rule 10: adopt a checkpoint once Q distinct signers agree on it, inside the window or
-        beyond."""
+        """Adopt a checkpoint once a quorum has signed it, even beyond the window (rule 10)."""
         core = self.core
         wanted = (message.sequence, message.digest)
         votes = self._votes.get(message.sequence, {})
@@ -164,8 +162,7 @@ class Checkpoints:
         self._adopt(proof)
 
     def adopt_state(self, certified: CertifiedState) -> None:
-        """Adopt a state that is proven stable, or fetch it if this replica hasn't executed that
-        far."""
+        """Adopt a state that is proven stable, or fetch it if this replica is behind it."""
         core = self.core
         if certified.sequence > core.executed:
             core.catch_up.lagging(certified.sequence)

@@ -24,8 +24,7 @@ def statement(message: Message) -> Digest:
 
 
 def guard_key(message: Message) -> tuple[str, int, View, Sequence]:
-    """The key of ``message``: (type, epoch, view, sequence). An honest sender signs one digest
-    under it."""
+    """The (type, epoch, view, sequence) under which an honest sender signs only one digest."""
     return (message.TYPE, message.epoch, *message.slot())
 
 

@@ -121,8 +121,7 @@ class Recovery(ABC):
         core.membership.ordered(base.state)
 
     def _restore_configuration(self, blocks: tuple[ExecutedBlock, ...]) -> None:
-        """Restore a change of the committee that was ordered in these blocks and isn't in force yet
-        (rule 27)."""
+        """Restore a pending committee change that was ordered in these blocks (rule 27)."""
         core = self.core
         if core.checkpoints.certified is not None:
             core.membership.ordered(core.checkpoints.certified.state)

@@ -169,8 +169,7 @@ class StateTransfer:
             core.out.append(Install(certified, epochs))
 
     def _ask_missing(self, target: Target) -> None:
-        """Ask for the missing pieces. If no member has them, or W members lack them, change to a
-        newer state."""
+        """Request the missing pieces; switch to a newer state if all or f+1 members lack them."""
         sources, later = self.sources, self._later
         is_gone = len(sources.without) >= self.core.configurations.newest.weak_quorum
         if later is not None and (is_gone or not sources.able):

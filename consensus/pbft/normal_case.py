@@ -273,8 +273,7 @@ class NormalCase:
                 self.on_commit(message)
 
     def _defer(self, message: PrePrepare | Prepare | Commit) -> None:
-        """Keep a message of a later view or window, within the limit per sender (rules 12 and
-        32)."""
+        """Buffer a message of a later view or window, within its sender's limit (rule 32)."""
         core = self.core
         later_view = message.view > core.slot_view and message.view >= core.view
         this_view = message.view == core.slot_view and core.active

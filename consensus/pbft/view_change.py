@@ -21,8 +21,7 @@ from consensus.types import NodeId, View
 
 
 class ViewChanger:
-    """Leaves a view, collects VIEW-CHANGEs, and makes the NEW-VIEW if this replica is the new
-    primary."""
+    """Leaves a view, collects VIEW-CHANGEs and, as the new primary, builds the NEW-VIEW."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
@@ -36,8 +35,7 @@ class ViewChanger:
     # -- leaving a view ---------------------------------------------------------------
 
     def start(self, view: View, cause: str) -> None:
-        """Leave for ``view``: send a VIEW-CHANGE with everything that was prepared here (rules 12
-        and 13)."""
+        """Send a VIEW-CHANGE for ``view`` with all prepared certificates (rules 12 and 13)."""
         core = self.core
         if core.halted or view <= core.view:
             return

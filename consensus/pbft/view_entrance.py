@@ -52,8 +52,7 @@ class Entrance:
         self._answers.forget()
 
     def resume(self, record: NewViewRecord, accepted: Mapping[Sequence, PrePrepare]) -> None:
-        """After boot, re-enter a persisted view if the crash came before all of its re-proposals
-        were accepted."""
+        """After boot, re-enter a view whose re-proposals were not all accepted before a crash."""
         core, new_view = self.core, record.new_view
         has_all = all(
             p.sequence <= core.stable or p.sequence in accepted for p in new_view.pre_prepares

@@ -1,5 +1,4 @@
-"""Relaying of other validators' messages, which bridges cut links (rule 20), and of decided blocks
-(rule 23)."""
+"""Relays other validators' messages across cut links (rule 20), and decided blocks (rule 23)."""
 
 from __future__ import annotations
 

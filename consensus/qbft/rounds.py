@@ -198,8 +198,7 @@ class Rounds:
             core.propose_soon()
 
     def follow(self) -> None:
-        """Join the lowest of the later rounds that f+1 peers request, as one of them is honest
-        (rule 11)."""
+        """Join the lowest of the later rounds that f+1 peers request (rule 11)."""
         core = self.core
         while True:
             later = [

@@ -102,7 +102,6 @@ class _Placer:
         self._is_round_open = False
         """Whether the next step joins the current round."""
         self._deals: Final[dict[str, tuple[str, ...]]] = {}
-        """The accounts of each deal."""
         self._in_business: Final[set[str]] = set()
         """The accounts that orders, bids, trades or queued payments have named."""
         self._assured: Final[dict[tuple[str, str], int]] = defaultdict(int)

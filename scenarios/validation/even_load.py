@@ -18,7 +18,6 @@ from scenarios.workload.steady import Steady
 MIN_ARRIVALS: Final = 10
 """A load with fewer arrivals gets no warning: no spacing could cover the block interval."""
 MAX_ARRIVALS: Final = 50_000
-"""The number of arrivals that are examined."""
 NEGLIGIBLE_US: Final = 100_000
 """A distortion of finality below this gets no warning."""
 

@@ -161,7 +161,6 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     delayed: int = 0
     """The number of on-time obligations that were paid later than planned."""
     longest_delays: tuple[Obligation, ...] = ()
-    """The delayed obligations with the longest delays."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens, from ``genesis.decimals``."""
 

@@ -88,8 +88,7 @@ class Disk(nodes.host.Disk):
         self._buffered.append(write)
 
     def complete(self, mark: int) -> int:
-        """End the fsync for which ``start`` returned ``mark``. Returns how many writes are reported
-        as durable."""
+        """End the fsync that ``start`` began; return how many writes are reported as durable."""
         count = mark - self.synced
         if self.lies or self._cached:
             self._cached.extend(self._pending.popleft() for _ in range(count))
@@ -165,8 +164,7 @@ class Disk(nodes.host.Disk):
         return complete_writes
 
     def rot(self, area: Area, records: int, stream: Stream, because: Touched | None = None) -> None:
-        """Flip a bit in each of up to ``records`` durable records; noticed only when they are
-        read."""
+        """Flip a bit in each of up to ``records`` durable records, unnoticed until read."""
         if area in self._files:
             self._files[area].rot(records, stream, because or Touched())
 

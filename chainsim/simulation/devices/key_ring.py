@@ -26,8 +26,7 @@ class KeyRing:
         """Whether the newest key is only with the operator and not on the disk yet."""
 
     def rotate(self, in_force: bytes | None) -> None:
-        """Add a new key, and erase used keys older than the public key ``in_force`` (None: erase
-        nothing)."""
+        """Add a new key, and erase the used keys older than ``in_force``, if that is given."""
         held = self.generations
         oldest = next((each for each in held if self._make(each).public_key == in_force), held[0])
         if in_force is not None:

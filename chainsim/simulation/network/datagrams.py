@@ -60,8 +60,7 @@ class Network:
         self.hosts: dict[str, Host] = {}
         """The hosts by every name that a ``Send`` may use: node ids and parties."""
         self.operator_clients: dict[str, NodeId] = {}
-        """The clients of parties that have the same name as a validator; REPLYs to that name go to
-        them."""
+        """The clients of parties that share a validator's name; they get that name's REPLYs."""
         self.transmission = Transmission(scheduler.heap, settings, draws_, self.drop)
         self._always_slow_path = self.transmission.everywhere
         self.gates: Gates | None = None
@@ -136,8 +135,7 @@ class Network:
             sender.link_meter.work(now_us, last_us, free_ns // 1000)
 
     def unicast(self, now_us: int, sender: Host, to: NodeId, message: Message) -> None:
-        """Send ``message`` to one receiver. A REPLY to a party that is also a validator goes to the
-        party's client."""
+        """Send ``message`` to one receiver; a REPLY to a validator goes to its party's client."""
         kind = type(message)
         if kind is Reply:
             to = self.operator_clients.get(to, to)

@@ -35,8 +35,7 @@ ATTEMPT_SHIFT: Final = 48
 
 
 class OrderedNetwork(Network):
-    """Sends messages over connections. If ``reports``, ledger nodes get ``LinkChanged`` events
-    about each other."""
+    """Sends messages over connections. If ``reports``, ledger nodes get ``LinkChanged`` events."""
 
     ORDERED = True
     PATHS: ClassVar[type[Paths]] = Paths
@@ -186,8 +185,7 @@ class OrderedNetwork(Network):
         return self._connections.connect(now_us, pair, side)
 
     def opened(self, now_us: int, connection: Connection, side: int) -> None:
-        """Transmit the messages that waited for the handshake, and deliver those that overtook
-        it."""
+        """After a handshake, transmit the waiting messages and deliver the early ones."""
         if not connection.pair.reported:
             for segment in tuple(connection.streams[side]):
                 self._transmit(now_us, segment.event_id, segment)

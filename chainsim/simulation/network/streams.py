@@ -56,7 +56,6 @@ class Connection:
     last_arrival_us: list[int] = field(default_factory=lambda: [0, 0])
     """By sender: the latest arrival time of a transmission so far."""
     failures: int = 0
-    """The number of failed handshakes."""
     is_reset: bool = False
     cut_us: int | None = None
     """The time since which a fault has cut at least one direction."""
