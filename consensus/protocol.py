@@ -377,8 +377,6 @@ def _imported(name: str) -> Callable[[Environment], ConsensusProtocol]:
     except Exception as error:  # the module's own code runs here, and may raise anything
         raise ConfigurationError(f"can't import the protocol {name}: {error}") from error
     if not callable(found):
-        raise ConfigurationError(
-            f'"{name}" is not a protocol: it can\'t be called to create a replica'
-        )
+        raise ConfigurationError(f'"{name}" is not a protocol: it is not callable')
     factory: Callable[[Environment], ConsensusProtocol] = found
     return factory

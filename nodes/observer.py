@@ -152,9 +152,7 @@ class Observer:
         if trusted is not None:
             state, header = trusted.certified.state, trusted.header
             if (header.height, header.hash) != (state.sequence, state.header_hash):
-                raise ConfigurationError(
-                    "the trusted checkpoint does not match the trusted block header"
-                )
+                raise ConfigurationError("the trusted checkpoint does not match its header")
             self._anchor = Anchor(header.height, header.hash, header.time_us)
             committee = state.committee
         self._configurations: Final = Configurations(committee, chain, verifier)

@@ -27,9 +27,7 @@ FIGURES: Final = (
 def seeded(first: Scenario, count: int) -> list[Scenario]:
     """Copies of the scenario with ``count`` consecutive seeds. Raises ``Refused``."""
     if first.seed + count - 1 > MAX_SEED:
-        raise Refused(
-            f"--seeds: {count} seeds from {first.seed} exceed the largest seed, {MAX_SEED}"
-        )
+        raise Refused(f"--seeds: {count} seeds from {first.seed} exceed the maximum {MAX_SEED}")
     return [msgspec.structs.replace(first, seed=first.seed + n) for n in range(count)]
 
 

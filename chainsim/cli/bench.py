@@ -66,9 +66,7 @@ def command(
         return ExitCode.OK
     for name in rows:
         if name not in ENTRIES:
-            raise click.UsageError(
-                f'unknown benchmark row "{name}"{did_you_mean(name, ENTRIES)}; see --list'
-            )
+            raise click.UsageError(f'unknown row "{name}"{did_you_mean(name, ENTRIES)}; see --list')
     try:
         before = {} if compare is None else {row.name: row for row in runner.read(compare).rows}
     except runner.NotSaved as problem:

@@ -62,9 +62,7 @@ def command(
         from chainsim.cli.timeline import show_timeline
 
         if verify or live or as_json:
-            raise Refused(
-                "--timeline and its filters can't be combined with --verify, --live or --json"
-            )
+            raise Refused("--timeline options can't be used with --verify, --live or --json")
         return show_timeline(folder, node, index, (since, until), everything=everything)
     scenario = load_recorded(folder, to_run=True)
     pace, at_us = dashboard.speed_of(speed, live=live), dashboard.time_of(at, scenario, live=live)

@@ -141,7 +141,7 @@ def _show(
         output.write_json(result)
         return
     if not verdict.holds:
-        output.write(f"The file is not a valid proof: {verdict.why}.\n")
+        output.write(f"Not a valid proof: {verdict.why}.\n")
         return
     keys = {member.id: member.public_key for member in content.committee}
     rows = (

@@ -105,9 +105,7 @@ def bound_of(
         hostile += [name for name in fault.selectors() if name not in hostile]
     strangers = [name for name in hostile if name not in names]
     if strangers:
-        raise NotExplorable(
-            f"name Byzantine validators by their ids, not by {', '.join(strangers)}"
-        )
+        raise NotExplorable(f"name Byzantine nodes by their ids, not {', '.join(strangers)}")
     if requests > scenario.consensus.block_max_txs:
         raise NotExplorable("the requests exceed one batch: use fewer, or raise block_max_txs")
     return Bound(

@@ -145,9 +145,7 @@ def parse_limit(text: str) -> Limit:
 def require_small_grid(sizes: Iterable[int]) -> None:
     """Raise ``Refused`` if the product of ``sizes`` is more runs than one table can hold."""
     if (count := prod(sizes)) > MAX_GRID:
-        raise Refused(
-            f"--vary needs {count:,} runs, but the limit is {MAX_GRID:,}: give fewer values"
-        )
+        raise Refused(f"--vary needs {count:,} runs, over the limit of {MAX_GRID:,}: vary less")
 
 
 def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:

@@ -88,9 +88,7 @@ def calibrated(scenario: Scenario, costs: Costs) -> Scenario:
     with started(trial, Recorder()) as run:
         real_us = run.finish().measures.finality.p50
     if real_us is None:
-        raise ProcessFailed(
-            f"a trial with {size} validators decided no block: this machine is too busy"
-        )
+        raise ProcessFailed(f"{size} validators decided no block: this machine is too busy")
     trial = replace(trial, consensus=replace(trial.consensus, signatures="fast"))
     low, high = 100, MAX_PERCENT
     while high * 100 > low * 105:

@@ -36,9 +36,7 @@ class Frames:
         while len(buffer) - start >= _LENGTH.size:
             (length,) = _LENGTH.unpack_from(buffer, start)
             if length > self._max_bytes:
-                raise InvalidFrame(
-                    f"a frame of {length:,} bytes exceeds the limit of {self._max_bytes:,}"
-                )
+                raise InvalidFrame(f"a frame of {length:,} bytes exceeds {self._max_bytes:,}")
             end = start + _LENGTH.size + length
             if end > len(buffer):
                 break

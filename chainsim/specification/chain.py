@@ -122,9 +122,7 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
     """Rule 27: an epoch begins where the last one ended, at a stable checkpoint."""
     era = facts.era_at(sequence + 1)
     if era.epoch == 0:
-        return (
-            f"rule 27: an epoch began at block {sequence}, but the previous one did not end there"
-        )
+        return f"rule 27: an epoch began at block {sequence}, where no epoch ended"
     if node.place is not None and era.epoch <= node.place[0]:
         return f"rule 27: epoch {era.epoch} began in epoch {node.place[0]}"
     if sequence > node.max_executed:

@@ -150,10 +150,7 @@ def new_view_fault(
     """
     era = facts.era(message.epoch)
     if era is None or message.sender != era.primary(message.view):
-        return (
-            f"rule 15: NEW-VIEW {message.view} is from {message.sender}, not its primary",
-            {},
-        )
+        return f"rule 15: NEW-VIEW {message.view} is from {message.sender}, not its primary", {}
     voters: dict[str, ViewChange] = {}
     for sender, name in message.named:
         found = known.get((sender, name))
@@ -163,26 +160,17 @@ def new_view_fault(
             return f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {found.view}", {}
         fault = view_change_fault(facts, found)
         if fault:
-            return (
-                f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}",
-                {},
-            )
+            return f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}", {}
         voters[sender] = found
     if len(voters) < era.quorum:
-        return (
-            f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs",
-            {},
-        )
+        return f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs", {}
     order = selected(facts, voters.values())
     offered = [(sequence, digest) for _, _, sequence, digest in message.proposals]
     if [sequence for sequence, _ in offered] != list(order):
         return "rule 14: the NEW-VIEW's sequence numbers don't follow from its VIEW-CHANGEs", {}
     for sequence, digest in offered:
         if digest not in order[sequence]:
-            return (
-                f"rule 14: the NEW-VIEW has a wrong digest at sequence {sequence}",
-                {},
-            )
+            return f"rule 14: the NEW-VIEW has a wrong digest at slot {sequence}", {}
     return "", {sequence: frozenset((digest,)) for sequence, digest in offered}
 
 

@@ -49,9 +49,7 @@ class Assets:
             if not series and "asset" not in self._options.defaults:
                 self._check_is_cash(record, code)
         if series and code and code != (currency := self._options.currencies[series]):
-            raise FileError(
-                f"the row's currency is {code}, but {series} is issued in {currency}", record.line
-            )
+            raise FileError(f"the row is in {code}, but {series} is in {currency}", record.line)
         return series or code
 
     def _from_titles(self, record: Record) -> str:

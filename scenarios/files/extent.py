@@ -55,9 +55,7 @@ class Marks(msgspec.Struct):
         rows, columns, cells, *_ = self.limits
         if self.height > rows or self.width > columns or self.height * self.width > cells:
             size = f"{self.height:,} rows and {self.width:,} columns"
-            raise WithRemedy(
-                f'sheet "{self.name}" is too large, with {size}; delete stray cells, or {ALONE}'
-            )
+            raise WithRemedy(f'sheet "{self.name}" has {size}; delete stray cells, or {ALONE}')
 
     def set_format(self, row: int, column: int, code: str) -> None:
         """Record a number format, if it contains text."""
@@ -177,9 +175,7 @@ class Scanner:
         if is_duration or (value < 0 and re.search(r"[dmyhs](?![^\[]*\])", code)):
             if abs(value) >= 10**9:
                 cell = f'sheet "{self._marks.name}", line {self._row}, column {self._column}'
-                raise WithRemedy(
-                    f"{cell} has the invalid date {value:g}; correct the cell or its format"
-                )
+                raise WithRemedy(f"{cell} has the invalid date {value:g}; fix it or its format")
             self._marks.errors[self._row, self._column] = "#NUM!"
 
     def _start_open_document(self, name: str, attributes: dict[str, str]) -> None:

@@ -60,9 +60,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
         regions.question_general(name, list(_dated(found, records, index)), options)
         records = [it for it in records if regions.applies(it.at(index), wanted)]
     if not records:
-        raise FileError(
-            "no holiday matches the option where; choose another region", remedy=Remedy.STATED
-        )
+        raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
     summary.rows = len(records)
     account_for(replace(found, records=tuple(records)), _COLUMNS, options, harmless=_NAMES)
 
@@ -133,9 +131,6 @@ def span(
     """Yield (date, line) for each day from ``first`` to ``last``. Raises ``FileError``."""
     length = (last - first).days + 1
     if not 1 <= length <= LONGEST:
-        raise FileError(
-            f"a holiday of {length} days ({first} to {last}) is implausible",
-            line,
-        )
+        raise FileError(f"a holiday of {length} days ({first} to {last}) is implausible", line)
     for number in range(length):
         yield first + datetime.timedelta(number), line

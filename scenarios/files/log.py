@@ -265,9 +265,7 @@ class _Reader:
                 self._check_quantity(what, own, record)
         elif "price" in cells:
             if code not in ("", own):
-                raise FileError(
-                    f"the row's currency is {code}, but {series} is issued in {own}", record.line
-                )
+                raise FileError(f"the row is in {code}, but {series} is in {own}", record.line)
             cell = cells["price"]
             what[self._price_key(cell)] = price = found.number(cell)[0]
             if price <= 0:

@@ -292,9 +292,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     header = Header(sheet, index, {side: ("", ""), **{n: (name, "") for n, name in names.items()}})
     unit = words(options.units.get("latency", ""))
     if options.units.keys() - {"latency"}:
-        raise FileError(
-            "units accepts only the key latency in a latency file", remedy=Remedy.OPTION
-        )
+        raise FileError("units accepts only the key latency", remedy=Remedy.OPTION)
     found = table.read(header, columns, replace(options, units={}))
     account_for(found, (), options, used=others)
     corner = Row(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])

@@ -233,9 +233,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     options.refuse_others("this kind of table", *OPTIONS[use])
     found = sheets(data, options.encoding, size)
     if skipped.last_start > (end := max((it.rows[-1].line for it in found if it.rows), default=0)):
-        raise FileError(
-            f"the option skip names a line after the last one, line {end}", remedy=Remedy.OPTION
-        )
+        raise FileError(f"skip names a line beyond the last line, {end}", remedy=Remedy.OPTION)
     return lambda it: KINDS[use](_chosen(found, it), it)
 
 

@@ -89,9 +89,7 @@ def _check_options(found: Table, names: list[str], options: Reading) -> None:
             text = f"ignore names the unknown column {quoted(name)}{did_you_mean(name, names)}"
             raise FileError(text, remedy=Remedy.OPTION)
     for key in options.units.keys() - found.headers.keys() - options.defaults.keys():
-        raise FileError(
-            f"units.{key} has no effect: no column contains the {key}", remedy=Remedy.OPTION
-        )
+        raise FileError(f"units.{key} has no effect: no column has the {key}", remedy=Remedy.OPTION)
 
 
 def _record(row: Row, places: Places, section: str = "") -> Record:
@@ -129,9 +127,7 @@ def _records(
         else:
             record = _record(row, header.places, section)
             for index in summed.intersection(row.merged):
-                text = (
-                    "the amount's cell is merged with the one above; give each row its own amount"
-                )
+                text = "the amount's cell is merged with the one above; unmerge them"
                 raise FileError(text, row.line, index + 1)
             if header.sheet.separator == "," and any(row.cells[len(title) :]):
                 numeric = (record.cells.get(it.key) for it in columns if it.numeric)

@@ -100,9 +100,7 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
 
 def _check_total(sheets: list[Marks], limits: Limits) -> None:
     if sum(it.height * it.width for it in sheets) > 4 * limits.cells:
-        raise WithRemedy(
-            f"the file has more than {4 * limits.cells:,} cells in all its sheets; {ALONE}"
-        )
+        raise WithRemedy(f"the file has more than {4 * limits.cells:,} cells in total; {ALONE}")
 
 
 def _padded(rows: list[list[object]], marks: Marks) -> list[list[object]]:

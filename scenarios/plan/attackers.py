@@ -69,9 +69,7 @@ def client_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioEr
     for path, fault in entries("faults", scenario.faults, ClientFault):
         for place, name in entries(f"{path}.receivers", fault.receivers, str):
             if name in known and name not in ledger_ids:
-                yield ScenarioError(
-                    place, f'"{name}" is a client, but the receivers must be validators'
-                )
+                yield ScenarioError(place, f'"{name}" is a client, not a validator')
 
 
 def busy_problems(scenario: Scenario, plan: Iterable[Submission]) -> Iterator[ScenarioError]:

@@ -201,32 +201,24 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     for party in spec.parties:
         if party.role is None:
             place = places["parties", party.id]
-            yield ScenarioError(
-                f"{place}.role", f'missing; required because "{party.id}" is a new party'
-            )
+            yield ScenarioError(f"{place}.role", f'missing for the new party "{party.id}"')
     for account in spec.accounts:
         if account.owner is None:
             place = places["accounts", account.id]
-            yield ScenarioError(
-                f"{place}.owner", f'missing; required because "{account.id}" is a new account'
-            )
+            yield ScenarioError(f"{place}.owner", f'missing for the new account "{account.id}"')
     for crowd in spec.crowds:
         yield from _crowd_problems(crowd, places["crowds", crowd.id], spec)
         for name in ("custodian" if crowd.investors else "owner", "count"):
             if getattr(crowd, name) is None:
                 place = places["crowds", crowd.id]
-                yield ScenarioError(
-                    f"{place}.{name}", f'missing; required because "{crowd.id}" is a new crowd'
-                )
+                yield ScenarioError(f"{place}.{name}", f'missing for the new crowd "{crowd.id}"')
     for series in spec.series:
         for name in ("instrument", "issue_date", "maturity_date", "denomination", "issuer_account"):
             if name == "maturity_date" and series.metal:
                 continue
             if getattr(series, name) is None:
                 place = places["series", series.id]
-                yield ScenarioError(
-                    f"{place}.{name}", f'missing; required because "{series.id}" is a new series'
-                )
+                yield ScenarioError(f"{place}.{name}", f'missing for the new series "{series.id}"')
 
 
 def _crowd_problems(crowd: CrowdSpec, place: str, spec: GenesisSpec) -> Iterator[ScenarioError]:

@@ -225,10 +225,7 @@ def _latency(scenario: Scenario) -> Iterator[ScenarioError]:
     for low, high in (("low", "high"), ("median", "p99")):
         if hasattr(latency, low) and whole(latency):
             if getattr(latency, low) > getattr(latency, high):
-                yield ScenarioError(
-                    f"network.latency.{high}",
-                    f"must not be less than {low}",
-                )
+                yield ScenarioError(f"network.latency.{high}", f"must not be less than {low}")
             elif low == "median" and not latency.median:
                 yield ScenarioError("network.latency.median", "expected a duration above zero")
 

@@ -321,9 +321,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 elif field == "price" and not 0 < ten_thousandths(quote) <= _HIGHEST_PRICE_E4:
                     raise UnitError("expected a price per 100 of face value")
                 elif field == "rate" and bid.price is not None:
-                    yield ScenarioError(
-                        f"{place}.price", "all bids must give prices, or all must give rates"
-                    )
+                    yield ScenarioError(f"{place}.price", "all bids must give prices, or all rates")
                 elif field == "rate" and not 0 <= ten_thousandths(quote) <= MAX_COUPON_E4:
                     raise UnitError("expected a percentage from 0 to 100")
             except UnitError as error:
@@ -354,9 +352,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             if dealer not in known:
                 yield from unknown(path, "party", dealer, known)
             elif known[dealer] != "dealer":
-                yield ScenarioError(
-                    path, f'"{dealer}" has the role {known[dealer]}, but a bidder must be a dealer'
-                )
+                yield ScenarioError(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
             else:
                 for name in (f"{dealer}/{self.cash}", f"{dealer}/{self.securities}"):
                     if name not in accounts:

@@ -118,9 +118,7 @@ class Context(msgspec.Struct, frozen=True):
         """Report each of ``roles`` that no genesis party has."""
         for role in roles:
             if not self.sender(role):
-                yield ScenarioError(
-                    "", f"this workload needs a party with the role {role} in genesis"
-                )
+                yield ScenarioError("", f"genesis needs a party with the role {role}")
 
 
 HOUR_US: Final = 3_600_000_000

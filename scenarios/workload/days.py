@@ -54,9 +54,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
         for code, rate in (self.per_usd or {}).items():
             yield from unknown("per_usd", "currency", code, context.genesis.currencies)
             if code == USD:
-                yield ScenarioError(
-                    "per_usd", f"{USD} needs no exchange rate against itself; remove it"
-                )
+                yield ScenarioError("per_usd", f"{USD} needs no rate against itself")
             rates[f"per_usd.{code}"] = rate
         for field, rate in rates.items():
             try:

@@ -200,9 +200,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         if self.max_order and _minor(self.max_order) < _minor(self.min_order):
             yield ScenarioError("max_order", "max_order must be at least min_order")
         elif not self._sizes(series):
-            message = (
-                "the limits allow no order of the minimum size plus a multiple of the increment"
-            )
+            message = "the limits allow no order of the minimum plus whole increments"
             yield ScenarioError("max_order" if self.max_order else "min_order", message)
 
     def _time_problems(

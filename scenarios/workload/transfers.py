@@ -90,10 +90,7 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         low, high = self._limits(context.genesis)
         yield from self.period_problems(context)
         if low.asset != high.asset:
-            yield ScenarioError(
-                "largest",
-                f"expected {low.asset} like smallest, got {high.asset}",
-            )
+            yield ScenarioError("largest", f"expected {low.asset} like smallest, got {high.asset}")
         elif low.minor > high.minor:
             yield ScenarioError("largest", "largest must not be less than smallest")
         if low.minor < 1:

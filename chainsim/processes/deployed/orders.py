@@ -99,7 +99,7 @@ def orders_of(folder: Folder, items: list[tuple[str, Any]]) -> list[Order]:
     """Builds orders from (place, dict of type, body and reference). Raises ``Unusable``."""
     if len(items) > MAX_ORDERS:
         raise Unusable(
-            f"got {len(items):,} transactions, but the limit is {MAX_ORDERS:,}: split the file"
+            f"{len(items):,} transactions exceed the limit of {MAX_ORDERS:,}: split them"
         )
     orders, places = [], dict[str, str]()
     for place, item in items:
@@ -206,9 +206,7 @@ def _encode(
     units = stated_units(type_name, fields, rules_version) or msgspec.UNSET
     operation = Transaction(read, units=units).encode()
     if len(operation) > MAX_OPERATION_BYTES:
-        raise Unusable(
-            f"--body has {len(operation):,} bytes, but the limit is {MAX_OPERATION_BYTES:,}"
-        )
+        raise Unusable(f"--body has {len(operation):,} bytes; the limit is {MAX_OPERATION_BYTES:,}")
     return operation
 
 

@@ -132,7 +132,7 @@ def test_speed_targets_name_only_existing_benchmark_rows() -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["decide-5"], 'no row "decide-5"'),
+        (["decide-5"], 'unknown row "decide-5"'),
         (["decide-4", "--compare", "nowhere.json"], "nowhere.json"),
         (["decide-4", "--compare", __file__], "no measurements"),
     ],

@@ -27,7 +27,7 @@ def test_a_stray_cell_is_refused_with_the_name_of_its_sheet() -> None:
     with Workbook(data) as book:
         book.add_worksheet("Bids").write_blank(900_000, 9_000, None, book.add_format({"bold": 1}))
         book.add_worksheet("Notes").write(900_000, 9_000, "x")
-    with pytest.raises(FileError, match='"Notes" reaches 900,001 rows and 9,001 columns'):
+    with pytest.raises(FileError, match='"Notes" has 900,001 rows and 9,001 columns'):
         sheets(data.getvalue())
 
 
@@ -57,7 +57,7 @@ def test_an_xls_file_with_a_stray_cell_is_refused() -> None:
     book, data = xlwt.Workbook(), BytesIO()
     book.add_sheet("Notes").write(65_000, 250, "x")
     book.save(data)
-    with pytest.raises(FileError, match='"Notes" reaches 65,001 rows'):
+    with pytest.raises(FileError, match='"Notes" has 65,001 rows'):
         sheets(data.getvalue())
 
 

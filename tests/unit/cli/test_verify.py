@@ -109,7 +109,7 @@ def test_verify_rejects_evidence_from_another_chain(
     for run in (public, private):
         foreign = chainsim("verify", str(copy), "--run", str(run.parent.parent))
         assert foreign.returncode == 1
-        assert foreign.stdout.startswith("No proof: the file belongs to another chain")
+        assert foreign.stdout.startswith("Not a valid proof: the file belongs to another chain")
     assert chainsim("verify", str(copy), "--run", str(other.parent.parent)).returncode == 0
 
 

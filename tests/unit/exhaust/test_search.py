@@ -222,7 +222,7 @@ def test_bound_rejects_unsupported_faults_and_too_many_requests() -> None:
     for more in (crash, silent):
         with pytest.raises(NotExplorable, match="leave it out"):
             bound(scenario(more=more))
-    with pytest.raises(NotExplorable, match="larger block_max_txs"):
+    with pytest.raises(NotExplorable, match="raise block_max_txs"):
         bound(scenario(), requests=201)
 
 

@@ -307,7 +307,7 @@ def test_rule_29_trusted_checkpoint_with_a_mismatched_header_is_refused() -> Non
     world.grow()
     trusted = world.trusted()
     other = replace(trusted, header=replace(trusted.header, time_us=10**15))
-    with pytest.raises(ConfigurationError, match="does not match the trusted block header"):
+    with pytest.raises(ConfigurationError, match="does not match its header"):
         world.new_observer(trusted=other)
 
 

@@ -156,7 +156,7 @@ def test_crowd_expands_to_numbered_funded_accounts() -> None:
     [
         (CROWD.replace("client-3", "nobody"), 'genesis.crowds[0].owner: unknown party "nobody"'),
         (CROWD.replace("10000000", "1"), "genesis.crowds[0].balance: not a multiple of the"),
-        (CROWD.replace("count = 12\n", ""), "genesis.crowds[0].count: missing; required because"),
+        (CROWD.replace("count = 12\n", ""), "genesis.crowds[0].count: missing for the new crowd"),
         (TRADES.replace("bank-a", "bank-c"), 'workload[0].between[2]: "bank-c" has no account'),
         (TRADES.replace("PIB-5Y", "PIB-6Y"), 'workload[0].series: unknown series "PIB-6Y'),
         (TRADES + "lowest = 99", "workload[0].highest: lowest and highest must be above zero"),

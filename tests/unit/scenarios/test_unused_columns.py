@@ -167,7 +167,7 @@ HOLDERS = "Holder,Custodian,Amount\nAsh,bank-a,100\nElm,bank-a,5\n"
         ("Account,Amount,Grade\nbank-a/x,1,A+\nbank-a/x,2,A-\nbank-a/x,4,a", "where.Grade=A|A-", 6),
         (HOLDERS, "measured=one-way", "the option measured has no effect"),
         (HOLDERS, 'ignore=["Amont"]', 'unknown column "Amont"'),
-        (HOLDERS, "skip=[40]", "after the last"),
+        (HOLDERS, "skip=[40]", "beyond the last"),
     ],
 )  # fmt: skip
 def test_register_gives_this_total_or_refusal_under_both_schemas(

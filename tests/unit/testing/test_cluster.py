@@ -323,7 +323,7 @@ def test_invalid_argument_raises_wrong_use_with_an_explanation(
     ("name", "words"),
     [
         ("no_such_module:Replica", "No module named"),
-        ("consensus.types:DIGEST_SIZE", "can't be called to create a replica"),
+        ("consensus.types:DIGEST_SIZE", "it is not callable"),
         ("tests.unit.testing.raises:Replica", "it raises"),
         (":", "Empty module name"),
     ],
