@@ -77,7 +77,7 @@ MOVED: Final = {
     "explore.rounds": "explore.generate.patterns",
     "explore.runner": "explore.sweep.runner",
     "explore.states": "explore.sweep.states",
-    "explore.strategies": "explore.generate.strategies",
+    "explore.strategies": "explore.sweep.strategies",
     "explore.twice": "explore.sweep.determinism",
     "explore.twin_rounds": "explore.generate.twin_rounds",
     "planning.failover": "runs.failover",

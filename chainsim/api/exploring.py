@@ -18,12 +18,13 @@ from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.api.workers import require_importable, workers
 from chainsim.api.worst_attacks import worst_of
 from chainsim.explore.generate.budget import explorable
-from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, folder_of
 from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
+from chainsim.explore.sweep.strategies import scenario_of
 from scenarios.schema import Scenario
 
 SAVED: Final = 10
@@ -154,7 +155,7 @@ def _saved(
             origin = f"explore {job.base.name} {how}, seed {group.seed}"
             keep_regression(observer, small, group.check, f"{origin}: {group.detail}")
     undecided = (
-        saver.run_folder(job.scenario_of(seed, found.undecided_scenarios.get(seed, "")))
+        saver.run_folder(scenario_of(job, seed, found.undecided_scenarios.get(seed, "")))
         for place, seed in enumerate(found.undecided[:UNDECIDED_SAVED])
         if not place or (not done.interrupted and _now_s() < deadline_s)
     )

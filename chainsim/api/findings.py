@@ -14,12 +14,13 @@ from chainsim.exit_codes import writing
 from chainsim.explore.generate.ledger import LEDGER, as_script
 from chainsim.explore.shrink.listing import remaining_lines
 from chainsim.explore.shrink.shrinker import Shrunk, Step, shrink
-from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import folder_of
 from chainsim.explore.sweep.ledger_run import needed_for, run_on_ledger
 from chainsim.explore.sweep.outcome import NothingFails, run_scenario
 from chainsim.explore.sweep.runner import Sweep
+from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.external.commands import flag
 from chainsim.results.run_folder import as_argument
@@ -67,7 +68,7 @@ class Saver:
 
     def scenario_of(self, group: Group) -> Scenario:
         """The scenario of a group's first failure."""
-        return self._job.scenario_of(group.seed, group.scenario)
+        return scenario_of(self._job, group.seed, group.scenario)
 
     def run_folder(self, scenario: Scenario) -> str:
         """Run a scenario again, into a run folder; return that folder."""

@@ -13,16 +13,14 @@ from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.declared import excluded_in, excluded_kinds
 from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.environment import size_problem
-from chainsim.explore.generate.guided import COVERAGE
-from chainsim.explore.generate.ledger import LEDGER
 from chainsim.explore.generate.model import FaultModel, behaviours_of, model_of
 from chainsim.explore.generate.rare_faults import RARE
-from chainsim.explore.generate.strategies import STRATEGIES
-from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.effect import Goal
 from chainsim.explore.sweep.executors import LOCAL
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import as_begun
 from chainsim.explore.sweep.outcome import judges
+from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.external.commands import require_internal
 from scenarios.errors import did_you_mean
 from scenarios.genesis import has_assets
@@ -62,18 +60,18 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
 
 def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
     """The job that explores ``base`` as planned. Raises ``Refused``."""
-    if plan.strategy not in (known := (*STRATEGIES, LEDGER)):
-        hint = did_you_mean(plan.strategy, known)
+    if plan.strategy not in OFFERED:
+        hint = did_you_mean(plan.strategy, OFFERED)
         raise Refused(f'--strategy: there is no "{plan.strategy}"{hint}')
     if plan.where != LOCAL:
         require_internal(base.consensus.protocol, "--executor")
-    model = model_of(base)
+    model, strategy = model_of(base), STRATEGIES[plan.strategy]
     job = Job(
         base=base,
         strategy=plan.strategy,
         model=restricted(model, plan.sizes, plan.kinds, plan.behaviours, fixed_size=fixed_size),
         stop_on_failure=plan.stop_on_failure,
-        origin=plan.first if plan.strategy == COVERAGE else 0,
+        origin=plan.first if strategy.feedback else 0,
         digests=plan.twice,
         fail_late=plan.fail_late,
         further=() if plan.spec is False else specified(base) if plan.spec else judges(base),
@@ -87,7 +85,7 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
         job = as_begun(plan.out, job)
     if job.goal is not None:
         return job
-    if plan.strategy != LEDGER:
+    if strategy.has_network:
         refuse_if_nothing_to_draw(job, plan.first, exact_sizes=bool(plan.sizes or base.explore))
     elif not has_assets(base):
         raise Refused(f"--strategy ledger tests the rules for assets, and {base.name} has none")
@@ -102,7 +100,7 @@ def _attackers(text: str, base: Scenario) -> int | tuple[str, ...]:
         ids = tuple(validator.id for validator in base.validators)
         return tuple(dict.fromkeys(known_names("--attackers", text, ids)))
     if not 1 <= int(text) <= MAX_VALIDATORS:
-        raise Refused(f"--attackers: wanted 1 to {MAX_VALIDATORS} or validators' ids, got {text}")
+        raise Refused(f"--attackers: expected 1 to {MAX_VALIDATORS} or validators' ids, got {text}")
     return int(text)
 
 
@@ -113,7 +111,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
         raise Refused(f'--worst: there is no metric "{goal.metric}"{hint}')
     if goal.metric.startswith(COMPARISON) and job.base.expect.beside is None:
         raise Refused(f"--worst: {goal.metric} needs --set expect.beside=undisturbed")
-    if plan.sizes or plan.strategy != "swarm":
+    if plan.sizes or plan.strategy != DEFAULT:
         raise Refused("--worst keeps the network and picks faults: leave out --sizes, --strategy")
     _refuse_excluded_kinds(job)
     if plan.kinds and (foreign := [kind for kind in job.model.kinds if kind in NO_ATTACKS]):
@@ -122,7 +120,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
         Attacks(job.base, job.model, goal.attackers)
     except CantDraw as error:
         raise Refused(f"--worst: {error}") from None
-    return msgspec.structs.replace(job, strategy="worst", goal=goal, origin=plan.first)
+    return msgspec.structs.replace(job, strategy=WORST, goal=goal, origin=plan.first)
 
 
 def _refuse_excluded_kinds(job: Job) -> None:
@@ -151,7 +149,7 @@ def refuse_if_nothing_to_draw(job: Job, seed: int, *, exact_sizes: bool) -> None
             raise Refused(f"{job.base.name} can't be explored with {each[0]} validators: {problem}")
         try:
             model = msgspec.structs.replace(job.model, sizes=each)
-            STRATEGIES[job.strategy](job.base, model, seed)
+            STRATEGIES[job.strategy].draw(job.base, model, seed)
         except CantDraw as error:
             raise Refused(f"--strategy {job.strategy}: {error}") from None
 
@@ -194,5 +192,5 @@ def known_names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ..
 
 def _size(text: str) -> int:
     if not text.strip().isdecimal() or not 1 <= int(text) <= MAX_VALIDATORS:
-        raise Refused(f'--sizes: wanted numbers of validators, like 4,5,7, got "{text}"')
+        raise Refused(f'--sizes: expected numbers of validators, like 4,5,7, got "{text}"')
     return int(text)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import cached_property
 from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -15,11 +16,25 @@ from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.external.commands import flag
 
 if TYPE_CHECKING:
-    from chainsim.explore.sweep.chunks import Job
+    from chainsim.explore.sweep.job import Job
     from chainsim.explore.sweep.report import SweepReport
 
-STRATEGIES: Final = ("random", "swarm", "twins", "byzzfuzz", "pct", "coverage", "stages")
 MAX_SEED: Final = 2**63 - 1
+
+
+class StrategyChoice(click.Choice[str]):
+    """The values of ``--strategy``. They are imported on first use, so that commands start fast."""
+
+    case_sensitive = True
+
+    def __init__(self, *, needs_network: bool = False) -> None:
+        self._needs_network = needs_network
+
+    @cached_property
+    def choices(self) -> tuple[str, ...]:  # type: ignore[override]
+        from chainsim.explore.sweep.strategies import OFFERED, WITH_NETWORK
+
+        return WITH_NETWORK if self._needs_network else OFFERED
 
 
 @click.command("explore")
@@ -41,7 +56,7 @@ MAX_SEED: Final = 2**63 - 1
 @click.option("--twice", is_flag=True, help="Run each seed again in another process, and compare.")
 @click.option(
     "--strategy",
-    type=click.Choice((*STRATEGIES, "ledger")),
+    type=StrategyChoice(),
     default="swarm",
     show_default=True,
     help="How faults are drawn; ledger draws only transactions, and runs them without a network.",

@@ -8,7 +8,7 @@ from typing import Any, Final
 import rich_click as click
 
 from chainsim.cli import options
-from chainsim.cli.explore import STRATEGIES
+from chainsim.cli.explore import StrategyChoice
 from chainsim.cli.installation import run_from_checkout
 
 BEST: Final = "swarm"
@@ -30,7 +30,7 @@ BEST: Final = "swarm"
 @click.option(
     "--strategy",
     "strategies",
-    type=click.Choice(STRATEGIES),
+    type=StrategyChoice(needs_network=True),
     multiple=True,
     help=f"May be repeated.  [default: {BEST}]",
 )

@@ -20,7 +20,7 @@ from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.variation_table import NOTE, brief_table, search_columns, tables
 from chainsim.exit_codes import ExitCode, Refused, decisive
-from chainsim.explore.sweep.runner import executor_for
+from chainsim.explore.sweep.pools import executor_for
 from chainsim.planning.medians import by_point
 from chainsim.planning.variation import Point, Row, grid
 from chainsim.terminal import layout

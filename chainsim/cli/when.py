@@ -55,7 +55,7 @@ def command(
     from chainsim.cli.sweeping import watching
     from chainsim.explore.shrink.likelihood import likelihood
     from chainsim.explore.sweep.outcome import NothingFails
-    from chainsim.explore.sweep.runner import executor_for
+    from chainsim.explore.sweep.pools import executor_for
 
     source, scenario = load_run_or_file(run)
     try:

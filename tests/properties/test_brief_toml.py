@@ -8,8 +8,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.shrink.passes import spelt_out
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import build
 from chainsim.testing.generator import generate, validated
 from nodes.ledger.versions import LATEST_RULES
@@ -43,7 +43,7 @@ def test_a_generated_scenario_round_trips(seed: int) -> None:
 def test_drawn_faults_round_trip(strategy: str) -> None:
     base = load("explore-base")
     for seed in range(8):
-        assert_round_trip(validated(STRATEGIES[strategy](base, FaultModel(), seed)))
+        assert_round_trip(validated(STRATEGIES[strategy].draw(base, FaultModel(), seed)))
 
 
 def test_the_script_of_a_market_round_trips() -> None:

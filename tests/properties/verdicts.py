@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from chainsim.exit_codes import ExitCode
 from chainsim.explore.generate.model import MODELS
-from chainsim.explore.generate.strategies import drawn
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import Simulation, build
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault

@@ -10,9 +10,9 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.shrink.passes import fewer_validators
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.coalitions import to_halt
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.quorum import taking_part

@@ -7,7 +7,7 @@ import pytest
 from chainsim.api.exploring import explore
 from chainsim.api.findings import Observer
 from chainsim.api.sweep_plan import Plan
-from chainsim.explore.sweep.chunks import Job
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.report import caveats, headline
 from chainsim.results.verdict import verdict
 from chainsim.runs import build

@@ -9,8 +9,8 @@ import pytest
 import chainsim
 from chainsim.exhaust.bound import NotExplorable, bound_of
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.processes.deployed.deploy import deploy
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.runs.build import build

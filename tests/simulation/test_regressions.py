@@ -30,11 +30,13 @@ def test_each_regression_scenario_passes_all_checks(path: Path) -> None:
 
 def test_a_saved_regression_fails_only_while_its_mutant_is_applied(tmp_path: Path) -> None:
     from chainsim.explore.generate.model import FaultModel
-    from chainsim.explore.generate.strategies import STRATEGIES
+    from chainsim.explore.sweep.strategies import STRATEGIES
 
     fork = Planted("tests.mutants", 2)
     with planted(fork):
-        scenarios = (STRATEGIES["twins"](quick_base(), FaultModel(), seed) for seed in range(20))
+        scenarios = (
+            STRATEGIES["twins"].draw(quick_base(), FaultModel(), seed) for seed in range(20)
+        )
         failing = next(each for each in scenarios if run_scenario(each).found)
         check = run_scenario(failing).found[0].check
         path = keep(failing, check, "seed 1 of\nsomething", tmp_path / "new")

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import build
 from chainsim.trace.records import Rebooted
 from consensus.pbft import proposing, timeouts

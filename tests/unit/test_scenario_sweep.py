@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from chainsim.explore.sweep.runner import Here
+from chainsim.explore.sweep.pools import Here
 from scenarios import loader
 from tools.acceptance import scenarios
 from tools.acceptance.command import Scale

@@ -19,7 +19,8 @@ import psutil
 
 from chainsim.examples import tendermint
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.sweep.chunks import Job, run_chunk
+from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.explore.sweep.job import Job
 from chainsim.external import setting
 from scenarios.loader import load
 from tests.etcd import TARGET, adapter

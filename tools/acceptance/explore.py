@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Planted
-from chainsim.explore.sweep.runner import executor_for
+from chainsim.explore.sweep.pools import executor_for
 from scenarios.loader import load
 from tests.mutants import MUTANTS
 from tools.acceptance.command import CORES, Scale, Verdict

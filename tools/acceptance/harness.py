@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.sweep.strategies import WITH_NETWORK
 from tests.mutants import MUTANTS
 from tests.mutants.by_hand import BY_HAND
 from tools.acceptance import measure as goals
@@ -75,9 +75,9 @@ def _determinism(scale: Scale) -> Iterator[Step]:
 
 def _clean(scale: Scale) -> Iterator[Step]:
     """Sweep steps that divide the target number of alarm-free runs among the strategies."""
-    each = -(-CLEAN_SEEDS // len(STRATEGIES))
+    each = -(-CLEAN_SEEDS // len(WITH_NETWORK))
     for first, last in _spans(scale.of(each)):
-        for strategy in STRATEGIES:
+        for strategy in WITH_NETWORK:
             yield Step(
                 f"sweep/{strategy}/{first}", partial(goals.clean, strategy, first, last, CORES)
             )

@@ -13,8 +13,8 @@ from typing import Any
 
 from chainsim import wall_clock
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.outcome import judges, run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import Simulation
 from chainsim.trace.records import Executed
 from nodes.block import Block

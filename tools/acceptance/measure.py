@@ -17,13 +17,14 @@ import msgspec
 from chainsim import wall_clock
 from chainsim.checks import CHECKS, ON_REQUEST
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.mutants import load as load_mutants
 from chainsim.explore.shrink.passes import size_of
-from chainsim.explore.sweep.chunks import Job
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.runner import executor_for, sweep
+from chainsim.explore.sweep.pools import executor_for
+from chainsim.explore.sweep.runner import sweep
+from chainsim.explore.sweep.strategies import WITH_NETWORK
 from chainsim.selftest import ROOT
 from chainsim.selftest.bench.runner import measured
 from scenarios.loader import load, load_text
@@ -217,7 +218,7 @@ def exhaustive(name: str, limit: str = "12h") -> Result:
 
 def samples(size: int, jobs: int) -> Iterator[Step]:
     """Yields a small version of each measurement, with ``size`` seeds per sweep."""
-    for strategy in STRATEGIES:
+    for strategy in WITH_NETWORK:
         yield f"sweep/{strategy}/0", partial(clean, strategy, 0, size, jobs)
     for name in BENCH_ROWS:
         yield f"bench/{name}", partial(bench, name)

@@ -11,7 +11,7 @@ import msgspec
 from chainsim.api.sweep_plan import known_names
 from chainsim.checks import CHECKS, ON_REQUEST
 from chainsim.cli import output
-from chainsim.cli.explore import STRATEGIES, seed_range
+from chainsim.cli.explore import seed_range
 from chainsim.cli.mutants import BEST
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching_sweep
@@ -20,7 +20,8 @@ from chainsim.explore import mutants as planting
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Mutant
 from chainsim.explore.sweep.outcome import BROKEN
-from chainsim.explore.sweep.runner import executor_for
+from chainsim.explore.sweep.pools import executor_for
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.external.commands import require_internal
 from chainsim.text.json_input import decode_json
 from tools.campaigns.campaign import (

@@ -13,14 +13,14 @@ import msgspec
 from chainsim.checks import SPECIFICATION
 from chainsim.explore.generate.ledger import as_script
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.generate.strategies import scenario_of_find
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.shrinker import LIMIT_S, shrink
-from chainsim.explore.sweep.chunks import Job
 from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.explore.sweep.runner import OnProgress, sweep
+from chainsim.explore.sweep.strategies import scenario_of
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
@@ -141,7 +141,7 @@ def _specification_detail(job: Job, first: Group) -> str | None:
         return None
     if SPECIFICATION not in first.also:
         return first.detail if first.check == SPECIFICATION else ""
-    scenario = scenario_of_find(job.base, job.strategy, job.model, first.seed, first.scenario)
+    scenario = scenario_of(job, first.seed, first.scenario)
     with planted(job.mutant):
         outcome = run_scenario(scenario, memoise=True, further=job.further)
     return next((found.detail for found in outcome.found if found.check == SPECIFICATION), "")
@@ -152,7 +152,9 @@ def shrunk(
 ) -> Small:
     """Shrink the scenario in which a search detected the mutant."""
     assert found.seed is not None
-    scenario = scenario_of_find(base, found.strategy, model, found.seed, found.scenario)
+    scenario = scenario_of(
+        Job(base=base, strategy=found.strategy, model=model), found.seed, found.scenario
+    )
     with planted(what):
         start, run = (as_script(scenario), run_on_ledger) if found.ledger_only else (scenario, None)
         small = shrink(start, found.check, limit_s=limit_s, run=run)

@@ -14,7 +14,8 @@ from typing import Any, Final, NamedTuple
 from chainsim import wall_clock
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.explore.generate.budget import explorable
-from chainsim.explore.sweep.chunks import Job, run_chunk
+from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Found
 from scenarios.loader import load
 from tools.mutation import patching

@@ -18,7 +18,7 @@ from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.environment import draw_environment, round_losses, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
-from chainsim.explore.generate.schedules import schedule
+from chainsim.explore.generate.schedules import schedule, schedule_kinds
 from consensus.declaration import Declaration
 from consensus.messages import Checkpoint
 from scenarios.faults import FAULTS, Fault
@@ -91,6 +91,11 @@ def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
         who = draw.make_byzantine(draw.cast.ids[: draw.cast.f + 2])
         faults += [_process(draw, who, view) for view in _views(stream, process)]
     return with_faults(scenario, with_minimal_deviations(faults, scenario, model, losses=False))
+
+
+def byzzfuzz_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
+    """The fault kinds that ``byzzfuzz`` draws."""
+    return ("mangle", BYZANTINE) if declared(base).shows_messages else schedule_kinds(base, model)
 
 
 def _views(stream: Stream, count: int) -> list[int]:

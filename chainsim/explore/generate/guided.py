@@ -8,7 +8,7 @@ if the sweep begins elsewhere, so each failure stores its scenario. See ``sweep.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 import msgspec
@@ -16,10 +16,10 @@ import msgspec
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.fault_changes import mutated
 from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.generate.timed import coverage
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, declared
 
-COVERAGE: Final = "coverage"
 GENERATION: Final = 128
 """Seeds per generation; a multiple of the chunk size."""
 KEPT: Final = 256
@@ -28,19 +28,6 @@ FRESH: Final = 250_000
 """The chance (ppm) that a seed is drawn from scratch even if there are scenarios to vary."""
 RESEEDED: Final = 250_000
 """The chance (ppm) that a varied scenario also gets a new seed, and with it other network draws."""
-
-Parents = tuple[Scenario, ...]
-"""The scenario to vary, and one to take faults from. Empty: draw from scratch."""
-
-
-def guided(base: Scenario, model: FaultModel, seed: int, parents: Parents) -> Scenario:
-    """Build a seed's scenario by altering the faults of earlier ones that reached new states."""
-    scenario, donor = parents
-    stream = Stream(seed, "explore/coverage/change")
-    scenario = mutated(base, scenario, donor, admitted(model, declared(base)), stream)
-    if stream.chance(RESEEDED):
-        scenario = msgspec.structs.replace(scenario, seed=seed)
-    return scenario
 
 
 class Entry(msgspec.Struct, frozen=True):
@@ -54,9 +41,13 @@ class Entry(msgspec.Struct, frozen=True):
 
 
 class Corpus:
-    """The scenarios that reached new protocol states, merged in seed order."""
+    """Proposes variations of the scenarios that reached new protocol states, from seed ``first``
+    on. Implements ``sweep.feedback.Feedback``."""
 
-    def __init__(self, first: int) -> None:
+    def __init__(self, base: Scenario, model: FaultModel, first: int) -> None:
+        self._base: Final = base
+        self._model: Final = model
+        self._proposed: Final[dict[int, Scenario]] = {}
         self._next = first
         """The first seed that isn't merged."""
         self._known: set[int] = set()
@@ -64,11 +55,6 @@ class Corpus:
         self._ready: tuple[Entry, ...] = ()
         """The entries of completed generations."""
         self._generation = first // GENERATION
-
-    @property
-    def states(self) -> int:
-        """The number of distinct protocol states reached so far."""
-        return len(self._known)
 
     @property
     def kept(self) -> int:
@@ -79,32 +65,30 @@ class Corpus:
         """Whether seed ``first`` may run: all earlier generations (blocks of seeds) are merged."""
         return first // GENERATION <= self._next // GENERATION
 
-    def parents(self, first: int, count: int) -> tuple[Parents, ...]:
-        """Choose the scenarios to mutate for each seed of a batch; needs ``may_begin(first)``."""
-        assert self.may_begin(first)
-        self._advance(first)
-        return tuple(self._parents(seed) for seed in range(first, first + count))
-
-    def _parents(self, seed: int) -> Parents:
-        stream = Stream(seed, "explore/coverage/parents")
+    def propose(self, seed: int) -> Scenario:
+        """Vary the faults of a kept scenario, with those of another one, or else draw anew."""
+        assert self.may_begin(seed)
+        self._advance(seed)
+        base, stream = self._base, Stream(seed, "explore/coverage/parents")
         if not self._ready or stream.chance(FRESH):
-            return ()
-        two = [stream.pick(self._ready) for _ in range(2)]
-        two.sort(key=lambda entry: -entry.fresh)
-        return two[0].scenario, two[1].scenario
+            scenario = coverage(base, self._model, seed)
+        else:
+            two = [stream.pick(self._ready) for _ in range(2)]
+            parent, donor = (it.scenario for it in sorted(two, key=lambda it: -it.fresh))
+            stream = Stream(seed, "explore/coverage/change")
+            scenario = mutated(base, parent, donor, admitted(self._model, declared(base)), stream)
+            if stream.chance(RESEEDED):
+                scenario = msgspec.structs.replace(scenario, seed=seed)
+        self._proposed[seed] = scenario
+        return scenario
 
-    def merge(
-        self, first: int, states: Sequence[Sequence[int]], scenario_of: Callable[[int], Scenario]
-    ) -> None:
-        """Add the protocol states that each seed reached; keep the scenarios that found new
-        ones."""
-        assert first == self._next
-        for seed, reached in enumerate(states, first):
-            fresh = [state for state in reached if state not in self._known]
-            if fresh:
-                self._known.update(fresh)
-                self._entries.append(Entry(seed, len(fresh), scenario_of(seed)))
-        self._next = first + len(states)
+    def learn(self, seed: int, states: Sequence[int]) -> None:
+        """Add the protocol states that a seed reached, and keep its scenario if any is new."""
+        assert seed == self._next
+        scenario, self._next = self._proposed.pop(seed), seed + 1
+        if fresh := [state for state in states if state not in self._known]:
+            self._known.update(fresh)
+            self._entries.append(Entry(seed, len(fresh), scenario))
 
     def _advance(self, first: int) -> None:
         """On entering a new block of seeds, keep only the scenarios that found most new states."""

@@ -63,11 +63,17 @@ CRASH_SIZES: Final = (3, 3, 3, 4, 4, 4, 5, 5, 6, 7)
 majority from a half."""
 
 
+def table_of(scenario: Scenario) -> FaultModel | None:
+    """A scenario's ``[explore]`` table, if it has one. The bases of release 0.2.0 had none, so a
+    file of schema 1 under one of their names gets that base's."""
+    return scenario.explore or (MODELS.get(scenario.name) if scenario.schema == 1 else None)
+
+
 def model_of(scenario: Scenario) -> FaultModel:
-    """Return the fault model that a scenario's ``[explore]`` table describes. The sizes and the
-    slow networks of a shipped base are chosen for PBFT, so they follow the protocol."""
-    shipped = MODELS.get(scenario.name, FaultModel())
-    model, protocol = scenario.explore or shipped, declared(scenario)
+    """Return the fault model that a scenario's ``[explore]`` table describes. The sizes and slow
+    networks in the table of a shipped base or its copy suit PBFT, so they follow the protocol."""
+    model, protocol = table_of(scenario) or FaultModel(), declared(scenario)
+    shipped = next((it for it in MODELS.values() if it.sizes == model.sizes), FaultModel())
     if protocol.fault_model == "crash" and model.sizes and model.sizes == shipped.sizes:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
     if protocol.opaque and model.slow_network == shipped.slow_network:

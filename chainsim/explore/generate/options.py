@@ -1,4 +1,4 @@
-"""Draws variants of QBFT's rules for the shipped bases. Every drawn variant is safe and live."""
+"""Draws variants of QBFT's rules for bases of exploring. Every drawn variant is safe and live."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.explore.generate.model import MODELS, cast_of
+from chainsim.explore.generate.model import cast_of, table_of
 from scenarios.faults.membership import RotateKey
 from scenarios.qbft_spec import Qbft
 from scenarios.rng import PPM, Stream
@@ -16,13 +16,15 @@ CHANCE: Final = 300_000
 """Probability (ppm) that a seed departs from the default rules."""
 MAX_GOSSIPING: Final = 5
 """The largest committee that relays messages, which multiplies a run's cost by its size."""
+MAX_EMPTY_TIMEOUTS: Final = 2_000
+"""The longest run, in time-outs, that may get empty blocks, which prevent skipping idle time."""
 
 
 def with_drawn_rules(scenario: Scenario) -> Scenario:
     """In some seeds, give a scenario whose faults are drawn other ``[consensus.qbft]`` rules. A
-    user's own scenario keeps its rules, as does a base in which any is set."""
+    scenario keeps its rules if it sets any, expects a latency, or has no ``[explore]`` table."""
     stream = Stream(scenario.seed, "explore/rules")
-    is_open = scenario.name in MODELS and scenario.consensus.qbft is None
+    is_open = table_of(scenario) and not scenario.consensus.qbft and not scenario.expect.within
     if not is_open or not declared(scenario).qbft_rules or not stream.chance(CHANCE):
         return scenario
     late, forgets, strict, fixed, unpaced, gossip, once, empty = (
@@ -30,6 +32,7 @@ def with_drawn_rules(scenario: Scenario) -> Scenario:
     )
     cast = cast_of(scenario)
     reboots = any(fault.REBOOTS or isinstance(fault, RotateKey) for fault in scenario.faults)
+    empty = empty and scenario.duration <= MAX_EMPTY_TIMEOUTS * cast.timeout_us
     rules = Qbft(
         early_round_change=not late,
         remember_round=not forgets or reboots,

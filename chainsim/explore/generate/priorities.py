@@ -16,7 +16,7 @@ from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.environment import draw_environment, with_faults
-from chainsim.explore.generate.model import FaultModel, cast_of
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import FAULTS, Fault
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, declared
@@ -48,6 +48,12 @@ def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     for _ in range(stream.between(0, MAX_OTHERS) if kinds else 0):
         faults += draw_faults(draw, stream.pick(kinds))
     return with_faults(scenario, with_minimal_deviations(faults, scenario, model, losses=False))
+
+
+def pct_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
+    """The fault kinds that ``pct`` draws."""
+    byzantine = (BYZANTINE,) if BYZANTINE in drawn_kinds(model) else ()
+    return ("priorities", *other_kinds(model), *byzantine)
 
 
 def other_kinds(model: FaultModel) -> tuple[str, ...]:

@@ -37,8 +37,6 @@ from scenarios.workload.base import HOUR_US
 from scenarios.workload.requests import Requests
 
 STAGE: Final = "stage"
-STAGES: Final = "stages"
-"""The name of the strategy."""
 BLOCK_SIZES: Final = (1, 64, 64, 64)
 """Maximum requests per block. Large blocks clear a backlog quickly."""
 LIKED: Final = (ALTER, ALTER, ALTER, ALTER, "twins")
@@ -77,6 +75,11 @@ def schedule(base: Scenario, model: FaultModel, seed: int) -> Scenario:
         raise CantDraw(f"with plain requests, {errors[0].path}: {errors[0].message}")
     scenario = replace(scenario, faults=tuple(_lasting(scenario, model, stream)))
     return continued(scenario, 0, model, stream)
+
+
+def schedule_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
+    """The fault kinds that ``schedule`` draws."""
+    return (STAGE, *(it for it in drawn_kinds(model) if it in ("crash", BYZANTINE)))
 
 
 def continued(scenario: Scenario, kept: int, model: FaultModel, stream: Stream) -> Scenario:

@@ -13,7 +13,8 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.explore.sweep.chunks import Chunk, Job
+from chainsim.explore.sweep.chunks import Chunk
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Found, Outcome
 
 CHECK: Final = "determinism"

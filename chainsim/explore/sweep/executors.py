@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from chainsim.explore.sweep.cluster import PREFIX, NoCluster, dask_executor
 from chainsim.explore.sweep.determinism import Twice
-from chainsim.explore.sweep.runner import Workers, executor_for
+from chainsim.explore.sweep.pools import Workers, executor_for
 
 LOCAL: Final = "local"
 HASH_SEEDS: Final = ("1", "2")

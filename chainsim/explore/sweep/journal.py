@@ -15,9 +15,10 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
-from chainsim.explore.generate.guided import COVERAGE
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job
+from chainsim.explore.sweep.chunks import CHUNK, Chunk
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.text.json_input import decode_json
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
@@ -70,7 +71,7 @@ def hashed(model: FaultModel) -> dict[str, object]:
 def job_digest(job: Job) -> str:
     """A digest of everything that influences the result of a seed, apart from the version."""
     parts = [base_text(job.base), job.strategy, hashed(job.model), job.stop_on_failure, job.mutant]
-    if job.strategy == COVERAGE:
+    if STRATEGIES[job.strategy].feedback and not job.goal:
         parts.append(job.origin)
     if job.digests:
         parts.append("twice")

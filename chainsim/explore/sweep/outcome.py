@@ -1,4 +1,4 @@
-"""One seed: draws the scenario, runs it with all checks, and reports the outcome."""
+"""Runs one scenario of a sweep with all checks, and reports the outcome."""
 
 from __future__ import annotations
 
@@ -10,8 +10,6 @@ from typing import Final
 import msgspec
 
 from chainsim.checks import SPECIFICATION, CheckResult
-from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.watchdog import EndlessLoop, watchdog
@@ -22,6 +20,7 @@ from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from scenarios.genesis import has_assets
+from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 BROKEN: Final = "internal-error"
@@ -100,6 +99,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The figure that was asked for, unless the run raised an exception."""
     stage_runs: int = 0
     """The number of runs in the seed's search among schedules of stages."""
+    states: tuple[int, ...] = ()
+    """The protocol states that the run reached, if its strategy learns from them."""
 
     @property
     def effect_if_passed(self) -> Effect | None:
@@ -138,20 +139,6 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
 Runner = Callable[[Scenario], Outcome]
 Listen = Callable[[Recorder], None]
-
-
-def run_seed(
-    base: Scenario,
-    strategy: str,
-    model: FaultModel,
-    seed: int,
-    *,
-    memoise: bool = False,
-    further: tuple[str, ...] = (),
-) -> Outcome:
-    """Draws and runs one seed. A pure function of its arguments."""
-    drawn = STRATEGIES[strategy](base, model, seed)
-    return run_scenario(drawn, memoise=memoise, further=further)
 
 
 def run_scenario(
@@ -203,6 +190,12 @@ def run_scenario(
         unjudged=tuple(kind for kind in property_kinds(scenario) if kind not in judged),
         effect=effect_of(result, metric) if metric else None,
     )
+
+
+def in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
+    """Return the run's outcome with ``seed`` set and, unless it passed, its scenario as TOML."""
+    toml = resolved_toml(scenario) if outcome.found or outcome.undecided else ""
+    return msgspec.structs.replace(outcome, seed=seed, scenario=toml)
 
 
 def broken(error: Exception) -> Found:

@@ -12,15 +12,17 @@ from rich.text import Text
 
 from chainsim.checks import SPECIFICATION
 from chainsim.exit_codes import ExitCode, decisive
+from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.declared import excluded_in
-from chainsim.explore.generate.ledger import LEDGER, has_market
+from chainsim.explore.generate.ledger import has_market
 from chainsim.explore.generate.model import BYZANTINE
-from chainsim.explore.generate.strategies import kinds_of, node_kinds_of
-from chainsim.explore.sweep.chunks import Job
+from chainsim.explore.generate.other_nodes import FAULT_ON, node_kinds_drawn
 from chainsim.explore.sweep.coverage import WANTED, optional_fields
 from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import PROPERTY_KINDS, property_kinds
 from chainsim.explore.sweep.runner import LATE_LISTED, Sweep
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.worst import Worst, worst_lines
 from chainsim.terminal.layout import grid
 from chainsim.text.quantities import plural
@@ -132,7 +134,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         interrupted=found.interrupted,
         states=found.states,
         lost=found.lost,
-        specification=SPECIFICATION in job.further and job.strategy != LEDGER,
+        specification=SPECIFICATION in job.further and STRATEGIES[job.strategy].has_network,
         failures_by_kind=dict(sorted(found.findings.kinds.items())),
         late=found.late,
         late_seeds=found.late_seeds,
@@ -177,7 +179,7 @@ def exit_code(found: Sweep) -> ExitCode:
 def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
     """Return the expected events, faults, transactions and fields that occurred in no run."""
     wanted = (
-        *(() if job.strategy == LEDGER else _wanted_faults(job)),
+        *(_wanted_faults(job) if STRATEGIES[job.strategy].has_network else ()),
         *_wanted_steps(job, coverage),
     )
     return tuple(name for name in wanted if not coverage.get(name))
@@ -194,17 +196,18 @@ def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
 def _wanted_faults(job: Job) -> tuple[str, ...]:
     protocol = declared(job.base)
     excluded = excluded_in(job.base)
-    is_staged = job.strategy == "byzzfuzz" and protocol.opaque
-    drawn = kinds_of("stages" if is_staged else job.strategy, job.model)
-    kinds = tuple(kind for kind in drawn if kind not in excluded)
+    strategy = STRATEGIES[job.strategy]
+    kinds = tuple(kind for kind in strategy.kinds(job.base, job.model) if kind not in excluded)
     faults = [f"fault:{kind}" for kind in kinds]
     spared = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),
-        *(("crash", "restart") if job.strategy in ("twins", "byzzfuzz") else ()),
+        *(() if strategy.crashes else ("crash", "restart")),
         *(set(WANTED) - {"crash", "restart"} if protocol.opaque else ()),
     }
     wanted = [name for name in WANTED if name not in spared]
-    return (*wanted, *faults, *node_kinds_of(job.strategy, job.base, job.model))
+    if strategy.hits_all_nodes and not Budget(job.base).earliest_us:
+        return (*wanted, *faults, *node_kinds_drawn(job.base, job.model))
+    return (*wanted, *faults, f"{FAULT_ON}validator")
 
 
 def render(
@@ -222,7 +225,7 @@ def render(
     unjudged = [
         one.title
         for one in reports
-        if not (one.specification or one.opaque or one.strategy == LEDGER)
+        if STRATEGIES[one.strategy].has_network and not (one.specification or one.opaque)
     ]
     if unjudged:
         which = f" of {'; '.join(unjudged)}" if len(reports) > 1 else ""
@@ -367,7 +370,7 @@ def _groups(one: SweepReport) -> Table:
 
 def _speed(one: SweepReport) -> str:
     text = f"{one.seeds_per_s:,} seeds/s, {one.seeds_per_core_s:,} per core and second"
-    if one.strategy != LEDGER:
+    if STRATEGIES[one.strategy].has_network:
         text += f"; median {one.median_deliveries:,} deliveries a run"
         text += f", {one.deliveries_per_s:,} a second"
     if one.ledger_runs:

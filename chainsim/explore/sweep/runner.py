@@ -7,9 +7,6 @@ progress are finished and kept. A broken executor ends a sweep in the same way.
 
 from __future__ import annotations
 
-import os
-import signal
-import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import (
@@ -18,24 +15,21 @@ from concurrent.futures import (
     CancelledError,
     Executor,
     Future,
-    ProcessPoolExecutor,
     wait,
 )
-from contextlib import contextmanager
 from hashlib import sha256
-from multiprocessing import get_context, parent_process
 from typing import Any, Final
+
+from msgspec.structs import replace
 
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
-from chainsim.explore.generate.guided import COVERAGE, Corpus, Parents
-from chainsim.explore.generate.schedules import STAGES
-from chainsim.explore.generate.strategies import drawn
-from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job, run_chunk
+from chainsim.explore.sweep.chunks import CHUNK, Chunk, run_chunk
 from chainsim.explore.sweep.failures import Findings
+from chainsim.explore.sweep.feedback import Feedback
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
-from chainsim.explore.sweep.search import Search
-from chainsim.external.commands import allowed, call_allowing
+from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.external import command_of
 from scenarios.schema import Scenario
 
@@ -76,8 +70,7 @@ class Sweep:
         self.resumed = 0
         """Runs taken from the journal."""
         self.wall_ns = 0
-        self.states = 0
-        """Different protocol states that ``coverage`` reached."""
+        self._states: set[int] = set()
         self._buckets: Counter[int] = Counter()
         self._digests: dict[int, str] = {}
         self._single_runs = sha256()
@@ -102,6 +95,7 @@ class Sweep:
         self._buckets.update(chunk.deliveries_by_bucket)
         self.deliveries += chunk.deliveries
         self.busy_ns += chunk.busy_ns
+        self._states.update(*chunk.states)
         index, digest = chunk.first // CHUNK, chunk.digest
         if len(chunk.digests) == 1:
             if index not in self._digests:
@@ -114,6 +108,11 @@ class Sweep:
     def digest(self) -> str:
         """A hash of all run digests in seed order, independent of how seeds were distributed."""
         return sha256("\n".join(self._digests.values()).encode()).hexdigest()
+
+    @property
+    def states(self) -> int:
+        """The number of different protocol states, if the strategy collects them."""
+        return len(self._states)
 
     @property
     def median_deliveries(self) -> int:
@@ -144,12 +143,13 @@ def sweep(
     journal: Journal | None = None,
     limit_s: float | None = None,
     tell: OnProgress | None = None,
-    search: Search | None = None,
+    search: Feedback[Any] | None = None,
 ) -> Sweep:
     """Run seeds ``first`` to ``last - 1`` on an executor with ``jobs`` workers.
 
     With ``limit_s``, seeds are submitted singly and never queued, so that no run starts after the
-    limit and workers need no common clock. A job with a goal needs its ``search``.
+    limit and workers need no common clock. ``search`` replaces the one that the strategy would
+    create, so that the caller can read its results.
     """
     return _Dispatcher(job, first, last, executor, jobs, journal, limit_s, tell, search).run()
 
@@ -167,18 +167,19 @@ class _Dispatcher:
         journal: Journal | None,
         limit_s: float | None,
         tell: OnProgress | None,
-        search: Search | None,
+        search: Feedback[Any] | None,
     ) -> None:
         self._job = job
         # Long seeds go singly, so that progress shows and an interruption loses little.
-        is_long = job.strategy == STAGES or command_of(job.base.consensus.protocol) is not None
-        singly = limit_s is not None or bool(search) or is_long
+        strategy = STRATEGIES[job.strategy]
+        is_long = strategy.is_long or command_of(job.base.consensus.protocol) is not None
+        singly = limit_s is not None or is_long
         self._spans = _spans(first, last, journal, singly=singly)
         self._due: tuple[int, int] | None = next(self._spans, None)
         """The next span to hand out."""
-        self._corpus = Corpus(first) if job.strategy == COVERAGE else search
-        self._parents: dict[int, tuple[Parents, ...]] = {}
-        """Corpus parents of unmerged chunks, keyed by first seed."""
+        if search is None and strategy.feedback is not None:
+            search = strategy.feedback(replace(job, origin=first))
+        self._search = search
         self._executor = executor
         self._capacity = jobs if jobs == 1 or limit_s is not None else jobs * AHEAD
         self._journal = journal
@@ -214,18 +215,19 @@ class _Dispatcher:
 
     def _fill_queue(self) -> bool:
         """Submit batches of seeds until the queue is full; False if none can be submitted now."""
+        search = self._search
         while len(self._pending) < self._capacity:
             if self._stopped:
                 return False
             span = self._due
-            if span is None or (self._corpus is not None and not self._corpus.may_begin(span[0])):
+            if span is None or (search is not None and not search.may_begin(span[0])):
                 return False
             known = self._journal.done(*span) if self._journal is not None else None
             if known is None and self._out_of_time():
                 return False
             self._due = next(self._spans, None)
-            if self._corpus is not None:
-                self._parents[span[0]] = self._corpus.parents(*span)
+            seeds = range(span[0], sum(span))
+            proposed = () if search is None else tuple(map(search.propose, seeds))
             number, self._number = self._number, self._number + 1
             if known is not None:
                 self._sweep.resumed += known.runs
@@ -233,14 +235,12 @@ class _Dispatcher:
                 if known.failures:
                     self._report_progress()
             else:
-                self._pending[self._submitted(*span)] = (number, *span)
+                self._pending[self._submitted(*span, proposed)] = (number, *span)
         return True
 
-    def _submitted(self, first: int, count: int) -> Future[Chunk]:
+    def _submitted(self, first: int, count: int, proposed: tuple[Scenario, ...]) -> Future[Chunk]:
         try:
-            return self._executor.submit(
-                run_chunk, self._job, first, count, self._parents.get(first, ())
-            )
+            return self._executor.submit(run_chunk, self._job, first, count, proposed)
         except (BrokenExecutor, OSError) as error:
             raise _ExecutorLost(_describe(error)) from None
 
@@ -272,24 +272,12 @@ class _Dispatcher:
             due = self._finished.pop(self._next)
             self._next += 1
             self._sweep.merge(due)
-            if self._corpus is not None:
-                self._learn(self._corpus, due)
+            if self._search is not None:
+                for seed, seen in enumerate(due.feedback, due.first):
+                    self._search.learn(seed, seen)
             if due.failures and self._job.stop_on_failure:
                 self._stopped = True
                 self._cancel_queued()
-
-    def _learn(self, corpus: Corpus | Search, chunk: Chunk) -> None:
-        """Give a batch's results to the search, or its new protocol states to the corpus."""
-        job, parents = self._job, self._parents.pop(chunk.first)
-        if isinstance(corpus, Search):
-            corpus.merge(chunk.first, chunk.effects[0])
-            return
-
-        def scenario_of(seed: int) -> Scenario:
-            return drawn(job.base, job.strategy, job.model, seed, parents[seed - chunk.first])
-
-        corpus.merge(chunk.first, chunk.states, scenario_of)
-        self._sweep.states = corpus.states
 
     def _cancel_queued(self) -> None:
         """Cancel the batches of seeds that haven't started."""
@@ -323,77 +311,3 @@ def _spans(
         else:
             yield first, end - first
         first = end
-
-
-class Here(Executor):
-    """Runs each task at once, in this process."""
-
-    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        future: Future[Any] = Future()
-        try:
-            future.set_result(fn(*args, **kwargs))
-        except BaseException as error:
-            future.set_exception(error)
-            if not isinstance(error, Exception):
-                raise
-        return future
-
-
-class Workers(ProcessPoolExecutor):
-    """A process pool that terminates its workers on ``KeyboardInterrupt``."""
-
-    def __init__(self, count: int) -> None:
-        super().__init__(count, mp_context=get_context("spawn"), initializer=_end_with_parent)
-
-    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        """Submit a task; any worker process that it spawns ignores Ctrl-C."""
-        with _sigint_ignored():
-            return super().submit(call_allowing, allowed(), fn, *args, **kwargs)
-
-    def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
-        if kind is not KeyboardInterrupt:
-            super().__exit__(kind, *details)
-        else:
-            # shutdown() clears both attributes. Call it before terminating the workers, so that
-            # cancelled futures aren't also failed as broken.
-            processes = dict(self._processes or {})
-            manager: Any = self._executor_manager_thread
-            self.shutdown(wait=False, cancel_futures=True)
-            for process in processes.values():
-                process.terminate()
-            if manager is not None:
-                manager.join()
-
-
-def _end_with_parent() -> None:
-    """Make this worker exit when its parent is killed, instead of waiting for tasks for ever."""
-    parent = parent_process()
-    assert parent is not None
-
-    def watch() -> None:
-        parent.join()
-        os._exit(1)
-
-    threading.Thread(target=watch, daemon=True).start()
-
-
-def executor_for(jobs: int) -> Executor:
-    """Return an in-process executor for one job, or else a pool of ``jobs`` processes."""
-    if jobs == 1:
-        return Here()
-    return Workers(jobs)
-
-
-@contextmanager
-def _sigint_ignored() -> Iterator[None]:
-    """Ignore Ctrl-C in the worker processes. A terminal sends it to all processes, but only the
-    first one decides what it means. Processes that start meanwhile inherit this."""
-    try:
-        before = signal.signal(signal.SIGINT, signal.SIG_IGN)
-    except ValueError:  # not in the main thread
-        yield
-        return
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGINT, before)

@@ -12,10 +12,9 @@ from itertools import combinations
 from typing import Final, NamedTuple
 
 from chainsim.explore.generate.attacks import Attack, Attacks
-from chainsim.explore.generate.guided import Parents
-from chainsim.explore.sweep.chunks import Job, counted, in_sweep
 from chainsim.explore.sweep.effect import Effect
-from chainsim.explore.sweep.outcome import Outcome, run_scenario
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 
@@ -44,7 +43,8 @@ class Trial(NamedTuple):
 
 
 class Search:
-    """Proposes each seed's attack, and learns from the results. Runs the base when created."""
+    """Proposes each seed's attack, and learns from its effect. Implements ``feedback.Feedback``,
+    and runs the base when it is created."""
 
     def __init__(self, job: Job) -> None:
         assert job.goal is not None
@@ -76,7 +76,7 @@ class Search:
         """Run a scenario in this process, judged like a seed."""
         job = self._job
         outcome = run_scenario(scenario, memoise=True, further=job.further, metric=self.goal.metric)
-        if (failure := counted(job, outcome)).found:
+        if (failure := job.counted(outcome)).found:
             self.failures.append(in_sweep(failure, scenario.seed, scenario))
         return outcome
 
@@ -84,9 +84,8 @@ class Search:
         """Whether the results on which a seed's attack depends are merged."""
         return seed - LAG < self._next
 
-    def parents(self, seed: int, count: int) -> tuple[Parents, ...]:
-        """The scenario of the next seed, which a worker runs as it is."""
-        assert count == 1
+    def propose(self, seed: int) -> Scenario:
+        """The base with the attack of the next seed."""
         stream, ranked = Stream(seed, "explore/worst"), self.ranked(seed - LAG)
         is_fresh = bool(self._untried) or not ranked or stream.chance(FRESH)
         attack = Attack((), ())
@@ -97,7 +96,7 @@ class Search:
                 break
         self._known.add(attack)
         self._proposed[seed] = attack
-        return ((self.attacks.scenario(attack),),)
+        return self.attacks.scenario(attack)
 
     def _fresh(self, stream: Stream) -> Attack:
         """The leader tries each method first, because it can do the most."""
@@ -114,7 +113,7 @@ class Search:
 
         return self.attacks.varied(picked(), picked(), stream)
 
-    def merge(self, seed: int, effect: Effect | None) -> None:
+    def learn(self, seed: int, effect: Effect | None) -> None:
         """Add a seed's result, in seed order; None for a run that failed."""
         attack, self._next = self._proposed.pop(seed), seed + 1
         self.tried.update(attack.methods)

@@ -21,6 +21,7 @@ from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.schedules import STAGE, continued, schedule
+from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.simulation.faults.stages import Cues
 from chainsim.trace.recorder import Recorder
@@ -116,6 +117,44 @@ def _ranks(values: Sequence[Any]) -> list[int]:
     return [min(MAX_LAG, order.index(value)) for value in values]
 
 
+class StageSearch:
+    """Proposes the schedules of one seed's search, one at a time. Implements ``Feedback``."""
+
+    def __init__(self, base: Scenario, model: FaultModel, seed: int) -> None:
+        self._base: Final = base
+        self._model: Final = model
+        self._stream: Final = Stream(seed, "explore/stages")
+        self._visits: Final[Counter[State]] = Counter()
+        self._ways: Final[dict[State, tuple[Scenario, int]]] = {}
+        """For each state, the schedule that reaches it in the fewest stages, and their number."""
+        self._running: tuple[Scenario, int] | None = None
+        """The schedule in progress, and the number of stages that it repeats of an earlier one."""
+
+    def may_begin(self, _run: int) -> bool:
+        return self._running is None
+
+    def propose(self, run: int) -> Scenario:
+        """Continue from the riskiest of the least visited states, or else draw a new schedule."""
+        visits, ways = self._visits, self._ways
+        if run % FRESH_EVERY and ways:
+            state = min(ways, key=lambda it: (visits[it], -it.risk, ways[it][1]))
+            visits[state] += 1
+            parent, kept = ways[state]
+            self._running = continued(parent, kept, self._model, self._stream), kept
+        else:
+            self._running = schedule(self._base, self._model, self._stream.bits(31)), 0
+        return self._running[0]
+
+    def learn(self, _run: int, reached: Sequence[State]) -> None:
+        """Add the abstract state after each stage of the schedule in progress."""
+        assert self._running is not None
+        (scenario, kept), self._running = self._running, None
+        for stages, state in enumerate(reached[kept:], kept + 1):
+            self._visits[state] += 1
+            if state not in self._ways or stages < self._ways[state][1]:
+                self._ways[state] = scenario, stages
+
+
 def is_due(base: Scenario, model: FaultModel, seed: int) -> bool:
     """Whether this seed of ``swarm`` adds a search. That is rare where the protocol shows its
     votes, because other faults can then aim at its rounds."""
@@ -152,23 +191,9 @@ def searched(
     base: Scenario, model: FaultModel, seed: int, further: tuple[str, ...]
 ) -> Iterator[tuple[Scenario, Outcome]]:
     """Run the schedules of one seed's search, and yield each with its outcome."""
-    stream = Stream(seed, "explore/stages")
-    visits: Counter[State] = Counter()
-    ways: dict[State, tuple[Scenario, int]] = {}
-    """For each state, the schedule that reaches it in the fewest stages, and their number."""
+    search: Feedback[Sequence[State]] = StageSearch(base, model, seed)
     for run in range(RUNS):
-        kept = 0
-        if run % FRESH_EVERY and ways:
-            state = min(ways, key=lambda it: (visits[it], -it.risk, ways[it][1]))
-            visits[state] += 1
-            parent, kept = ways[state]
-            scenario = continued(parent, kept, model, stream)
-        else:
-            scenario = schedule(base, model, stream.bits(31))
+        scenario = search.propose(run)
         states = AbstractStates([validator.id for validator in scenario.validators])
-        outcome = run_scenario(scenario, memoise=True, listen=states.listen, further=further)
-        yield scenario, outcome
-        for stages, state in enumerate(states.reached[kept:], kept + 1):
-            visits[state] += 1
-            if state not in ways or stages < ways[state][1]:
-                ways[state] = scenario, stages
+        yield scenario, run_scenario(scenario, memoise=True, listen=states.listen, further=further)
+        search.learn(run, states.reached)

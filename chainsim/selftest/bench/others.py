@@ -15,8 +15,10 @@ from chainsim import wall_clock
 from chainsim.checks import ON_REQUEST
 from chainsim.explore.generate.ledger import LEDGER
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.sweep.chunks import Job, run_chunk
-from chainsim.explore.sweep.runner import Here, sweep
+from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.runner import sweep
 from chainsim.external import commands
 from chainsim.selftest import ROOT
 from chainsim.selftest.bench.ledger import TRANSFERS, Alone

@@ -11,9 +11,9 @@ from rich.console import Console
 
 from chainsim.explore.generate.declared import excluded_in
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.shrink.passes import PASSES, size_of
 from chainsim.explore.shrink.shrinker import Shrinker
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.summary import from_json
 from chainsim.runs.build import build
 from chainsim.terminal.summary import print_summary

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import STRATEGIES
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.simulation import world
@@ -43,7 +43,7 @@ def went_ahead(simulation: Simulation) -> bool:
 def drawn_foreseen(strategy: str, seed: int) -> Scenario:
     """Draw a scenario without event-triggered faults, which would disable CPU lookahead."""
     base = shipped_base()
-    return STRATEGIES[strategy](base, replace(model_of(base), triggered=0), seed)
+    return STRATEGIES[strategy].draw(base, replace(model_of(base), triggered=0), seed)
 
 
 def compared(strategy: str, seed: int) -> tuple[bool, bool]:

@@ -2,7 +2,8 @@
 
 import pytest
 
-from chainsim.explore.sweep.outcome import Outcome, run_seed
+from chainsim.explore.sweep.outcome import Outcome
+from chainsim.explore.sweep.strategies import run_seed
 from tests.unit.cli.conftest import chainsim, process
 from tests.unit.explore.support import a_job
 

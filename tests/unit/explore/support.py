@@ -6,7 +6,7 @@ from functools import cache
 
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted
-from chainsim.explore.sweep.chunks import Job
+from chainsim.explore.sweep.job import Job
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 

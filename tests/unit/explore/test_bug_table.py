@@ -10,7 +10,7 @@ import pytest
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import BASE, Mutant
 from chainsim.explore.statistics import wilson
-from chainsim.explore.sweep.runner import Here
+from chainsim.explore.sweep.pools import Here
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 from tools.campaigns.campaign import Base, Plan, hunt_all, table_of

@@ -24,8 +24,9 @@ from chainsim.explore.sweep.cluster import NoCluster
 from chainsim.explore.sweep.cluster_workers import PACKAGES
 from chainsim.explore.sweep.executors import opened
 from chainsim.explore.sweep.journal import NAME
+from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import render, report
-from chainsim.explore.sweep.runner import Here, Sweep, sweep
+from chainsim.explore.sweep.runner import Sweep, sweep
 from tests.unit.cli.conftest import ROOT, Chainsim, environment
 from tests.unit.explore.support import QUICK, a_job
 

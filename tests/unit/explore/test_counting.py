@@ -10,8 +10,9 @@ from chainsim.checks.base import CheckResult, Finding
 from chainsim.explore.sweep import chunks, failures, outcome
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
+from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import report
-from chainsim.explore.sweep.runner import Here, sweep
+from chainsim.explore.sweep.runner import sweep
 from chainsim.runs.build import Simulation
 from tests.unit.explore.support import QUICK, a_job, quick_base
 

@@ -8,9 +8,8 @@ import pytest
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.environment import draw_environment
 from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_us, model_of
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.mutants import Planted, planted
-from chainsim.explore.sweep.outcome import run_seed
+from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
 from scenarios.faults import FAULTS
 from scenarios.loader import load
 from scenarios.rng import PPM, Stream
@@ -40,7 +39,7 @@ def test_the_fault_window_ends_with_the_workload_by_default() -> None:
 def test_some_seeds_draw_a_latency_as_long_as_the_time_outs() -> None:
     base, latencies = shipped_base(), set()
     for seed in range(50):
-        scenario = STRATEGIES["random"](base, model_of(base), seed)
+        scenario = STRATEGIES["random"].draw(base, model_of(base), seed)
         assert not problems(scenario), seed
         latency = scenario.network.latency
         assert isinstance(latency, UniformLatency)
@@ -65,9 +64,9 @@ def test_steady_traffic_is_added_when_a_validator_censors() -> None:
     never = FaultModel(kinds=("crash",), byzantine=0, min_faults=0, max_faults=0)
     steady = msgspec.structs.replace(never, steady_traffic=1, faults_before=1_500_000)
     with_censor = msgspec.structs.replace(base, faults=(censor,))
-    assert STRATEGIES["random"](with_censor, never, 1).workload == base.workload
-    assert STRATEGIES["random"](base, steady, 1).workload == base.workload
-    *_, last = STRATEGIES["random"](with_censor, steady, 1).workload
+    assert STRATEGIES["random"].draw(with_censor, never, 1).workload == base.workload
+    assert STRATEGIES["random"].draw(base, steady, 1).workload == base.workload
+    *_, last = STRATEGIES["random"].draw(with_censor, steady, 1).workload
     assert isinstance(last, Transfers)
     assert 3_600_000_000 // last.rate < base.consensus.request_timeout
     assert last.stop > 7_000_000
@@ -81,7 +80,9 @@ def test_steady_traffic_excludes_the_censored_client() -> None:
         model = FaultModel(
             byzantine=0, min_faults=0, max_faults=0, steady_traffic=1, faults_before=1_500_000
         )
-        scenario = STRATEGIES["random"](base, msgspec.structs.replace(model, small_limits=0), seed)
+        scenario = STRATEGIES["random"].draw(
+            base, msgspec.structs.replace(model, small_limits=0), seed
+        )
         assert not problems(scenario)
         if scenario.consensus.checkpoint_interval < 3:  # a state transfer would never end
             assert scenario.workload == base.workload
@@ -104,7 +105,7 @@ def test_steady_traffic_on_a_slow_network_scales_with_the_latency() -> None:
         faults_before=1_500_000,
     )
     for seed in range(6):
-        scenario = STRATEGIES["random"](shipped_base(), model, seed)
+        scenario = STRATEGIES["random"].draw(shipped_base(), model, seed)
         assert not problems(scenario)
         latency, steady = scenario.network.latency, scenario.workload[-1]
         assert 3_600_000_000 // steady.rate > 5 * latency.high

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pickle
 from functools import cache
 from pathlib import Path
 
@@ -12,15 +11,16 @@ import pytest
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.generate import guided
 from chainsim.explore.generate.fault_changes import mutated, within_budget
-from chainsim.explore.generate.guided import COVERAGE, Corpus
+from chainsim.explore.generate.guided import Corpus
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, model_of
-from chainsim.explore.generate.strategies import STRATEGIES, drawn
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.journal import Journal, folder_of, job_digest
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.runner import Here, Sweep, sweep
+from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.states import ProtocolStates
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Record, TimerExpired
 from scenarios.faults.byzantine import ByzantineFault
@@ -30,6 +30,7 @@ from scenarios.rng import Stream
 from tests.unit.explore.support import a_job, quick_base, shipped_base
 from tests.unit.explore.test_runner import COMMIT_BUG, Backwards, facts
 
+COVERAGE = "coverage"
 CHUNK = 8
 SEEDS = 3 * CHUNK
 
@@ -95,23 +96,6 @@ def test_only_a_coverage_journal_depends_on_the_first_seed() -> None:
 
 
 @pytest.mark.slow
-def test_later_generations_mix_corpus_mutations_with_fresh_draws() -> None:
-    job = a_job(COVERAGE)
-    given: list[tuple[int, int]] = []
-
-    class Listing(Here):
-        def submit(self, fn: object, /, *args: object, **kwargs: object) -> object:  # type: ignore[override]
-            assert pickle.loads(pickle.dumps(args)) == args, "it goes to other processes as it is"
-            given.append((args[1], sum(map(bool, args[3]))))  # type: ignore[arg-type, call-overload]
-            return super().submit(fn, *args, **kwargs)  # type: ignore[arg-type]
-
-    sweep(job, 0, SEEDS, Listing())
-    assert [first for first, _ in given] == [0, CHUNK, 2 * CHUNK]
-    assert given[0][1] == 0
-    assert all(0 < changed < CHUNK for _, changed in given[1:]), "some seeds are drawn anew"
-
-
-@pytest.mark.slow
 def test_a_coverage_failure_stores_a_scenario_that_reproduces_it() -> None:
     groups = whole().findings.groups
     later = [group for group in groups if group.seed >= CHUNK]
@@ -127,16 +111,20 @@ def test_a_full_corpus_evicts_the_scenario_with_the_fewest_new_states(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(guided, "KEPT", 2)
-    corpus = Corpus(0)
-    base = quick_base()
-    states = [(1, 2), (1,), (3,), (4, 5, 6), *[()] * (CHUNK - 4)]
-    corpus.merge(0, states, lambda seed: STRATEGIES["swarm"](base, FaultModel(), seed))
-    assert (corpus.states, corpus.kept) == (6, 3)
+    varied = []
+    monkeypatch.setattr(guided, "mutated", lambda _, *two: varied.append(two[:2]) or two[0])
+    corpus = Corpus(quick_base(), FaultModel(), 0)
+    for seed, states in enumerate([(1, 2), (1,), (3,), (4, 5, 6), *[()] * (CHUNK - 4)]):
+        corpus.propose(seed)
+        corpus.learn(seed, states)
+    assert corpus.kept == 3
     assert not corpus.may_begin(2 * CHUNK)
-    parents = [pair for pair in corpus.parents(CHUNK, CHUNK) if pair]
+    for seed in range(CHUNK, 2 * CHUNK):
+        corpus.propose(seed)
     assert corpus.kept == 2
-    assert {scenario.seed for pair in parents for scenario in pair} == {0, 3}
-    assert all(first.seed == 3 or second.seed == 0 for first, second in parents), "novelty leads"
+    assert 0 < len(varied) < CHUNK, "some seeds are drawn anew"
+    assert {scenario.seed for pair in varied for scenario in pair} == {0, 3}
+    assert all(first.seed == 3 or second.seed == 0 for first, second in varied), "novelty leads"
 
 
 def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:

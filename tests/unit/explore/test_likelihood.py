@@ -13,7 +13,6 @@ import pytest
 from chainsim.cli import output, when
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.likelihood import (
     Likelihood,
@@ -23,7 +22,8 @@ from chainsim.explore.shrink.likelihood import (
     reseeded,
 )
 from chainsim.explore.sweep.outcome import NothingFails, run_scenario
-from chainsim.explore.sweep.runner import Here
+from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, Record
@@ -41,7 +41,7 @@ def failing() -> Scenario:
     """A scenario that forks with too small a quorum, and not at its first block."""
     with planted(FORK):
         for seed in range(60):
-            scenario = STRATEGIES["random"](quick_base(), FaultModel(), seed)
+            scenario = STRATEGIES["random"].draw(quick_base(), FaultModel(), seed)
             outcome = run_scenario(scenario)
             if outcome.found and outcome.found[0].check == "agreement":
                 return scenario
@@ -65,7 +65,7 @@ def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
 
 
 def test_reseeding_changes_the_trace_only_after_the_given_time() -> None:
-    scenario = STRATEGIES["random"](quick_base(), FaultModel(byzantine=1_000_000), 1)
+    scenario = STRATEGIES["random"].draw(quick_base(), FaultModel(byzantine=1_000_000), 1)
     at_us = 150_000
 
     def reseeding(name: str) -> Any:

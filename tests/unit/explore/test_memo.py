@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.sweep.chunks import run_chunk
-from chainsim.explore.sweep.outcome import run_seed
+from chainsim.explore.sweep.strategies import run_seed
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.recorder import Recorder

@@ -7,7 +7,8 @@ import pytest
 from chainsim.checks import SPECIFICATION
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import NoMutants, Planted, load, planted
-from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_seed
+from chainsim.explore.sweep.outcome import BROKEN, Outcome
+from chainsim.explore.sweep.strategies import run_seed
 from scenarios.loader import load as load_scenario
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import a_job

@@ -9,8 +9,8 @@ from typing import get_args
 from msgspec.structs import replace
 
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.other_nodes import NODE_KINDS, node_kinds_hit
-from chainsim.explore.generate.strategies import drawn, node_kinds_of
+from chainsim.explore.generate.other_nodes import NODE_KINDS, node_kinds_drawn, node_kinds_hit
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import build
 from chainsim.simulation.place import Kind
 from scenarios.faults.process import Crash
@@ -40,7 +40,7 @@ def test_every_kind_of_node_is_hit_by_faults_in_a_tenth_of_the_seeds() -> None:
     assert sorted(NAMES.values()) == sorted(NODE_KINDS)
     base = load("explore-base")
     seen = Counter(name for scenario in sample() for name in node_kinds_hit(scenario))
-    assert set(seen) == set(node_kinds_of("swarm", base, model_of(base)))
+    assert set(seen) == set(node_kinds_drawn(base, model_of(base)))
     assert all(seen[f"fault-on:{kind}"] >= 15 for kind in NODE_KINDS)
 
 
@@ -66,4 +66,4 @@ def test_an_opaque_protocol_gets_faults_of_clients_and_no_observer() -> None:
     names = ("fault-on:validator", "fault-on:client")
     assert not any(scenario.observers for scenario in scenarios)
     assert {name for scenario in scenarios for name in node_kinds_hit(scenario)} == set(names)
-    assert node_kinds_of("swarm", base, model_of(base)) == names
+    assert node_kinds_drawn(base, model_of(base)) == names

@@ -5,11 +5,13 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Budget, explorable
 from chainsim.explore.generate.environment import size_problem
+from chainsim.explore.generate.fault_changes import mutated
 from chainsim.explore.generate.model import MODELS, FaultModel, hostile_in, model_of, resized
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
+from scenarios.rng import Stream
 from tests.unit.explore.support import QUICK, a_job, shipped_base
 
 
@@ -31,7 +33,7 @@ SILENT = 'behaviour="silent"'
 @pytest.mark.parametrize("name", MODELS)
 def test_a_released_base_scenario_without_an_explore_table_keeps_its_fault_model_and_journal(name):
     base = load(name)
-    released = replace(base, explore=None)
+    released = replace(base, explore=None, schema=1)
     assert model_of(released) == MODELS[name] != FaultModel()
     assert model_of(base) == model_of(replace(base, name="mine"))
     assert job_digest(a_job(base=released)) == job_digest(a_job(base=base))
@@ -43,6 +45,18 @@ def test_renaming_a_base_keeps_the_drawn_faults_and_the_verdict():
         one, other = (drawn(base, "swarm", model_of(base), seed) for base in bases)
         assert replace(other, name=one.name) == one
     assert run_scenario(one).found == run_scenario(other).found
+
+
+@pytest.mark.parametrize("name", ["explore-base", "explore-protocol"])
+@pytest.mark.parametrize("protocol", ["qbft", "raft"])
+def test_a_base_under_another_name_draws_the_same_sizes_and_variants(name, protocol):
+    own = load(name, [f"consensus.protocol={protocol}"])
+    renamed, variants = replace(own, name="mine"), 0
+    for seed in range(12):
+        one, other = (drawn(base, "swarm", model_of(base), seed) for base in (own, renamed))
+        assert replace(other, name=name) == one
+        variants += one.consensus.qbft is not None
+    assert bool(variants) == (protocol == "qbft")
 
 
 def test_the_explore_table_of_a_scenario_sets_the_fields_of_the_fault_model():
@@ -89,10 +103,12 @@ def test_faults_in_the_base_scenario_reduce_how_many_more_validators_may_fail(fa
 
 @pytest.mark.parametrize("strategy", ["random", "swarm", "byzzfuzz", "pct", "coverage"])
 def test_with_f_permanent_crashes_no_other_validator_turns_byzantine_or_leaves(strategy):
-    base, parents = base_with(7, CRASH, fault("crash", "v1")), ()
+    base, last = base_with(7, CRASH, fault("crash", "v1")), None
     for seed in range(25):
-        scenario = drawn(base, strategy, FaultModel(), seed, parents)
-        parents = (scenario, scenario) if strategy == "coverage" else ()
+        scenario = drawn(base, strategy, FaultModel(), seed)
+        if strategy == "coverage" and last:
+            scenario = mutated(base, last, scenario, FaultModel(), Stream(seed, "test"))
+        last = scenario
         assert scenario.faults[:2] == base.faults != scenario.faults
         leaving = {f.node for f in scenario.faults if f.kind == "remove-validator"}
         assert {*hostile_in(scenario), *leaving} <= {"v0", "v1"}

@@ -6,7 +6,8 @@ import pytest
 
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Planted, load, planted
-from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_seed
+from chainsim.explore.sweep.outcome import BROKEN, Outcome
+from chainsim.explore.sweep.strategies import run_seed
 from scenarios import loader
 from tests.mutants import MUTANTS, further, qbft
 from tests.unit.explore.support import QUICK, a_job

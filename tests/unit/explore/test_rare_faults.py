@@ -11,9 +11,9 @@ import pytest
 from chainsim.explore.generate import rare_faults
 from chainsim.explore.generate.model import FaultModel, hostile_in, model_of
 from chainsim.explore.generate.rare_faults import INTRUDER, RARE
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.shrink.passes import fewer_validators
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.simulation.swaps import swapped
 from consensus.types import max_faulty
 from nodes.hostile_clients import ATTACKS
@@ -34,7 +34,7 @@ def chance(ppm: int) -> Iterator[None]:
 
 
 def drawn(strategy: str, seed: int, model: FaultModel | None = None) -> Scenario:
-    return STRATEGIES[strategy](BASE, model or model_of(BASE), seed)
+    return STRATEGIES[strategy].draw(BASE, model or model_of(BASE), seed)
 
 
 def others(scenario: Scenario) -> list[Fault]:
@@ -93,7 +93,7 @@ def test_no_client_attack_is_drawn_without_a_dealer() -> None:
     )
     with chance(1_000_000):
         for seed in range(10):
-            kinds = {f.kind for f in STRATEGIES["random"](bare, FaultModel(), seed).faults}
+            kinds = {f.kind for f in STRATEGIES["random"].draw(bare, FaultModel(), seed).faults}
             assert not kinds & set(ATTACKS)
 
 

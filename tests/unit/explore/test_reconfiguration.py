@@ -9,9 +9,8 @@ import pytest
 
 from chainsim.explore.generate.model import FaultModel, hostile_in
 from chainsim.explore.generate.reconfiguration import JOINER, LEAVING
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.shrink.passes import PASSES
-from chainsim.explore.sweep.outcome import run_seed
+from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
 from chainsim.runs.build import build
 from consensus.types import max_faulty
 from scenarios.faults.membership import MembershipFault
@@ -27,7 +26,7 @@ SEEDS = range(200)
 
 @cache
 def reconfigured(seed: int) -> Scenario:
-    return STRATEGIES["random"](shipped_base(), ONLY, seed)
+    return STRATEGIES["random"].draw(shipped_base(), ONLY, seed)
 
 
 @pytest.mark.slow
@@ -79,7 +78,7 @@ def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
 def test_committees_shrink_to_four_and_no_further() -> None:
     """Among seeds in which nothing else goes wrong: of six, two leave, and one is refused."""
     model = FaultModel(kinds=LEAVING, sizes=(6,), byzantine=0, min_faults=0, max_faults=0)
-    draws = {seed: STRATEGIES["random"](shipped_base(), model, seed) for seed in SEEDS}
+    draws = {seed: STRATEGIES["random"].draw(shipped_base(), model, seed) for seed in SEEDS}
     rows = {seed: drawn for seed, drawn in draws.items() if drawn.faults}
     assert 2 <= len(rows) <= 20
     assert all(len({it.selectors() for it in drawn.faults}) == 3 for drawn in rows.values())

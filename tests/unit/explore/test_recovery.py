@@ -8,9 +8,9 @@ from functools import cache
 import pytest
 
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from scenarios import loader
 from scenarios.faults import Fault
 from scenarios.faults.membership import MembershipFault

@@ -15,9 +15,11 @@ from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep.chunks import CHUNK, run_chunk
 from chainsim.explore.sweep.journal import Journal, WrongJournal, folder_of
-from chainsim.explore.sweep.outcome import run_scenario, run_seed
+from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.pools import Here, executor_for
 from chainsim.explore.sweep.report import report
-from chainsim.explore.sweep.runner import Here, Sweep, executor_for, sweep
+from chainsim.explore.sweep.runner import Sweep, sweep
+from chainsim.explore.sweep.strategies import run_seed
 from chainsim.runs.recorded import run_recorded
 from tests.unit.explore.support import a_job
 
@@ -195,11 +197,11 @@ def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> 
 
 
 def test_a_seeds_outcome_has_the_digest_of_its_recorded_run(tmp_path: Path) -> None:
-    from chainsim.explore.generate.strategies import STRATEGIES
+    from chainsim.explore.sweep.strategies import STRATEGIES
 
     job = a_job()
     outcome = run_seed(job.base, job.strategy, job.model, 5)
-    drawn = STRATEGIES[job.strategy](job.base, job.model, 5)
+    drawn = STRATEGIES[job.strategy].draw(job.base, job.model, 5)
     assert outcome == run_scenario(drawn)
     assert run_recorded(drawn, tmp_path, "milestones").digest == outcome.digest
 

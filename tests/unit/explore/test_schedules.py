@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import re
+from pathlib import Path
+
 import msgspec
 import pytest
 
-from chainsim.cli.explore import STRATEGIES as OFFERED
+import chainsim
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.byzzfuzz import NETWORK, PROCESS, mutable_fields
 from chainsim.explore.generate.model import (
@@ -17,10 +20,10 @@ from chainsim.explore.generate.model import (
     model_of,
 )
 from chainsim.explore.generate.priorities import DEPTH, MAX_OTHERS
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.generate.twin_rounds import ROUNDS
 from chainsim.explore.mutants import Planted, planted
-from chainsim.explore.sweep.outcome import run_scenario, run_seed
+from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
 from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle, Priorities
@@ -30,8 +33,13 @@ SEEDS = range(60)
 SCHEDULES = ("twins", "byzzfuzz", "pct")
 
 
-def test_the_explore_command_offers_every_strategy() -> None:
-    assert set(STRATEGIES) <= set(OFFERED)
+def test_no_source_file_but_the_registry_compares_the_name_of_a_strategy() -> None:
+    compared = re.compile(r"strategy (==|!=|(not )?in \()|match \S*strategy")
+    root = Path(chainsim.__file__).parent
+    lines = (line for file in root.rglob("*.py") for line in file.read_text("utf-8").splitlines())
+    assert [it.strip() for it in lines if compared.search(it)] == [
+        "if plan.sizes or plan.strategy != DEFAULT:"  # --worst excludes the option --strategy
+    ]
 
 
 # twins
@@ -42,7 +50,7 @@ def test_twins_assigns_every_process_to_one_of_two_partitions_per_view(n: int) -
     model = FaultModel(sizes=(n,))
     both = taken = 0
     for seed in SEEDS:
-        scenario = STRATEGIES["twins"](quick_base(), model, seed)
+        scenario = STRATEGIES["twins"].draw(quick_base(), model, seed)
         ids = cast_of(scenario).ids
         doubled = {f.node: f for f in scenario.faults if isinstance(f, ByzantineFault)}
         assert 1 <= len(doubled) <= (n - 1) // 3
@@ -87,7 +95,7 @@ def test_twins_detects_an_undersized_quorum_and_passes_correct_code() -> None:
 
 def test_twins_rejects_a_network_that_tolerates_no_byzantine_validator() -> None:
     with pytest.raises(CantDraw, match="3 validators tolerate none"):
-        STRATEGIES["twins"](quick_base(), FaultModel(sizes=(3,)), 1)
+        STRATEGIES["twins"].draw(quick_base(), FaultModel(sizes=(3,)), 1)
 
 
 # byzzfuzz
@@ -97,7 +105,7 @@ def test_byzzfuzz_draws_few_faults_each_in_one_round() -> None:
     base = shipped_base()
     fields, network, known = set(), 0, mutable_fields(declaration_of(DEFAULT))
     for seed in SEEDS:
-        scenario = STRATEGIES["byzzfuzz"](base, model_of(base), seed)
+        scenario = STRATEGIES["byzzfuzz"].draw(base, model_of(base), seed)
         byzantine = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
         cuts = [fault for fault in scenario.faults if isinstance(fault, Mangle)]
         assert len(byzantine) + len(cuts) == len(scenario.faults) > 0
@@ -124,7 +132,7 @@ def test_pct_orders_all_validators_with_few_change_points() -> None:
     base = shipped_base()
     points = set()
     for seed in SEEDS:
-        scenario = STRATEGIES["pct"](base, model_of(base), seed)
+        scenario = STRATEGIES["pct"].draw(base, model_of(base), seed)
         (order,) = (fault for fault in scenario.faults if isinstance(fault, Priorities))
         assert sorted(order.order) == sorted(cast_of(scenario).ids)
         points.add(len(order.changes))

@@ -8,7 +8,6 @@ import msgspec
 import pytest
 
 from chainsim.explore.generate.model import FaultModel, hostile_in
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink import shrinker
 from chainsim.explore.shrink.listing import remaining_lines, step_lines
@@ -22,6 +21,7 @@ from chainsim.explore.sweep.outcome import (
     run_scenario,
     run_seed,
 )
+from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.types import max_faulty
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
@@ -36,17 +36,17 @@ MODEL = FaultModel(kinds=NETWORK_KINDS, sizes=(4, 5), min_faults=3, max_faults=5
 
 def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
     for strategy, n in (("twins", 5), ("pct", 5)):
-        scenario = STRATEGIES[strategy](quick_base(), FaultModel(sizes=(n,)), 4)
+        scenario = STRATEGIES[strategy].draw(quick_base(), FaultModel(sizes=(n,)), 4)
         offered = [each for name in PASSES for each in PASSES[name](scenario)]
         assert not [problem for each in offered for problem in problems(each)]
         assert any(len(each.validators) == n - 1 and each.faults for each in offered)
-    twins = STRATEGIES["twins"](quick_base(), FaultModel(), 4)
+    twins = STRATEGIES["twins"].draw(quick_base(), FaultModel(), 4)
     fewer = list(PASSES["fewer views"](twins))
     assert {len(each.faults[0].groups) for each in fewer} >= {4, 6, 8, 10}  # type: ignore[attr-defined]
     pct = next(
         each
         for seed in range(40)
-        for each in (STRATEGIES["pct"](quick_base(), FaultModel(), seed),)
+        for each in (STRATEGIES["pct"].draw(quick_base(), FaultModel(), seed),)
         if any(len(getattr(fault, "changes", ())) == 2 for fault in each.faults)
     )
     assert any(
@@ -60,7 +60,7 @@ def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
 def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
     with planted(Planted("tests.mutants", 2)):
         seed = next(s for s in range(200) if run_seed(quick_base(), "random", MODEL, s).found)
-        drawn = STRATEGIES["random"](quick_base(), MODEL, seed)
+        drawn = STRATEGIES["random"].draw(quick_base(), MODEL, seed)
         small = shrink(drawn, limit_s=20)
         reloaded = load_text(resolved_toml(small.scenario))
         assert reloaded == small.scenario
@@ -78,7 +78,7 @@ def test_shrinking_preserves_the_violated_check() -> None:
         check = "agreement" if len(scenario.faults) >= 2 else "liveness"
         return _outcome(scenario, check)
 
-    drawn = STRATEGIES["random"](quick_base(), MODEL, 1)
+    drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
     small = shrink(drawn, "agreement", run=fake)
     assert small.check == "agreement"
     assert len(small.scenario.faults) == 2
@@ -91,7 +91,7 @@ def test_shrinking_preserves_the_failure_category() -> None:
         category = "livelock" if len(scenario.faults) >= 2 else "no-quorum"
         return _outcome(scenario, "liveness", category)
 
-    drawn = STRATEGIES["random"](quick_base(), MODEL, 1)
+    drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
     small = shrink(drawn, run=fake)
     assert (small.check, small.category, len(small.scenario.faults)) == ("liveness", "livelock", 2)
 
@@ -114,13 +114,13 @@ def test_shrinking_preserves_the_location_of_an_exception() -> None:
         place = "ValueError in handle" if len(scenario.faults) >= 2 else "KeyError in start"
         return _outcome(scenario, BROKEN, place)
 
-    drawn = STRATEGIES["random"](quick_base(), MODEL, 1)
+    drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
     small = shrink(drawn, run=fake)
     assert (small.category, len(small.scenario.faults)) == ("ValueError in handle", 2)
 
 
 def test_shrinking_switches_to_a_seed_that_needs_fewer_faults() -> None:
-    drawn = STRATEGIES["random"](quick_base(), MODEL, 1)
+    drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
 
     def lucky(scenario: Scenario) -> Outcome:
         enough = 1 if scenario.seed == drawn.seed + 3 else 2
@@ -139,7 +139,7 @@ def test_shrinking_rejects_a_scenario_that_does_not_violate_the_check() -> None:
 
 
 def test_shrinking_with_a_zero_time_limit_returns_the_scenario_unchanged_as_incomplete() -> None:
-    drawn = STRATEGIES["random"](quick_base(), MODEL, 1)
+    drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
     small = shrink(drawn, run=lambda s: _outcome(s, "agreement"), limit_s=0.0)
     assert not small.complete
     assert small.scenario == drawn
@@ -147,7 +147,7 @@ def test_shrinking_with_a_zero_time_limit_returns_the_scenario_unchanged_as_inco
 
 def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
     model = FaultModel(sizes=(7,), byzantine=1_000_000, kinds=("byzantine", "crash"))
-    scenarios = [STRATEGIES["random"](quick_base(), model, seed) for seed in range(30)]
+    scenarios = [STRATEGIES["random"].draw(quick_base(), model, seed) for seed in range(30)]
     drawn = next(s for s in scenarios if len(hostile_in(s)) == 2)
 
     def needs_both(scenario: Scenario) -> Outcome:
@@ -159,7 +159,7 @@ def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
 
 
 def test_expanding_transfers_into_a_script_keeps_the_digest() -> None:
-    drawn = STRATEGIES["random"](quick_base(), MODEL, 3)
+    drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 3)
     spelt = spelt_out(drawn)
     assert spelt != drawn
     assert run_scenario(spelt).digest == run_scenario(drawn).digest
@@ -171,7 +171,7 @@ def test_every_shrink_pass_yields_valid_scenarios(name: str) -> None:
     for seed in range(3):
         strategy = "twins" if name == "fewer views" else "random"
         base = load("explore-protocol") if name == "default settings" else quick_base()
-        drawn = spelt_out(STRATEGIES[strategy](base, FaultModel(sizes=(5,)), seed))
+        drawn = spelt_out(STRATEGIES[strategy].draw(base, FaultModel(sizes=(5,)), seed))
         for candidate in PASSES[name](drawn):
             offered += candidate != drawn
             if name != "less time":  # which may cut off work: those aren't taken

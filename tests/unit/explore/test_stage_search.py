@@ -10,7 +10,8 @@ from chainsim.explore.generate.budget import CantDraw, Usage
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.generate.schedules import continued, schedule
 from chainsim.explore.sweep import stage_search
-from chainsim.explore.sweep.chunks import Job, run_chunk
+from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.stage_search import AbstractStates, State, is_due
 from scenarios.loader import load, load_text, resolved_toml

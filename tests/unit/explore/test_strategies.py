@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.explore.generate import strategies
+from chainsim.explore.generate import timed
 from chainsim.explore.generate.drawing import DRAWERS, NO_DRAWER, drawn_kinds
 from chainsim.explore.generate.model import (
     BY_ROUND,
@@ -18,7 +18,7 @@ from chainsim.explore.generate.model import (
     resized,
 )
 from chainsim.explore.generate.rare_faults import RARE
-from chainsim.explore.generate.strategies import STRATEGIES, kinds_of
+from chainsim.explore.sweep.strategies import STRATEGIES, WITH_NETWORK
 from consensus.types import max_faulty, quorum_size
 from nodes.byzantine import BEHAVIOURS, COALITION, IN_COMPANY
 from scenarios.faults import FAULTS
@@ -31,7 +31,7 @@ SEEDS = range(20)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("strategy", sorted(STRATEGIES))
+@pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
 def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy: str) -> None:
     base = shipped_base()
     model = model_of(base)
@@ -44,11 +44,11 @@ def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("strategy", sorted(STRATEGIES))
+@pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
 def test_every_draw_keeps_the_fault_budget(strategy: str) -> None:
     base = shipped_base()
     for seed in range(sized(50, 300)):
-        scenario = STRATEGIES[strategy](base, model_of(base), seed)
+        scenario = STRATEGIES[strategy].draw(base, model_of(base), seed)
         n = len(scenario.validators)
         hostile = hostile_in(scenario)
         assert len(hostile) <= max_faulty(n) <= n - quorum_size(n)
@@ -63,7 +63,7 @@ def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:
     crash = FAULTS["crash"](node="v2", mode="amnesia", at=1000, for_=1000)  # type: ignore[call-arg]
     base = msgspec.structs.replace(base, faults=(crash,))
     for seed in SEEDS:
-        scenario = STRATEGIES["random"](base, FaultModel(byzantine=1_000_000), seed)
+        scenario = STRATEGIES["random"].draw(base, FaultModel(byzantine=1_000_000), seed)
         assert hostile_in(scenario) == ("v2",)
         assert scenario.faults[0] == crash
 
@@ -74,7 +74,7 @@ def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> No
     seen: set[str] = set()
     sizes: set[int] = set()
     for seed in range(400):
-        scenario = STRATEGIES["random"](base, model_of(base), seed)
+        scenario = STRATEGIES["random"].draw(base, model_of(base), seed)
         seen |= {getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}
         sizes.add(len(scenario.validators))
     alone = set(IN_COMPANY) - {COALITION}
@@ -86,7 +86,11 @@ def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> No
 def test_every_kind_of_fault_has_one_drawer_or_a_stated_reason() -> None:
     assert sorted([*DRAWERS, *RARE, *NO_DRAWER]) == sorted(FAULTS)
     assert all(NO_DRAWER.values())
-    kinds = {kind for strategy in STRATEGIES for kind in kinds_of(strategy, FaultModel())}
+    kinds = {
+        kind
+        for strategy in WITH_NETWORK
+        for kind in STRATEGIES[strategy].kinds(shipped_base(), FaultModel())
+    }
     assert kinds == {*DRAWERS, "byzantine", "priorities", "stage"}
 
 
@@ -96,13 +100,13 @@ def test_aligned_draws_drop_messages_in_successive_views() -> None:
         model_of(base), aligned=1_000_000, kinds=("mangle",), min_faults=0
     )
     for seed in SEEDS:
-        scenario = STRATEGIES["random"](base, only, seed)
+        scenario = STRATEGIES["random"].draw(base, only, seed)
         views = [fault.view for fault in scenario.faults]  # type: ignore[attr-defined]
         assert None not in views
         assert views == sorted(views)
         assert all(fault.drop for fault in scenario.faults)  # type: ignore[attr-defined]
     never = msgspec.structs.replace(only, aligned=0, max_faults=8)
-    faults = [f for seed in SEEDS for f in STRATEGIES["random"](base, never, seed).faults]
+    faults = [f for seed in SEEDS for f in STRATEGIES["random"].draw(base, never, seed).faults]
     assert all(fault.view is None for fault in faults)  # type: ignore[attr-defined]
 
 
@@ -111,7 +115,7 @@ def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     model = FaultModel(sizes=(4, 7), behaviours=("equivocate",), byzantine=1_000_000)
     shared = apart = 0
     for seed in range(100):
-        for fault in STRATEGIES["random"](base, model, seed).faults:
+        for fault in STRATEGIES["random"].draw(base, model, seed).faults:
             first, second = getattr(fault, "groups", ()) or ((), ())
             if fault.kind == BYZANTINE and first:
                 assert first != second
@@ -123,14 +127,14 @@ def test_an_equivocators_target_groups_sometimes_overlap() -> None:
 
 
 def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
-    monkeypatch.setattr(strategies, "draw_other_nodes", lambda _draw, _base, drawn: drawn)
+    monkeypatch.setattr(timed, "draw_other_nodes", lambda _draw, _base, drawn: drawn)
     base = shipped_base()
     several = [
-        {fault.kind for fault in STRATEGIES["swarm"](base, model_of(base), seed).faults}
+        {fault.kind for fault in STRATEGIES["swarm"].draw(base, model_of(base), seed).faults}
         for seed in range(100)
     ]
     by_random = [
-        {fault.kind for fault in STRATEGIES["random"](base, model_of(base), seed).faults}
+        {fault.kind for fault in STRATEGIES["random"].draw(base, model_of(base), seed).faults}
         for seed in range(100)
     ]
     assert sum(map(len, several)) < sum(map(len, by_random))
@@ -142,7 +146,7 @@ def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
 def test_a_restricted_model_draws_only_its_kinds_and_sizes() -> None:
     model = FaultModel(kinds=("partition",), sizes=(6,))
     for seed in SEEDS:
-        scenario = STRATEGIES["random"](quick_base(), model, seed)
+        scenario = STRATEGIES["random"].draw(quick_base(), model, seed)
         assert {fault.kind for fault in scenario.faults} == {"partition"}
         assert len(scenario.validators) == 6
 
@@ -150,5 +154,5 @@ def test_a_restricted_model_draws_only_its_kinds_and_sizes() -> None:
 def test_a_scenario_keeps_its_validators_unless_the_model_says_otherwise() -> None:
     day = load("sovereign-day")
     assert resized(day, len(day.validators)) is day
-    assert STRATEGIES["random"](day, FaultModel(), 3).validators == day.validators
+    assert STRATEGIES["random"].draw(day, FaultModel(), 3).validators == day.validators
     assert cast_of(day).ids == tuple(validator.id for validator in day.validators)

@@ -10,12 +10,14 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.mutants import Planted
-from chainsim.explore.sweep.chunks import CHUNK, Chunk, Job, run_chunk
+from chainsim.explore.sweep.chunks import CHUNK, Chunk, run_chunk
 from chainsim.explore.sweep.determinism import CHECK, Twice, compared
 from chainsim.explore.sweep.executors import opened
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import job_digest
+from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import report
-from chainsim.explore.sweep.runner import Here, Sweep, sweep
+from chainsim.explore.sweep.runner import Sweep, sweep
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK, a_job
 from tests.unit.explore.test_runner import COMMIT_BUG, facts

@@ -136,9 +136,9 @@ def test_proposals_do_not_depend_on_how_many_seeds_are_in_progress() -> None:
         found: list[object] = []
         for seed in range(24):
             if (done := seed - in_progress) >= 0:
-                finder.merge(done, Effect(value=10**6 + done))
+                finder.learn(done, Effect(value=10**6 + done))
             assert finder.may_begin(seed)
-            found.append(finder.parents(seed, 1))
+            found.append(finder.propose(seed))
         return found
 
     assert proposals(1) == proposals(LAG)

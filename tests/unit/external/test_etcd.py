@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import commands, setting
 from scenarios.loader import load
 from scenarios.schema import Scenario

@@ -18,9 +18,9 @@ from hypothesis import strategies as st
 from chainsim.cli import main
 from chainsim.dashboard.app import App
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
-from chainsim.explore.sweep.runner import Workers
+from chainsim.explore.sweep.pools import Workers
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import child, commands, setting, wire
 from chainsim.external.session import Session
 from chainsim.runs.build import build

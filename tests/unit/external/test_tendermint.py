@@ -10,8 +10,8 @@ import pytest
 
 from chainsim.examples import tendermint
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import drawn
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
+from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import commands, setting
 from chainsim.runs.build import build
 from scenarios.loader import load

@@ -8,8 +8,8 @@ from msgspec.structs import replace
 from chainsim.checks import SPECIFICATION, CheckResult
 from chainsim.checks.conformance.specification import FollowsSpecification
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.generate.strategies import STRATEGIES
 from chainsim.explore.mutants import MODULE, Planted, planted
+from chainsim.explore.sweep.strategies import STRATEGIES, WITH_NETWORK
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.testing import cluster
@@ -24,7 +24,7 @@ FAST = 'consensus.signatures="fast"'
 
 def drawn(strategy: str, seed: int) -> Scenario:
     base = load("explore-base")
-    return STRATEGIES[strategy](base, model_of(base), seed)
+    return STRATEGIES[strategy].draw(base, model_of(base), seed)
 
 
 def run(scenario: Scenario, *further: str) -> RunResult:
@@ -40,7 +40,7 @@ def verdict(scenario: Scenario) -> CheckResult:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("strategy", list(STRATEGIES))
+@pytest.mark.parametrize("strategy", list(WITH_NETWORK))
 def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> None:
     for seed in range(3):
         found = verdict(drawn(strategy, seed))

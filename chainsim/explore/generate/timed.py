@@ -1,28 +1,20 @@
-"""Strategies: pure functions from a base scenario, a fault model and a seed to a scenario.
-
-The resulting scenario is complete: saved to a file, it gives the same run without the strategy.
-"""
+"""Draws timed faults of any kind, for the strategies ``random``, ``swarm`` and ``coverage``."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Final
-
 import msgspec
 
-from chainsim.explore.generate.budget import Budget, explorable
+from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
-from chainsim.explore.generate.byzzfuzz import byzzfuzz
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.elections import draw_elections, draw_lost_leader
 from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
-from chainsim.explore.generate.guided import COVERAGE, Parents, guided
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, UNCOMMON, FaultModel, behaviours_of, cast_of
 from chainsim.explore.generate.options import with_drawn_rules
-from chainsim.explore.generate.other_nodes import FAULT_ON, draw_other_nodes, node_kinds_drawn
+from chainsim.explore.generate.other_nodes import draw_other_nodes
 from chainsim.explore.generate.patterns import (
     OFTEN,
     draw_departures,
@@ -30,7 +22,6 @@ from chainsim.explore.generate.patterns import (
     draw_outages,
     draw_rounds,
 )
-from chainsim.explore.generate.priorities import other_kinds, pct
 from chainsim.explore.generate.rare_faults import (
     draw_rare,
     rare_kinds,
@@ -39,14 +30,9 @@ from chainsim.explore.generate.rare_faults import (
 )
 from chainsim.explore.generate.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.recovery import draw_recovery
-from chainsim.explore.generate.schedules import STAGE, STAGES, schedule
-from chainsim.explore.generate.twin_rounds import twins
 from scenarios.faults import Fault
-from scenarios.loader import load_text
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
-
-Strategy = Callable[[Scenario, FaultModel, int], Scenario]
 
 
 def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
@@ -68,56 +54,6 @@ def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Generate a fresh scenario for coverage-guided search, from a random subset of fault kinds."""
     stream, model = Stream(seed, "explore/coverage"), admitted(model, declared(base))
     return _drawn(base, narrowed(model, stream), seed, stream, model)
-
-
-STRATEGIES: Final[dict[str, Strategy]] = {
-    "random": random,
-    "swarm": swarm,
-    "twins": twins,
-    "byzzfuzz": byzzfuzz,
-    "pct": pct,
-    COVERAGE: coverage,
-    STAGES: schedule,
-}
-"""Strategies by their ``--strategy`` name."""
-
-
-def drawn(
-    base: Scenario, strategy: str, model: FaultModel, seed: int, parents: Parents = ()
-) -> Scenario:
-    """Generate the scenario of one seed: ``base`` with random faults, or mutated ``parents``."""
-    base = explorable(base)
-    if parents:
-        assert strategy == COVERAGE
-        return guided(base, model, seed, parents)
-    return STRATEGIES[strategy](base, model, seed)
-
-
-def scenario_of_find(
-    base: Scenario, strategy: str, model: FaultModel, seed: int, toml: str
-) -> Scenario:
-    """Return a failure's scenario: from its stored ``toml``, or else redrawn from its seed."""
-    return load_text(toml) if toml else drawn(base, strategy, model, seed)
-
-
-def kinds_of(strategy: str, model: FaultModel) -> tuple[str, ...]:
-    """Return the fault kinds that a strategy draws, including ``byzantine``."""
-    match strategy:
-        case "twins" | "byzzfuzz":
-            return ("mangle", BYZANTINE)
-        case "stages":
-            return (STAGE, *(it for it in drawn_kinds(model) if it in ("crash", BYZANTINE)))
-        case "pct":
-            hostile = (BYZANTINE,) if BYZANTINE in drawn_kinds(model) else ()
-            return ("priorities", *other_kinds(model), *hostile)
-    return drawn_kinds(model)
-
-
-def node_kinds_of(strategy: str, base: Scenario, model: FaultModel) -> tuple[str, ...]:
-    """Return the names of ``other_nodes.node_kinds_hit`` that a strategy draws for ``base``."""
-    if strategy in ("random", "swarm", COVERAGE) and not Budget(base).earliest_us:
-        return node_kinds_drawn(base, model)
-    return (f"{FAULT_ON}validator",)
 
 
 def narrowed(model: FaultModel, stream: Stream) -> FaultModel:

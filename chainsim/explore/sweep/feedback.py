@@ -1,0 +1,27 @@
+"""The interface of searches that choose each run from the results of earlier ones."""
+
+from __future__ import annotations
+
+from typing import Protocol, TypeVar
+
+from scenarios.schema import Scenario
+
+Seen_contra = TypeVar("Seen_contra", contravariant=True)
+
+
+class Feedback(Protocol[Seen_contra]):
+    """Proposes a scenario for each seed, and learns from what the run of that seed has shown.
+
+    Seeds are proposed in order and learnt in order, but several may be in progress at once. A
+    proposal depends only on the results that ``may_begin`` has waited for, so a search is the same
+    with any number of jobs, and after an interruption.
+    """
+
+    def may_begin(self, seed: int, /) -> bool:
+        """Whether all results on which the scenario of ``seed`` depends have been learnt."""
+
+    def propose(self, seed: int, /) -> Scenario:
+        """The scenario of the next seed."""
+
+    def learn(self, seed: int, seen: Seen_contra, /) -> None:
+        """Add the result of the oldest seed in progress."""

@@ -1,0 +1,39 @@
+"""The job of a sweep: everything that a worker needs in order to run a seed."""
+
+from __future__ import annotations
+
+import msgspec
+
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.mutants import Planted
+from chainsim.explore.sweep.effect import Goal
+from chainsim.explore.sweep.outcome import Outcome
+from scenarios.schema import Scenario
+
+
+class Job(msgspec.Struct, frozen=True, kw_only=True):
+    """The settings for running a range of seeds, shared by all workers."""
+
+    base: Scenario
+    strategy: str
+    """A key of ``strategies.STRATEGIES``."""
+    model: FaultModel
+    stop_on_failure: bool = False
+    mutant: Planted | None = None
+    origin: int = 0
+    """The first seed of the sweep, if its strategy learns from earlier seeds."""
+    digests: bool = False
+    """Whether chunks return the digest of each run, which ``--twice`` compares."""
+    backwards: bool = False
+    """Whether a chunk runs its last seed first. The result must not depend on this."""
+    further: tuple[str, ...] = ()
+    """Optional checks to enable, from ``chainsim.checks.ON_REQUEST``."""
+    fail_late: bool = False
+    """Whether a miss of ``expect.within`` counts as a failure."""
+    goal: Goal | None = None
+    """The figure to make worst, in a search for the worst attack."""
+
+    def counted(self, outcome: Outcome) -> Outcome:
+        """Drop misses of ``expect.within`` from a run's violations, unless they count."""
+        found = tuple(each for each in outcome.found if self.fail_late or not each.is_late)
+        return msgspec.structs.replace(outcome, found=found)

@@ -1,0 +1,88 @@
+"""The local executors of a sweep: this process, or a pool of worker processes."""
+
+from __future__ import annotations
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, Future, ProcessPoolExecutor
+from contextlib import contextmanager
+from multiprocessing import get_context, parent_process
+from typing import Any
+
+from chainsim.external.commands import allowed, call_allowing
+
+
+class Here(Executor):
+    """Runs each task at once, in this process."""
+
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        future: Future[Any] = Future()
+        try:
+            future.set_result(fn(*args, **kwargs))
+        except BaseException as error:
+            future.set_exception(error)
+            if not isinstance(error, Exception):
+                raise
+        return future
+
+
+class Workers(ProcessPoolExecutor):
+    """A process pool that terminates its workers on ``KeyboardInterrupt``."""
+
+    def __init__(self, count: int) -> None:
+        super().__init__(count, mp_context=get_context("spawn"), initializer=_end_with_parent)
+
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        """Submit a task; any worker process that it spawns ignores Ctrl-C."""
+        with _sigint_ignored():
+            return super().submit(call_allowing, allowed(), fn, *args, **kwargs)
+
+    def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
+        if kind is not KeyboardInterrupt:
+            super().__exit__(kind, *details)
+        else:
+            # shutdown() clears both attributes. Call it before terminating the workers, so that
+            # cancelled futures aren't also failed as broken.
+            processes = dict(self._processes or {})
+            manager: Any = self._executor_manager_thread
+            self.shutdown(wait=False, cancel_futures=True)
+            for process in processes.values():
+                process.terminate()
+            if manager is not None:
+                manager.join()
+
+
+def _end_with_parent() -> None:
+    """Make this worker exit when its parent is killed, instead of waiting for tasks for ever."""
+    parent = parent_process()
+    assert parent is not None
+
+    def watch() -> None:
+        parent.join()
+        os._exit(1)
+
+    threading.Thread(target=watch, daemon=True).start()
+
+
+def executor_for(jobs: int) -> Executor:
+    """Return an in-process executor for one job, or else a pool of ``jobs`` processes."""
+    if jobs == 1:
+        return Here()
+    return Workers(jobs)
+
+
+@contextmanager
+def _sigint_ignored() -> Iterator[None]:
+    """Ignore Ctrl-C in the worker processes. A terminal sends it to all processes, but only the
+    first one decides what it means. Processes that start meanwhile inherit this."""
+    try:
+        before = signal.signal(signal.SIGINT, signal.SIG_IGN)
+    except ValueError:  # not in the main thread
+        yield
+        return
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, before)

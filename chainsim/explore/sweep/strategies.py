@@ -1,0 +1,181 @@
+"""The strategies of a sweep: each says how a seed is drawn and run, and what to expect of it.
+
+To add one, write its generator in ``generate/`` and its entry in ``STRATEGIES``. No other code
+compares the name of a strategy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.explore.generate import timed
+from chainsim.explore.generate.budget import CantDraw, explorable
+from chainsim.explore.generate.byzzfuzz import byzzfuzz, byzzfuzz_kinds
+from chainsim.explore.generate.drawing import drawn_kinds
+from chainsim.explore.generate.guided import Corpus
+from chainsim.explore.generate.ledger import LEDGER, has_market, ledger
+from chainsim.explore.generate.model import BYZANTINE, FaultModel
+from chainsim.explore.generate.priorities import pct, pct_kinds
+from chainsim.explore.generate.schedules import schedule, schedule_kinds
+from chainsim.explore.generate.twin_rounds import twins
+from chainsim.explore.sweep.feedback import Feedback
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.ledger_run import run_on_ledger
+from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
+from chainsim.explore.sweep.search import Search
+from chainsim.explore.sweep.stage_search import is_due, search_stages
+from chainsim.explore.sweep.states import ProtocolStates
+from scenarios.loader import load_text
+from scenarios.schema import Scenario
+
+DEFAULT: Final = "swarm"
+WORST: Final = "worst"
+LEDGER_RUNS: Final = 8
+"""The runs on a ledger alone that each ``swarm`` seed of a market adds. They take about two thirds
+of its time."""
+MAX_SEED: Final = 2**63 - 1
+
+Generator = Callable[[Scenario, FaultModel, int], Scenario]
+"""A pure function from a base, a fault model and a seed to a scenario, which gives the same run
+when it is saved to a file. Raises ``CantDraw``."""
+
+
+def _run_drawn(job: Job, _seed: int, scenario: Scenario) -> Outcome:
+    return run_scenario(scenario, memoise=True, further=job.further)
+
+
+class Strategy(msgspec.Struct, frozen=True):
+    """Everything that a sweep must know about a strategy."""
+
+    draw: Generator
+    run: Callable[[Job, int, Scenario], Outcome] = _run_drawn
+    """Runs a seed, given the scenario that was drawn or proposed for it."""
+    kinds: Callable[[Scenario, FaultModel], tuple[str, ...]] = lambda _, model: drawn_kinds(model)
+    """The fault kinds that it draws; a sweep reports those that never occurred."""
+    hits_all_nodes: bool = False
+    """Whether it also draws faults of clients and observers."""
+    crashes: bool = True
+    """Whether its runs are expected to crash and restart validators."""
+    has_network: bool = True
+    is_long: bool = False
+    """Whether seeds are handed out singly, so that an interruption loses little."""
+    feedback: Callable[[Job], Feedback[Any]] | None = None
+    """Creates the search that proposes its scenarios, if they depend on earlier seeds."""
+
+
+def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
+    """Run a seed's timed faults, then its share of the other strategies, up to a failure."""
+    outcome = _run_drawn(job, seed, scenario)
+    for name, seeds in _shares(job, seed):
+        other = STRATEGIES[name]
+        for each in seeds:
+            if not all(found.is_late for found in outcome.found):
+                return outcome
+            try:
+                scenario = other.draw(job.base, job.model, each)
+                extra = other.run(job, each, scenario)
+            except CantDraw:
+                break
+            outcome = _joined(outcome, extra if extra.scenario else in_sweep(extra, each, scenario))
+    return outcome
+
+
+def _shares(job: Job, seed: int) -> Iterable[tuple[str, Iterable[int]]]:
+    """The seeds of other strategies that belong to one seed of ``swarm``."""
+    if has_market(job.base):
+        yield LEDGER, ((seed * LEDGER_RUNS + place) % MAX_SEED for place in range(LEDGER_RUNS))
+    elif is_due(job.base, job.model, seed):
+        yield "stages", (seed,)
+
+
+def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
+    """Add a further run to a seed's outcome. A failure takes precedence over an open verdict."""
+    totals = replace(
+        outcome,
+        coverage=tuple(sorted({*outcome.coverage, *extra.coverage})),
+        ledger_runs=outcome.ledger_runs + extra.ledger_runs,
+        transactions=outcome.transactions + extra.transactions,
+        stage_runs=outcome.stage_runs + extra.stage_runs,
+    )
+    if not extra.found and (outcome.found or outcome.undecided or not extra.undecided):
+        return totals
+    return replace(
+        totals,
+        found=(*extra.found, *outcome.found),
+        kinds=extra.kinds,
+        validators=extra.validators,
+        scenario=extra.scenario,
+        ledger_only=extra.ledger_only,
+        undecided=extra.undecided,
+    )
+
+
+def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
+    reached = ProtocolStates()
+    outcome = run_scenario(scenario, memoise=True, listen=reached.listen, further=job.further)
+    return replace(in_sweep(outcome, seed, scenario), states=tuple(reached.seen))
+
+
+def _run_attack(job: Job, seed: int, scenario: Scenario) -> Outcome:
+    assert job.goal is not None
+    outcome = run_scenario(scenario, memoise=True, further=job.further, metric=job.goal.metric)
+    return in_sweep(outcome, seed, scenario)
+
+
+STRATEGIES: Final[dict[str, Strategy]] = {
+    "random": Strategy(timed.random, hits_all_nodes=True),
+    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True),
+    "twins": Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
+    "byzzfuzz": Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
+    "pct": Strategy(pct, kinds=pct_kinds),
+    "coverage": Strategy(
+        timed.coverage,
+        _run_with_states,
+        hits_all_nodes=True,
+        feedback=lambda job: Corpus(job.base, job.model, job.origin),
+    ),
+    "stages": Strategy(
+        schedule,
+        lambda job, seed, _first: search_stages(job.base, job.model, seed, job.further),
+        kinds=schedule_kinds,
+        is_long=True,
+    ),
+    LEDGER: Strategy(
+        lambda base, _model, seed: ledger(base, seed),
+        lambda _job, _seed, scenario: run_on_ledger(scenario),
+        has_network=False,
+    ),
+    WORST: Strategy(lambda base, _model, _seed: base, _run_attack, is_long=True, feedback=Search),
+}
+"""The strategies by name."""
+OFFERED: Final = tuple(name for name in STRATEGIES if name != WORST)
+"""The values of ``--strategy``. The option ``--worst`` selects the remaining one."""
+WITH_NETWORK: Final = tuple(name for name in OFFERED if STRATEGIES[name].has_network)
+
+
+def drawn(base: Scenario, strategy: str, model: FaultModel, seed: int) -> Scenario:
+    """The scenario that a strategy draws for a seed, without feedback. Raises ``CantDraw``."""
+    return STRATEGIES[strategy].draw(explorable(base), model, seed)
+
+
+def scenario_of(job: Job, seed: int, toml: str = "") -> Scenario:
+    """The scenario of a seed: from its stored ``toml``, or else drawn again."""
+    return load_text(toml) if toml else drawn(job.base, job.strategy, job.model, seed)
+
+
+def run_seed(
+    base: Scenario,
+    strategy: str,
+    model: FaultModel,
+    seed: int,
+    *,
+    memoise: bool = False,
+    further: tuple[str, ...] = (),
+) -> Outcome:
+    """Run only the scenario that a strategy draws for a seed. A pure function of its arguments."""
+    scenario = STRATEGIES[strategy].draw(base, model, seed)
+    return run_scenario(scenario, memoise=memoise, further=further)
